@@ -241,10 +241,16 @@ class CanaryConfig(Frozen):
         """Return the port on which the canary process of ``zone`` listens."""
         taken = {self.admin_ports.get(name) for name in self.zones}
         free = (port for port in count(FIRST_ADMIN_PORT) if port not in taken)
-        return {name: self.admin_ports[name] if name in self.admin_ports else next(free) for name in self.zones}[zone]
+        # The zones without a configured port get the free ones, in the order of ``zones``.
+        ports = {name: self.admin_ports[name] if name in self.admin_ports else next(free) for name in self.zones}
+        return ports[zone]
 
     def echoes(self, zone: str) -> dict[str, tuple[str, int]]:
-        """Return the ``/echo`` address of each zone's canary, omitting other zones at the same address as ``zone``."""
+        """Return the addresses, by zone, whose ``/echo`` the canary of ``zone`` requests to test its own network.
+
+        Its own address is included. Another zone with that same address is left out, because the request would only
+        reach this canary again.
+        """
         own = (self.admin_host, self.admin_port(zone))
         addresses = {other: (self.admin_host, self.admin_port(other)) for other in self.zones}
         addresses |= {other: host_and_port(peer, self.admin_port(other)) for other, peer in self.peers.items()}

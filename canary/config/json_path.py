@@ -45,8 +45,8 @@ def find(document: object, path: str) -> object:
     """Return the value at ``path``, or :data:`MISSING`."""
     value = document
     for step in parse_path(path):
-        has = step in value if isinstance(value, dict) and isinstance(step, str) else _has_index(value, step)
-        if not has:
+        has_name = isinstance(value, dict) and isinstance(step, str) and step in value
+        if not (has_name or _has_index(value, step)):
             return MISSING
         value = value[step]  # type: ignore[index]  # as just checked
     return value

@@ -18,7 +18,8 @@ SETTING_GROUPS = {group.value: fields_with(CanaryConfig, group) for group in Sen
 class Written(msgspec.Struct, frozen=True, omit_defaults=True):
     """Settings as the file has them, with the variables unfilled.
 
-    Every value is text. ``quoted`` leads to those that were in quotes, and so are never numbers or null.
+    ``values`` has nested mappings and lists, in which every single value is text. ``quoted`` has the key paths, such as
+    ``("headers", "X-Id")``, of the values that were in quotes. Those are never read as numbers or null.
     """
 
     values: dict[str, Any]
@@ -59,9 +60,11 @@ class ServiceTiming(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tru
 
 
 class Share(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """The whole of ``Assignment.settings``. ``zones`` has the zone of each address that a final check lists.
+    """The whole of ``Assignment.settings``.
 
-    Each value of ``groups``, ``checks`` and ``endpoints`` is a :class:`ShareEntry`, which is decoded alone.
+    Each value of ``groups``, ``checks`` and ``endpoints`` is a :class:`ShareEntry`. It is typed as ``Any`` and decoded
+    alone, so that one that cannot be decoded does not spoil the others. ``zones`` has the zone of each address that a
+    check lists in its final ``settings``.
     """
 
     groups: dict[str, Any] = {}

@@ -75,6 +75,7 @@ class Centre:
         async with asyncio.TaskGroup() as group:
             polled: set[GatewayLink] = set()
 
+            # A response may name further gateways, so each polling task calls this again after every response.
             def poll_new_links() -> None:
                 for link in self.links:
                     if link not in polled:
@@ -84,6 +85,7 @@ class Centre:
             poll_new_links()
 
     async def _poll(self, link: GatewayLink, after_response: Callable[[], None]) -> None:
+        """Poll one gateway. Each request is a long poll, except the first and any that follows a failure."""
         failures, wait = 0, 0.0
         with contextlib.closing(link):
             while True:
@@ -117,15 +119,20 @@ class Centre:
     def _record_failure(self, link: GatewayLink, error: GatewayError, failures: int) -> None:
         previous, self._errors[link.url] = self._errors.get(link.url), error
         self.offers.record_failure(link.url, is_refusal=isinstance(error, TokenRefused))
-        if failures == ANNOUNCED_FAILURES or (failures > ANNOUNCED_FAILURES and type(error) is not type(previous)):
-            is_alone = self.offers.chosen is not None and self.offers.leader is None
-            self._say(f"{error}. {'Probing goes on, and results wait on disk' if is_alone else 'Retrying'}")
+        is_new_kind_of_error = type(error) is not type(previous)
+        if failures == ANNOUNCED_FAILURES or (failures > ANNOUNCED_FAILURES and is_new_kind_of_error):
+            probes_without_centre = self.offers.chosen is not None and self.offers.leader is None
+            self._say(
+                f"{error}. {'Probing goes on, and results wait on disk' if probes_without_centre else 'Retrying'}"
+            )
 
     def _set_other_gateways(self, addresses: tuple[GatewayAddress, ...]) -> None:
+        """Add the gateways that are new, skipping invalid ones. Those that are not in ``addresses`` lose their pins."""
         pins = {}
         for address in addresses:
             with contextlib.suppress(ValueError):
-                pins[url := centre_url(address.url)] = address.pin
+                url = centre_url(address.url)
+                pins[url] = address.pin
                 if all(link.url != url for link in self.links):
                     self._add_link(GatewayAddress(url, address.pin))
         for link in self.links[1:]:

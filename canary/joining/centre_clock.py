@@ -13,7 +13,10 @@ def uptime() -> float:
 
 
 class CentreClock:
-    """An estimate of the centre's UTC time. It starts from ``saved``, or else from this machine's clock."""
+    """An estimate of the centre's UTC time. It starts from ``saved``, or else from this machine's clock.
+
+    It is kept as ``_booted_at``, the time at which this machine booted by the centre's clock, plus :func:`uptime`.
+    """
 
     def __init__(self, saved: SavedClock | None = None) -> None:
         self._boot = _kernel_boot_id()
@@ -30,11 +33,13 @@ class CentreClock:
     def correct(self, centre_time: float, round_trip_seconds: float) -> None:
         """Learn from a response that has just arrived, and that left the centre at ``centre_time``.
 
-        It was under way for no longer than the round trip. The estimate moves only if that rules it out, so a slow
-        response cannot spoil it.
+        The response was under way for no longer than the round trip, which gives a range for the centre's time now. An
+        estimate outside that range moves to its nearer end. One inside it stays, so a slow response cannot spoil it.
         """
         now = self.now()
-        self._booted_at += min(max(now, centre_time), centre_time + max(0.0, round_trip_seconds)) - now
+        earliest, latest = centre_time, centre_time + max(0.0, round_trip_seconds)
+        corrected = min(max(now, earliest), latest)
+        self._booted_at += corrected - now
         self._is_measured = True
 
     def offset_seconds(self) -> float | None:

@@ -37,7 +37,7 @@ _ADDRESS: TypeAdapter[str] = TypeAdapter(Address)
 
 
 class _Offered(BaseModel):
-    """The setting that a service offers to its checks, and that no check has under this name."""
+    """Describes a service's ``zones`` to ``_fill``. The models of checks lack it, since they call it ``addresses``."""
 
     zones: Annotated[Any, Holds.PUBLIC] = None
 
@@ -65,9 +65,9 @@ class EntryReader:
         self._permissions = permissions
         self._encoded = encoded
         self._environ = environ
-        self._filled: dict[str, str] = {}
+        self._variable_by_value: dict[str, str] = {}
         """The name of each variable that was filled in, by its value, so that messages can show the name instead."""
-        self._is_written = False
+        self._has_written_settings = False
         self.zones: dict[str, str] = {}
 
     def check(self, name: str) -> Kind:
@@ -108,19 +108,24 @@ class EntryReader:
         if isinstance(error, ValidationError):
             error = self._invalid(error)
         text = str(error) or type(error).__name__
-        # Longer values come first, because one value may contain another.
-        for value, name in sorted(self._filled.items(), key=lambda item: -len(item[0])):
+        # Replace each value with ${NAME}, unless it is only a part of a longer word or number. Longer values come
+        # first, because one value may contain another.
+        for value, name in sorted(self._variable_by_value.items(), key=lambda item: -len(item[0])):
             text = re.sub(rf"(?i)(?<![a-z0-9]){re.escape(value)}(?![a-z0-9])", f"${{{name}}}", text)
         reason = error.reason if isinstance(error, Unusable) else "cannot_prepare"
         detail = shorten(one_line(without_secrets(text)), MAX_DETAIL_CHARS)
         return "not_allowed" if isinstance(error, NotAllowed) else reason, detail
 
     def _invalid(self, error: ValidationError) -> Unusable:
-        """Classify an error. Final settings were valid at the centre, so only another version can refuse them."""
+        """Decide whether a validation error is due to this canary's version or to the value of a variable.
+
+        The centre has validated the entry, apart from its variables. So if a setting is unknown here, or the entry has
+        nothing in ``written``, the two versions must differ.
+        """
         problems = error.errors()
         problem = next((problem for problem in problems if problem["type"] == "extra_forbidden"), problems[0])
         key = ".".join(map(str, problem["loc"]))
-        if problem["type"] == "extra_forbidden" or not self._is_written:
+        if problem["type"] == "extra_forbidden" or not self._has_written_settings:
             return too_old(f"the setting {key} as it is written")
         return Unusable("cannot_prepare", f"{key}: {problem['msg'].removeprefix('Value error, ')}; check its variables")
 
@@ -131,11 +136,14 @@ class EntryReader:
             raise too_old("the form in which this is sent") from None
         if entry.withheld:
             raise Unusable("secret_in_file", withheld_message(entry.withheld))
-        self._is_written = entry.written is not None
+        self._has_written_settings = entry.written is not None
         return entry
 
     def _inherit(self, offered: Written, names: Collection[str], model: Any) -> dict[str, Any]:
-        """Return the offered settings that are among ``names``. The variables of the others need not be set."""
+        """Return the offered settings that are among ``names``. The variables of the others need not be set.
+
+        Offered zones such as ``{az1: [10.0.1.5]}`` become ``addresses: [10.0.1.5]``, and are noted in ``self.zones``.
+        """
         keys = set(names)
         if "addresses" in names:
             keys.add("zones")
@@ -154,16 +162,23 @@ class EntryReader:
 
     def _fill(self, written: Written, model: Any, keys: Collection[str] | None = None) -> dict[str, Any]:
         """Return the written settings, or only ``keys``, with variables filled in and with the types of ``model``."""
-        root = Node("", 0, {key: node for key, node in written.nodes().items() if keys is None or key in keys})
+        nodes = {key: node for key, node in written.nodes().items() if keys is None or key in keys}
+        root = Node(file="", line=0, value=nodes)
         self._require_variables(root)
         filled, variables = fill_variables(root, shape_of(model), self._environ)
+        # Register the secrets for masking, and note all values for ``explain``: as filled in, and as they are set.
         texts = {path: leaf.text() for path, leaf in filled.leaves()}
         register_secrets(secret for use in variables.filled for secret in secrets_of(use, texts[use.path]))
-        self._filled |= {value: use.name for use in variables.filled for value in (use.value, self._environ[use.name])}
+        self._variable_by_value |= {
+            value: use.name for use in variables.filled for value in (use.value, self._environ[use.name])
+        }
         return dict(values_of(filled, shape_of(model)))
 
     def _require_variables(self, root: Node) -> None:
-        """Refuse an unset or empty variable even in a body, since the probe's failure would count as an outage."""
+        """Raise if the settings use a variable that is not allowed, or one that has neither a value nor a default.
+
+        This holds even in a request's body, since a probe that failed for want of a value would count as an outage.
+        """
         references = [match for _, leaf in root.leaves() for match in REFERENCE.finditer(leaf.text()) if match["name"]]
         for match in references:
             self._permissions.require_variable(match["name"])

@@ -155,7 +155,9 @@ class JoinedFolder:
         the path, so that a pod with a stable host name gets it again after losing its volume.
         """
         file, machine = self.path / "host.json", _machine_id()
-        identity, made_for = self._read(file, _Identity), _digest(machine, str(self.path.stat().st_ino))
+        identity = self._read(file, _Identity)
+        # A copy of the folder has another inode or machine, so it does not keep the original's name.
+        made_for = _digest(machine, str(self.path.stat().st_ino))
         if identity is None or identity.made_for != made_for:
             identity = _Identity(_digest(machine, socket.gethostname(), str(self.path.resolve())), made_for)
             self._write(file, identity)

@@ -1,7 +1,11 @@
 """Decide which assignment to run when the centre has several gateways, which may disagree for a while (pure).
 
 The canary follows a *change* at any gateway, because that is somebody's reload. It never switches merely because
-another gateway responded last. Times are monotonic seconds.
+another gateway responded last.
+
+The chosen assignment is *orphaned* while no gateway that accepts the canary offers it. The canary then switches to the
+most preferred offer: at once if all gateways are responding, and otherwise after ``ORPHANED_SECONDS``, since an absent
+gateway may still have it. Times are monotonic seconds.
 """
 
 from dataclasses import dataclass
@@ -18,6 +22,7 @@ class _Gateway:
     offer: Assignment | None = None
     state: Literal["untried", "accepts", "refuses", "absent"] = "untried"
     knows_token: bool = False
+    """True for the gateway that was joined, and for any that has accepted the token. Only their refusals count."""
 
 
 class Offers:
@@ -30,7 +35,8 @@ class Offers:
 
     def add_gateway(self, url: str) -> None:
         """Add a gateway. The first is the one that was joined."""
-        self._gateways.setdefault(url, _Gateway(knows_token=not self._gateways))
+        is_first = not self._gateways
+        self._gateways.setdefault(url, _Gateway(knows_token=is_first))
 
     def offer_of(self, url: str) -> Assignment | None:
         """Return a gateway's last offer."""
@@ -39,7 +45,8 @@ class Offers:
     def record_offer(self, url: str, offer: Assignment, at: float) -> None:
         """Record a gateway's response."""
         gateway = self._gateways[url]
-        if self.chosen is None or (gateway.offer is not None and gateway.offer.digest != offer.digest):
+        has_changed = gateway.offer is not None and gateway.offer.digest != offer.digest
+        if self.chosen is None or has_changed:
             self.chosen = offer
         gateway.offer, gateway.state, gateway.knows_token = offer, "accepts", True
         offers = [each.offer for each in self._gateways.values() if each.offer and each.state == "accepts"]
@@ -48,7 +55,8 @@ class Offers:
             return
         if self._orphaned_since is None:
             self._orphaned_since = at
-        if len(offers) == len(self._gateways) or at - self._orphaned_since >= ORPHANED_SECONDS:
+        do_all_accept = len(offers) == len(self._gateways)
+        if do_all_accept or at - self._orphaned_since >= ORPHANED_SECONDS:
             self.chosen, self._orphaned_since = offers[0], None
 
     def record_failure(self, url: str, *, is_refusal: bool) -> None:

@@ -65,7 +65,11 @@ class _AllowedCommand(NamedTuple):
         return cls(cwd, env, text.strip(), tuple(words))
 
     def apply(self, check: CommandCheck) -> CommandCheck | None:
-        """Return the check in the form in which it may run, or None. Only the very line that was allowed gets a shell."""
+        """Return the check in the form in which it may run, or None if this option does not allow it.
+
+        A ``run`` that is exactly the allowed line stays a line for the shell. Any other line must be free of shell
+        syntax. It is split into words, which are compared with the allowed ones and then run without a shell.
+        """
         words = check.run
         if isinstance(words, str):
             if words.strip() == self.line and not (check.env or check.cwd):
@@ -158,9 +162,10 @@ class Permissions:
         file, _, function = probe.rpartition(":")
         for allowed in self.python_modules:
             allowed_file, _, allowed_function = allowed.partition(".py:")
-            allowed_file += ".py" if allowed_function else ""
-            is_file = file.endswith(".py") and _real(Path(file).expanduser()) == _real(Path(allowed_file).expanduser())
-            if allowed == probe or (is_file and allowed_function in ("", function)):
+            if allowed_function:
+                allowed_file += ".py"  # it was cut off as a part of the separator
+            is_same_file = file.endswith(".py") and _is_same_path(file, allowed_file)
+            if allowed == probe or (is_same_file and allowed_function in ("", function)):
                 return True
         return False
 
@@ -172,6 +177,10 @@ def _is_within(real: Path, allowed: str) -> bool:
     """
     pattern = str(Path(allowed).expanduser())
     return any(real.is_relative_to(_real(Path(path))) for path in (pattern, *glob.glob(pattern)))  # noqa: PTH207 -- it may be absolute
+
+
+def _is_same_path(first: str, second: str) -> bool:
+    return _real(Path(first).expanduser()) == _real(Path(second).expanduser())
 
 
 def _real(path: Path) -> Path:

@@ -52,9 +52,11 @@ class JoinedCanary:
         self._metrics = Metrics(CollectorRegistry())
         self._probing: JoinedHost | None = None
         self._digest: str | None = None
+        """The digest of the last assignment that was tried, whether or not it could be applied."""
         self._retry_at = math.inf
+        """The monotonic time at which to try that assignment again. It is infinite if that could not help."""
         self._status = Status()
-        self._can_save = True
+        self._last_save_worked = True
 
     async def run(self) -> None:
         """Run until cancelled. Raises :class:`JoinError`, perhaps in a group, once the centre refuses the token."""
@@ -95,22 +97,24 @@ class JoinedCanary:
 
     async def _apply(self, assignment: Assignment, group: asyncio.TaskGroup) -> None:
         """Start or change the probes. An assignment that is tried again with the same result changes nothing."""
-        is_new, self._digest = assignment.digest != self._digest, assignment.digest
+        is_first_try = assignment.digest != self._digest
+        self._digest = assignment.digest
         self._retry_at = monotonic() + RETRY_SECONDS
         old = self._probing.applied if self._probing else None
         try:
             applied = await asyncio.to_thread(apply_assignment, assignment, self._environ, self._permissions)
-            digests = applied.config.inventory.digests
-            if old and old.config.inventory.digests == digests and old.unusable == applied.unusable:
+            is_same_assignment = old is not None and old.config.inventory.digests == applied.config.inventory.digests
+            if old and is_same_assignment and old.unusable == applied.unusable:
                 return
             if self._probing is not None:
                 self._probing.apply(applied)
         except (OSError, ValueError) as error:
-            if is_new:
+            if is_first_try:
                 self._say(f"cannot apply the centre's new settings, so the checks stay as they are: {error}")
             return
         if self._probing is None:
             await self._start(applied, assignment.location, group)
+        # A missing file or program may appear later. Other reasons need a new assignment or a restart.
         if not any(each.reason in ("secret_missing", "cannot_prepare") for each in applied.unusable):
             self._retry_at = math.inf
         for line in await asyncio.to_thread(describe_change, old, applied):
@@ -135,14 +139,14 @@ class JoinedCanary:
             if contact.differs_from(self._saved):
                 self._folder.save_last_contact(contact)
                 self._saved = contact
-            if is_new_status or not self._can_save:
+            if is_new_status or not self._last_save_worked:
                 self._folder.save_status(status)
         except OSError as error:
-            if self._can_save:
+            if self._last_save_worked:
                 self._say(f"cannot write to {self._folder.path}: {error.strerror}")
-            self._can_save = False
+            self._last_save_worked = False
         else:
-            self._can_save = True
+            self._last_save_worked = True
 
     def _current_status(self) -> Status:
         probing, problem, offset = self._probing, self._centre.problem, self._centre.clock.offset_seconds()

@@ -1,6 +1,9 @@
 """Turn an assignment into the settings of a joined canary (shell).
 
 Each check is validated, permitted and prepared alone, in that order, so that one bad check never stops the others.
+
+Besides checks and DynamoDB endpoints, an assignment has two *groups* of settings from the ``canary`` section. Every
+check and endpoint depends on the group ``general``, and only the endpoints depend on ``dynamodb``.
 """
 
 import os
@@ -45,7 +48,7 @@ class AppliedAssignment:
 
 
 def apply_assignment(assignment: Assignment, environ: Mapping[str, str], permissions: Permissions) -> AppliedAssignment:
-    """Return what this canary is to run. It blocks on files and imports, and raises for no bad check."""
+    """Return what this canary is to run. It blocks on files and imports. A bad check is listed as unusable."""
     builder, digest = _Builder(environ, permissions), assignment.digest
     try:
         share = msgspec.convert(assignment.settings, Share)
@@ -54,10 +57,11 @@ def apply_assignment(assignment: Assignment, environ: Mapping[str, str], permiss
         builder.unusable.append(
             UnusableCheck(check="*", reason="canary_too_old", detail=str(too_old("its assignment")))
         )
-    builder.read_group("general", share, [*share.checks, *share.endpoints])
-    builder.read_group("dynamodb", share, [*share.endpoints])
+    builder.read_group("general", share, dependents=[*share.checks, *share.endpoints])
+    builder.read_group("dynamodb", share, dependents=[*share.endpoints])
     checks = tuple(builder.usable(share.checks, builder.check))
     endpoints = tuple(builder.usable(share.endpoints, builder.endpoint))
+    # An address with a known zone is listed as a router of its own, so that its results are attributed to that zone.
     hops = (
         PathHop(address=address, router=address, zone=zone) for address, zone in (share.zones | builder.zones).items()
     )
@@ -85,6 +89,7 @@ class _Builder:
         self._environ = environ
         self._permissions = permissions
         self._decided: set[str] = set()
+        """The names of the checks and endpoints that are already known to be usable or unusable."""
         self.settings: dict[str, Any] = {}
         self.zones: dict[str, str] = {}
         self.unusable: list[UnusableCheck] = []
@@ -96,7 +101,7 @@ class _Builder:
             settings = reader.group(SETTING_GROUPS[name])
             self._prepare(CanaryConfig.model_construct(**settings), partial(_load_dynamodb_files, settings))
         except Exception as error:  # noqa: BLE001 -- reported for each check
-            self._refuse(dependents, *reader.explain(error))
+            self._mark_unusable(dependents, *reader.explain(error))
         else:
             self.settings |= settings
 
@@ -109,7 +114,7 @@ class _Builder:
             try:
                 target = build(reader, name)
             except (Exception, SystemExit) as error:  # noqa: BLE001 -- an entry point may raise anything on import
-                self._refuse([name], *reader.explain(error))
+                self._mark_unusable([name], *reader.explain(error))
             else:
                 self._decided.add(name)
                 self.zones |= reader.zones
@@ -133,7 +138,10 @@ class _Builder:
         return endpoint
 
     def _prepare(self, settings: BaseModel, load: Callable[[], object]) -> None:
-        """Call ``load`` if the files that the settings name may be read."""
+        """Verify that the files in the settings may be read, and then call ``load``.
+
+        If that fails while one of the files is missing, unreadable or empty, the failure is put down to that file.
+        """
         files = [setting.file for setting in walk(settings) if setting.file]
         for file in files:
             self._permissions.require_readable(file)
@@ -144,7 +152,7 @@ class _Builder:
                 raise Unusable("secret_missing", str(error)) from error
             raise
 
-    def _refuse(self, names: list[str], reason: str, detail: str) -> None:
+    def _mark_unusable(self, names: list[str], reason: str, detail: str) -> None:
         self.unusable += [
             UnusableCheck(check=name, reason=reason, detail=detail) for name in names if name not in self._decided
         ]
