@@ -31,6 +31,7 @@ from fivenines_core.wire.own_faults import OUT_OF_FILES, STILL_RUNNING
 _CANNOT_EXECUTE = (126, 127)
 """The exit statuses of a shell that cannot execute, or cannot find, a program."""
 _PLAIN_WORD = re.compile(r"\s*([\w./+-]+)(?:\s|$)")
+"""A line's first word if it has no shell syntax: ``./smoke.sh`` or ``npx``, but not ``$TOOL`` or ``NAME=1``."""
 _ASSIGNMENT = re.compile(r"\w+=")
 
 
@@ -138,7 +139,8 @@ class CommandCheck(Kind):
 
     async def attempt(self, probe: Probe) -> Trace:
         """Run the command, unless its previous run on this host has not ended."""
-        trace, running, output = probe.trace, probe.tools.resource(_Running, _Running), bytearray()
+        trace, output = probe.trace, bytearray()
+        running = probe.tools.resource(key=_Running, create=_Running)
         trace.phase = Phase.SEMANTIC
         if self.name in running:
             trace.fail(STILL_RUNNING)
@@ -182,6 +184,7 @@ class CommandCheck(Kind):
         # PWD and OLDPWD only look like the names of passwords. Short values are taken for flags, such as AUTH=1.
         inherited = {name: value for name, value in os.environ.items() if name not in ("PWD", "OLDPWD")}
         yield from (value for value in named_secrets(inherited) if len(value) >= MIN_UNNAMED_CHARS)
+        # On the command line, a secret is written as --password=VALUE, PASSWORD=VALUE or --password VALUE.
         for word, following in itertools.pairwise([*self._words, ""]):
             name, equals, value = word.partition("=")
             if SECRET_NAME.search(name) and (equals or name.startswith("-")):
@@ -191,7 +194,8 @@ class CommandCheck(Kind):
 def quote_end(output: bytes, secrets: list[str]) -> str:
     """Return the end of a command's output as one line, without secrets."""
     text = one_line(output.decode(errors="replace"))
-    if len(output) >= MAX_OUTPUT_BYTES:  # it was cut, and half of a secret would not be recognized
+    if len(output) >= MAX_OUTPUT_BYTES:
+        # The start was cut off. Drop the first word, which may be half of a secret and would not be recognized.
         text = text.partition(" ")[2]
     text = without_secrets(text, secrets, anywhere=True)
     return text if len(text) <= MAX_BODY_CHARS else f"…{text[1 - MAX_BODY_CHARS :].lstrip()}"

@@ -39,7 +39,11 @@ class HttpCheck(HttpRequest, AddressedCheck, Kind):
         return expand_request(written)
 
     def default_name(self, service: str) -> str:
-        """Return ``shop-orders`` for ``/orders``. A digest at the end stands for any tokens in the path."""
+        """Return a name such as ``shop-orders`` for the path ``/orders``.
+
+        Secret tokens in the path are left out. The name then ends in a digest of the path, so that two checks that
+        differ only in their tokens get different names.
+        """
         path = urlsplit(self.url).path
         if digest := path_fingerprint(path):
             path = without_secrets(path, anywhere=True)

@@ -59,7 +59,8 @@ class JourneyCheck(ClientSettings, AddressedCheck, Kind):
     def resolved_steps(self) -> list[Step]:
         """Return the steps with the journey's settings, and with whole URLs in place of paths.
 
-        A URL that begins with a placeholder stays as it is, because it is known only when the journey runs.
+        A URL that begins with a placeholder stays as it is, because it is known only when the journey runs. Such a step
+        is taken to be on the previous step's site: its ``home_url`` is that step's URL. Any other step's is its own.
         """
         for_other_sites = self.model_copy(update={"server_name": None})
         resolved = []
@@ -105,6 +106,8 @@ class JourneyCheck(ClientSettings, AddressedCheck, Kind):
 
 
 class _PreparedStep(NamedTuple):
+    """A step that is ready to run. ``label`` names it in the list of step times, and ``summary`` in a failure."""
+
     settings: Step
     requester: Requester
     placeholders: set[str]
@@ -166,12 +169,13 @@ class _Journey:
     async def _clean_up(self, sending: asyncio.Task[Trace], index: int, probe: Probe, session: Session) -> None:
         """Let the step in flight and the later ``always`` steps share ``MAX_CLEANUP_SECONDS``.
 
-        The step in flight may be creating something, and only its response says what is to be removed.
+        ``sending`` runs the step in flight, which is the one at ``index``. It may be creating something, and only its
+        response says what is to be removed.
         """
         ends = monotonic() + MAX_CLEANUP_SECONDS
         cleanups = [step for step in self._steps[index + 1 :] if step.settings.always]
-        is_needed = cleanups or self._steps[index].settings.always
-        await _finish_within(sending, MAX_CLEANUP_SECONDS / (1 + len(cleanups)) if is_needed else 0.0)
+        is_worth_finishing = cleanups or self._steps[index].settings.always
+        await _finish_within(sending, MAX_CLEANUP_SECONDS / (1 + len(cleanups)) if is_worth_finishing else 0.0)
         for number, step in enumerate(cleanups):
             if self._can_run(step, session):
                 seconds = (ends - monotonic()) / (len(cleanups) - number)
@@ -211,14 +215,19 @@ async def _finish_within(sending: asyncio.Task[Trace], seconds: float) -> None:
 
 
 def _combine(result: Trace, traces: list[Trace], timed: list[TimedStep]) -> Trace:
-    """Make one step's trace that of the journey, which belongs to the address of the first step."""
+    """Turn ``result``, the trace of the failed or the last step, into the trace of the whole journey.
+
+    It gets the address of the first step. If the journey succeeded, it also gets the first step's times for connecting,
+    and all the remaining time counts as the response time.
+    """
     first = traces[0]
     result.address, result.ended, result.steps = first.address, traces[-1].ended, tuple(timed)
     result.attributes = fitting({STEPS: encode_steps(timed)} | (result.attributes or {}))
     if result.verdict is None:
         result.final_url = None
         result.dns_ms, result.tcp_ms, result.tls_ms = first.dns_ms, first.tcp_ms, first.tls_ms
-        result.http_ms = sum(step.ms for step in timed) - sum(filter(None, (first.dns_ms, first.tcp_ms, first.tls_ms)))
+        connecting_ms = sum(filter(None, (first.dns_ms, first.tcp_ms, first.tls_ms)))
+        result.http_ms = sum(step.ms for step in timed) - connecting_ms
     for trace in traces:
         keep_earliest_expiry(result, trace)
     return result

@@ -72,9 +72,10 @@ class RedisCheck(DatabaseCheck):
         if not number.isdecimal():
             raise ValueError("the database is a number; write redis://HOST/NUMBER, or rediss:// for TLS")
         for name, value in parameters.items():
-            settings["verify"] = _VERIFIES.get(value.lower().removeprefix("cert_"))
-            if name != "ssl_cert_reqs" or settings["verify"] is None:
+            requirement = value.lower().removeprefix("cert_")  # CERT_NONE means the same as none
+            if name != "ssl_cert_reqs" or requirement not in _VERIFIES:
                 raise ValueError("the URL may have only these parameters: db, and ssl_cert_reqs as none or required")
+            settings["verify"] = _VERIFIES[requirement]
         if "query" in written:
             raise ValueError("what is sent to Redis is called command, as in {command: LLEN jobs}")
         return settings | {"db": int(number), "tls": url.scheme == "rediss"} | written

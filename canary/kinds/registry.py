@@ -41,6 +41,7 @@ AnyCheck = Annotated[
 KINDS: dict[str, type[Kind]] = {
     get_args(kind.model_fields["kind"].annotation)[0]: kind for kind in get_args(get_args(AnyCheck)[0])
 }
+"""Each class of ``AnyCheck`` by the literal of its field ``kind``, such as ``{"http": HttpCheck}``."""
 
 
 class CanarySection(CanaryConfig):
@@ -53,11 +54,7 @@ class CanarySection(CanaryConfig):
 
 def expand_shorthand(written: dict[str, Any]) -> dict[str, Any]:
     """Return the full settings of a check in shorthand. Raises ``ValueError`` if it is of no kind."""
-    selected = (name for name, kind in KINDS.items() if not written.keys().isdisjoint(kind.keys))
-    # One kind's key may be another's setting: options is an HTTP method, and the arguments of a Python check.
-    name = max(
-        selected, key=lambda name: len(written.keys() & {*KINDS[name].keys, *KINDS[name].model_fields}), default=None
-    )
+    name = _kind_selected_by_keys(written)
     if name is None and "url" not in written:
         raise ValueError("a check names one URL: https://HOST/PATH, {post: URL, json: …} or {url: URL, every: 10s}")
     if name is None:
@@ -67,3 +64,17 @@ def expand_shorthand(written: dict[str, Any]) -> dict[str, Any]:
         *examples, last = (kind.example for kind in KINDS.values() if kind.schemes)
         raise ValueError(f"{url!r} cannot be checked; write {', '.join(examples)} or {last}")
     return {"kind": name} | KINDS[name].expand(dict(written))
+
+
+def _kind_selected_by_keys(written: dict[str, Any]) -> str | None:
+    """Return the name of the kind that a key such as ``post`` or ``run`` selects, or None if there is no such key.
+
+    One kind's key may be another's setting: ``options`` is an HTTP method, and the arguments of a Python check. So if
+    several kinds are selected, the one that knows the most of the written keys wins.
+    """
+
+    def count_known_keys(name: str) -> int:
+        return len(written.keys() & {*KINDS[name].keys, *KINDS[name].model_fields})
+
+    selected = (name for name, kind in KINDS.items() if not written.keys().isdisjoint(kind.keys))
+    return max(selected, key=count_known_keys, default=None)

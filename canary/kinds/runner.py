@@ -22,7 +22,8 @@ from canary.schedule.plan import Host
 class CheckRunner:
     """Runs the checks of one canary host. Raises ``ValueError`` if this machine lacks something that one needs.
 
-    The runner owns ``resolver``. Deadlines are extended as ``stood_still``, the time of all stalls so far, grows.
+    The runner owns ``resolver``. ``stood_still`` returns the total seconds so far for which the event loop has not run,
+    and a probe's deadline is extended as that grows. The default, ``float``, always returns 0.0.
     """
 
     def __init__(
@@ -71,7 +72,10 @@ class CheckRunner:
             log_probe_error(check.name, error)
 
     def is_current(self, check: Check) -> bool:
-        """Return False if a file has changed that this runner would not read again for the check of that name."""
+        """Return False if the runner's check of the same name has older Python code or TLS files than ``check``.
+
+        The runner never reads those again, so it cannot go on running that check after a reload.
+        """
         return self._loaded[check.name] is _loaded_from_files(check)
 
     def forget(self, name: str) -> None:
@@ -85,7 +89,10 @@ class CheckRunner:
 
 
 def _loaded_from_files(check: Check) -> object:
-    """Return a check's code, or the TLS context of its open connections. Other files are read again by each probe."""
+    """Return a check's code, or the TLS context of its open connections. Other files are read again by each probe.
+
+    Both are cached, so the same object is returned for as long as the files are unchanged.
+    """
     if isinstance(check, PythonCheck):
         return check.function
     if isinstance(check, HttpCheck) and check.pooled and (check.ca_file or check.certificate_file):

@@ -22,6 +22,8 @@ TARGET_KEYS = ("url", *(key for kind in KINDS.values() for key in kind.keys))
 """The keys that say what a check probes."""
 CHECK_KEYS = (*TARGET_KEYS, "kind")
 """With one of these keys, a service is itself a check."""
+_LOOKS_NUMERIC = re.compile(r"(?i)[\d\s.+_e-]*|\s*[+-]?(inf(inity)?|nan)\s*")
+"""Text that pydantic might read as a number, such as ``-5``, ``1e9``, ``1_000``, ``inf`` or ``nan``."""
 
 
 class ShortCheck(BaseModel):
@@ -89,10 +91,14 @@ def inheritable_settings(check: Check) -> set[str]:
 
 
 def _seconds_or_text(value: Any) -> Any:
-    """Parse a duration. Words are left to the check's validation, whose error names the key and its line."""
+    """Return the seconds of a duration, or the text itself if it is no duration, such as ``soon``.
+
+    The check's validation then refuses that text, with an error that names the key and its line. An invalid duration
+    that looks like a number raises ``ValueError`` here instead, because that validation might accept it.
+    """
     try:
         return parse_seconds(value)
     except ValueError:
-        if isinstance(value, str) and not re.fullmatch(r"(?i)[\d\s.+_e-]*|\s*[+-]?(inf(inity)?|nan)\s*", value):
+        if isinstance(value, str) and not _LOOKS_NUMERIC.fullmatch(value):
             return value
         raise

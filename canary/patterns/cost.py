@@ -66,6 +66,7 @@ def max_steps(pattern: AnyStr, text: AnyStr) -> float:
 
 @lru_cache(maxsize=4096)
 def _plan(pattern: str | bytes, length: int) -> _Plan:
+    """Analyze the pattern for any text of up to ``length`` characters."""
     try:
         parsed = _parser.parse(pattern)
         steps, nodes, flags = _sequence(parsed, length).steps, list(_flattened(parsed)), parsed.state.flags
@@ -92,6 +93,10 @@ def _flattened(parsed: Iterable[Any]) -> Iterator[_Node]:
 
 
 def _sequence(parsed: Any, length: int) -> _Cost:
+    """Return the cost of nodes that match one after another. Each is tried once for every way of those before it.
+
+    In ``a*a*b``, the first ``a*`` can end in ``length + 1`` places, so the second may be tried that many times.
+    """
     steps, ways = 0.0, 1.0
     for node, following in pairwise([*_flattened(parsed), _Node("END", None)]):
         cost = _node(node, length)

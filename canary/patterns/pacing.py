@@ -1,5 +1,8 @@
 """Spread the work on many responses over iterations of the event loop, so that it adds up to no stall (shell).
 
+Work is added up in a *turn*. Once it reaches ``TURN_STEPS``, further callers wait until the loop's next iteration has
+reset the count, so that other tasks run in between.
+
 Work is counted in the steps of :mod:`canary.patterns.cost` rather than timed, which keeps simulations repeatable.
 """
 
@@ -21,6 +24,7 @@ class _Turn:
 
 @lru_cache(maxsize=1)
 def _turn_of(_loop: asyncio.AbstractEventLoop) -> _Turn:
+    """Return the loop's one counter. The cache keeps it, and replaces it when another loop asks."""
     return _Turn()
 
 

@@ -1,8 +1,14 @@
 """Search for a user's pattern: on the event loop if that is certain to be quick, or else in a helper process (shell).
 
-``re`` holds the interpreter's lock until it is done, so a thread would stall the loop too. There are three helpers,
-each started at first use, so that a quick search never waits behind slow ones: one gives each search a short try, one
-does that for patterns that were slow the last time, and one takes the searches for which the try was too short.
+``re`` holds the interpreter's lock until it is done, so a thread would stall the loop too. All checks share three
+helpers, each started at first use, so that a quick search never waits behind slow ones:
+
+1. ``_FIRST_TRY`` gives a search ``TRY_CPU_SECONDS``. If that is too short, the check's pattern is noted as slow.
+2. ``_REPEATED_TRY`` takes its place for a pattern that is already noted. If that try suffices, the note is removed.
+3. ``_LONG_SEARCH`` gives a search ``MAX_CPU_SECONDS``, after either try was too short.
+
+A search that is given up is blamed on the pattern if it is known to need at least half of the time that it had.
+Otherwise it has mostly waited for other checks, which is the canary's own fault (``PATTERN_NOT_SEARCHED``).
 """
 
 import asyncio
@@ -43,7 +49,7 @@ class _SlowPattern:
     running_since: float | None = None
 
     def needs(self, now: float) -> float:
-        """Return the time that a search is known to need."""
+        """Return the seconds that the latest long search took, or that the running one has taken if that is more."""
         since = self.running_since
         return max(self.seconds, 0.0 if since is None else now - since)
 
@@ -125,6 +131,7 @@ class BoundedSearch(NamedTuple):
         slow = _slow_patterns.get(self.check)
         was_slow = slow is not None and slow.pattern == pattern
         if slow is None or not was_slow:
+            # Here and below, a suppressed TimeoutError means that the try was too short, and the search goes on.
             with contextlib.suppress(TimeoutError):
                 return await _FIRST_TRY.search(pattern, text)
             slow = _slow_patterns[self.check] = _SlowPattern(pattern)
@@ -137,7 +144,7 @@ class BoundedSearch(NamedTuple):
                         _slow_patterns.pop(self.check, None)
                         return match
                 return await _LONG_SEARCH.search(pattern, text, slow)
-        except TimeoutError:
+        except TimeoutError:  # the long search has used up its CPU time, or ``seconds`` have passed
             if slow.needs(monotonic()) < seconds / 2:  # it has mostly waited for the searches of other checks
                 # Time the search in the background. Otherwise every probe of this check might give up while it is
                 # still queued, and the pattern's own cost would never be known.

@@ -24,7 +24,7 @@ from canary.probes.python import GROUP, Probe, ProbeContext, ProbeFailed
 IMPORT = 0
 TIMED_OUT = "deadline"
 MAX_DETAIL_CHARS = 4000
-"""Far more than is shown, because half of a secret would not be recognized."""
+"""Far more than is shown. The canary masks secrets afterwards, and would not recognize one that was cut in half."""
 
 
 def serve(descriptor: int) -> None:
@@ -40,6 +40,7 @@ def serve(descriptor: int) -> None:
         _reply(channel, IMPORT, "check_raised", str(error))
         return
     _reply(channel, IMPORT, "", "")
+    # A function from a file may fail its check by returning False. An entry point, which has no path, must raise.
     calls = _Calls(function, channel, loop, may_return_false=bool(path))
     threading.Thread(target=calls.read, args=(requests,), daemon=True).start()
     loop.run_forever()
@@ -82,7 +83,8 @@ class _Calls:
 
     def _end(self, number: int, task: asyncio.Task[tuple[str, str]]) -> None:
         del self._tasks[number]
-        _reply(self._channel, number, *((TIMED_OUT, "") if task.cancelled() else task.result()))
+        reason, detail = (TIMED_OUT, "") if task.cancelled() else task.result()
+        _reply(self._channel, number, reason, detail)
 
 
 def _reply(channel: socket.socket, number: int, reason: str, detail: str) -> None:

@@ -33,6 +33,7 @@ class Function:
         self.code = code
         self._process: FunctionProcess | None = None
         self._is_accepted = False
+        """True once ``prepare`` has seen the import succeed, or has stopped waiting for it."""
         self._lock = threading.Lock()  # a reload prepares checks in another thread
 
     def __del__(self) -> None:
@@ -44,11 +45,12 @@ class Function:
         if self._is_accepted:
             return
         try:
-            process, file = self._running_process(), self.code.path or self.code.name
+            process = self._running_process()
         except RuntimeError as error:
             raise ValueError(str(error)) from error
         # The wait counts from the file's earliest unfinished import, so that many checks of one slow file do not each
         # add their own wait.
+        file = self.code.path or self.code.name
         began = min(each.importing_since() for each in _live_functions() if (each.code.path or each.code.name) == file)
         with contextlib.suppress(TimeoutError):
             reply = process.imported.result(max(0.0, began + IMPORT_WAIT_SECONDS - monotonic()))
@@ -69,8 +71,9 @@ class Function:
             result = await asyncio.wrap_future(reply)
         except asyncio.CancelledError:
             process.cancel(number)
-            import_seconds = 0 if process.imported.done() else process.started + MAX_IMPORT_SECONDS - monotonic()
-            wait = max(CANCEL_SECONDS, import_seconds)
+            # The process is stuck if the call does not end soon. One that is still importing may need longer.
+            import_seconds_left = 0 if process.imported.done() else process.started + MAX_IMPORT_SECONDS - monotonic()
+            wait = max(CANCEL_SECONDS, import_seconds_left)
             timer = asyncio.get_running_loop().call_later(wait, self._replace_if_stuck, process, reply)
             ended = asyncio.wrap_future(reply)
             ended.add_done_callback(lambda _: timer.cancel())

@@ -1,6 +1,10 @@
 """Start one process of :mod:`canary.probes.child`, and exchange messages with it (shell).
 
-Threads do all the waiting, so nothing that the process does or leaves undone holds up the caller.
+Threads do all the waiting, so nothing that the process does or leaves undone holds up the caller. One thread sends the
+requests, one logs the function's output, and one receives the replies and cleans up once the process has ended.
+
+The process runs in the process group of a *guard*, a small shell script that kills the whole group when its standard
+input is closed. That happens in ``_stop``, and also if the canary dies.
 """
 
 import contextlib
@@ -47,15 +51,20 @@ class Reply(NamedTuple):
 
 
 class FunctionProcess:
-    """A process that runs one function. It ends with this process at the latest. Raises ``OSError`` if it cannot start."""
+    """A process that runs one function, and never outlives the canary. Raises ``OSError`` if it cannot start."""
 
     def __init__(self, code: Code) -> None:
         self.started = time.monotonic()
         self.imported: Future[Reply] = Future()
         self.ending: Reply | None = None
         """The reply to all calls that are left, once the process is ending."""
-        self._replies, self._numbers, self._lock = {IMPORT: self.imported}, itertools.count(IMPORT + 1), Lock()
+        self._replies = {IMPORT: self.imported}
+        """The replies that are still awaited, by the number of the call."""
+        self._numbers = itertools.count(IMPORT + 1)
+        self._lock = Lock()
         self._outbox: SimpleQueue[object] = SimpleQueue()
+        """The requests to send. None ends the thread that sends them."""
+        # Latin-1 maps each byte to one character, so that JSON can carry the file in whatever encoding it has.
         self._outbox.put([code.name, code.path, code.source.decode("latin-1")])
         self._channel, theirs = socket.socketpair()
         with theirs:
@@ -113,6 +122,7 @@ class FunctionProcess:
                     self.ending = Reply(reason, detail)
                     break
                 self._replies.pop(number).set_result(Reply(reason, detail))
+        # The import has failed, or the channel is closed or garbled. End the process and every call that is left.
         with contextlib.suppress(subprocess.TimeoutExpired):
             self._process.wait(1)  # for its own exit status
         self._stop()
@@ -134,6 +144,7 @@ class FunctionProcess:
             while piece := os.read(output.fileno(), READ_BYTES):
                 lines, _, rest = (rest + piece).rpartition(b"\n")
                 rest = rest[:MAX_LINE_BYTES]
-                for line in lines.split(b"\n", LINES_PER_READ)[:LINES_PER_READ] if lines else ():
+                first_lines = lines.split(b"\n", LINES_PER_READ)[:LINES_PER_READ] if lines else []
+                for line in first_lines:
                     logger.warning("%s: %s", name, without_secrets(line[:MAX_LINE_BYTES].decode(errors="replace")))
                 time.sleep(READ_PAUSE_SECONDS)
