@@ -23,6 +23,7 @@ TYPOGRAPHIC_QUOTES = tuple("“”„‟‘’‚«»‹›「」＂＇″´`")
 
 _STRING = r'"(?:[^"\\]|\\.)*"'
 _PATH = rf'(?:\[{_STRING}\]|[^\s"()<>=!])+'
+"""A path such as ``db.nodes[0].state``. Spaces and operators are allowed only in a quoted key: ``db["max lag"]``."""
 _HAS = re.compile(rf"(?P<negation>not\s+|!\s*)?has\(\s*(?P<path>{_PATH})\s*\)")
 _COMPARISON = re.compile(
     rf"(?:len\(\s*(?P<length_path>{_PATH})\s*\)|(?P<path>{_PATH}))"
@@ -30,7 +31,9 @@ _COMPARISON = re.compile(
     r"\s*(?P<right>.*)",
     re.DOTALL,
 )
+"""A path or ``len(path)``, then a symbol or a word, then the rest: ``len(nodes) >= 3`` or ``state not in [a, b]``."""
 _ITEM = re.compile(rf"""\s*({_STRING}|'[^']*'|[^,"'\[\]]+?)\s*(?:,|\Z)""")
+"""One item of a list, with the comma after it: a text in double or single quotes, or one without quotes."""
 _JOINED = re.compile(r"&&|\|\||\s(?:and|or)\s", re.IGNORECASE)
 _NUMBER = re.compile(r"-?\d{1,300}(?:\.\d+)?(?:[eE][+-]?\d+)?", re.ASCII)
 _ORDERS: dict[str, Callable[[float, float], bool]] = {
@@ -51,7 +54,11 @@ class _OtherPath:
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """A comparison of the value at ``path``, or of its length, with ``wanted``."""
+    """A comparison of the value at ``path``, or of its length, with ``wanted``.
+
+    ``operator`` is ``==``, ``<``, ``<=``, ``>``, ``>=``, ``in``, ``contains``, ``matches`` or ``has``. ``!=`` is stored
+    as a negated ``==``.
+    """
 
     path: str
     operator: str
@@ -163,8 +170,11 @@ def _check_types(condition: Condition, right: str) -> None:
 
 
 def impossible_subject(conditions: Iterable[Condition]) -> str | None:
-    """Return a left-hand side for which no value meets all comparisons with constants."""
-    groups: dict[object, list[Condition]] = {}
+    """Return a left-hand side whose conditions contradict each other, or None if there is none.
+
+    For ``lag < 2`` and ``lag > 5``, it is ``lag``. Only comparisons with constants are considered.
+    """
+    groups: dict[object, list[Condition]] = {}  # by left-hand side
     for each in conditions:
         # A value with ${VARIABLE} or {{placeholder}} in it is not known yet.
         is_constant = not isinstance(each.wanted, _OtherPath) and not re.search(r"[${]\{", str(each.wanted))
@@ -176,7 +186,8 @@ def impossible_subject(conditions: Iterable[Condition]) -> str | None:
 def _can_hold(group: list[Condition]) -> bool:
     """Return True if some value meets all of these conditions.
 
-    It is enough to try the values that they name, the numbers next to those, zero and minus infinity.
+    If any value does, then so does one of a few candidates: a value that they name, a number next to such a value, zero
+    or minus infinity. For ``lag > 2`` and ``lag < 3``, the next float after 2 does.
     """
     values: list[object] = [-math.inf, 0]
     for each in group:
@@ -217,6 +228,7 @@ def _parse_pattern(text: str) -> str:
 
 
 def _parse_value(text: str) -> object:
+    """Parse a right-hand side: another path, JSON, a list such as ``[ok, warm]``, a text in single quotes, or a word."""
     _refuse_stray_characters(text)
     if text.startswith(("$.", "$[")):
         parse_path(text)
@@ -234,6 +246,8 @@ def _parse_value(text: str) -> object:
         return text[1:-1]
     if text in ("True", "False", "None"):
         raise ValueError(f"write true, false or null as JSON does, or '{text}' in quotes for the text")
+    # What is left must be one word, without spaces, quotes or brackets, and not the rest of an operator such as ===.
+    # A placeholder may have spaces in it, so a letter stands in for it.
     if re.search(r"""[\s"'\[\]()]|^[=<>]""", PLACEHOLDER.sub("x", text)):
         raise ValueError(f"write a number, true, false, null, one word, a text in quotes or a list, not {text}")
     if text.endswith(";"):

@@ -85,7 +85,8 @@ def _gunzip(body: bytes, limit: int) -> bytes:
             if len(content) == limit:
                 return bytes(content)
             position += len(piece) - len(member.unused_data)
-        position = following.start() if (following := _NO_PADDING.search(body, position)) else len(body)
+        next_member = _NO_PADDING.search(body, position)
+        position = next_member.start() if next_member else len(body)
     raise zlib.error("too many members")
 
 

@@ -77,12 +77,21 @@ def _parse(line: str, target: UrlTarget, now: float) -> _Cookie | None:
         return None
     attributes = {key.strip().lower(): text.strip() for key, _, text in (part.partition("=") for part in rest)}
     host, domain = target.host.rstrip("."), attributes.get("domain", "").removeprefix(".").lower()
+    # A host may set a cookie only for itself or for a domain above it, and not for a top-level domain such as "com".
     if domain and domain != host and not ("." in domain and _is_in_domain(host, domain)):
         return None
     path = attributes.get("path", "")
-    if not path.startswith("/"):
+    if not path.startswith("/"):  # the default is the request's folder: /shop for /shop/cart?id=1
         path = target.path.partition("?")[0].rpartition("/")[0] or "/"
-    return _Cookie(name, value, domain or host, path, not domain, "secure" in attributes, _expiry(attributes, now))
+    return _Cookie(
+        name=name,
+        value=value,
+        domain=domain or host,
+        path=path,
+        is_host_only=not domain,
+        is_secure="secure" in attributes,
+        expires_at=_expiry(attributes, now),
+    )
 
 
 def _expiry(attributes: dict[str, str], now: float) -> float:

@@ -62,7 +62,12 @@ def prepare_request(request: HttpRequest) -> None:
 class Requester:
     """Sends one configured request from one canary host, and holds what stays the same between attempts.
 
-    Only the origin of ``home_url`` gets the request's headers, login, client certificate and ``addresses``.
+    An *origin* is a host, a port and whether TLS is used. Only the origin of ``home_url`` gets the request's headers,
+    login, client certificate and ``addresses``.
+
+    :meth:`attempt` sends a plain check's one request directly. A step of a journey, and a check with redirects or
+    OAuth2, goes through :meth:`exchange`, whose requests share a ``Session``. Each request returns a ``Trace``, whose
+    ``verdict`` is None unless it has failed.
     """
 
     def __init__(
@@ -79,6 +84,7 @@ class Requester:
         self._home = parse_target(home_url)
         self._endpoint = _endpoint(name, self._home, addresses)
         self._connection = Connection.POOLED if pooled else Connection.FRESH
+        # ``_constant_message`` fills in these three at its first call, and again whenever the login's headers change.
         self._login: dict[str, str] | None = None
         self._message = Message(request.method, home_url, self._home, {})
         self._encode: Callable[[str], bytes] = self._message.encode
@@ -166,7 +172,10 @@ class Requester:
         return take_turn(size * READING_STEPS_PER_BYTE if reads_body else 0)
 
     def _enough_by(self, deadline: float, values: Values) -> IsEnough:
-        """Return the test for a body that may never end. It is called only when more of the body has arrived."""
+        """Return a test of whether enough of a body has been read, since a body may never end.
+
+        The HTTP client calls it from time to time while more of the body arrives, and stops reading at the first True.
+        """
         halfway = (monotonic() + deadline) / 2
 
         async def evaluate(response: Response) -> bool:
@@ -177,7 +186,7 @@ class Requester:
         return evaluate
 
     def _constant_message(self) -> Message:
-        """Return the request of a check, which changes only with the files of its login."""
+        """Return the request with no placeholders filled in. It is cached until the files of its login change."""
         request = self._request
         if (login := secret_headers(request)) != self._login:
             self._message = build_message(request, request.url, self._home, {}).with_headers(login)
@@ -193,7 +202,10 @@ class Requester:
             url = fill_url(request.url, session.values)
             # A URL that was kept from an earlier response may be relative, like a link.
             is_kept = PLACEHOLDER.match(request.url) is not None
-            url, target = resolve_url(session.sent[-1].url, url) if is_kept else (url, split_url(url))
+            if is_kept:
+                url, target = resolve_url(session.sent[-1].url, url)
+            else:
+                target = split_url(url)
             login = secret_headers(request, session.values)
             return build_message(request, url, target, session.values).with_headers(login)
         except ValueError as error:
@@ -246,14 +258,16 @@ class Requester:
         # A body with secrets may go to the home origin, to one that has it already, or from there to its https site.
         is_foreign = origin not in (self._home.origin, message.target.origin)
         is_foreign &= not is_upgrade(message.target, following.target)
-        if body and is_foreign and (body_secrets(body) or without_secrets(body, session.known_secrets) != body):
-            raise Mismatch("bad_redirect", "HTTP {} would send a body with secrets to another origin", status)
+        if body and is_foreign:
+            has_secrets = bool(body_secrets(body)) or without_secrets(body, session.known_secrets) != body
+            if has_secrets:
+                raise Mismatch("bad_redirect", "HTTP {} would send a body with secrets to another origin", status)
         return following
 
     async def _send(self, probe: Probe, message: Message, session: Session, deadline: float) -> Trace:
         """Make one request. Another origin gets only its own cookies."""
         target = message.target
-        address = session.addresses.get(target.origin)
+        address = session.addresses.get(target.origin)  # the server that has answered for this origin before, if any
         endpoint, connection, settings = self._endpoint, self._connection, self._request
         if target.origin == self._home.origin:
             address = address or probe.address
@@ -262,10 +276,11 @@ class Requester:
             settings = self._request.model_copy(update=_WITHOUT_IDENTITY)
             endpoint = _endpoint(self._name, target, ())
             connection = Connection.FRESH
-            if is_upgrade(self._home, target) and (first := session.addresses.get(self._home.origin)):
+            if is_upgrade(self._home, target) and (home_address := session.addresses.get(self._home.origin)):
                 # Stay on the same server, or each address would be tested only for its redirect to https.
-                endpoint = _endpoint(self._name, target, tuple(filter(is_address, self._endpoint.addresses)))
-                same_ip, _ = host_and_port(first, 0)
+                configured_ips = tuple(filter(is_address, self._endpoint.addresses))
+                endpoint = _endpoint(self._name, target, configured_ips)
+                same_ip, _ = host_and_port(home_address, 0)
                 address = format_address(same_ip, target.port)
         message = session.with_cookies(message, time())
         session.sent.append(message)

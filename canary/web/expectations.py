@@ -29,6 +29,7 @@ _MAX_SHOWN_CHARS = 80
 _MAX_MASKED_CHARS = 2000
 _STREAM_TYPE = re.compile(r"(?i)text/event-stream|multipart/x-mixed-replace|application/(x-ndjson|ogg)|audio/|video/")
 _DOCUMENT_TYPE = re.compile(r"(?i)[^;]*[/+](html|xml|json)\s*(;|$)")
+"""The content types of documents, which normally end, such as ``text/html`` or ``application/problem+json``."""
 
 
 class Mismatch(Exception):
@@ -110,8 +111,9 @@ async def verify_response(
 async def is_enough(request: HttpRequest, values: Values, response: Response, search: Search, *, is_late: bool) -> bool:
     """Return True if the rest of a body that has no declared length, and may never end, need not be awaited.
 
-    A page that stalls half way is not healthy. So without an expectation of the body this holds only for streams, and
-    a document counts as endless only if it still grows when half of the timeout is over (``is_late``).
+    A page that stalls half way is not healthy, so the rest is normally awaited. If nothing is expected of the body,
+    reading stops early only for a stream, such as video. Otherwise it stops once the start of the body meets the
+    expectations. For HTML, XML or JSON it also takes ``is_late``: the body still grows after half of the timeout.
     """
     if request.follow and response.status in REDIRECTS and "location" in response.headers:
         return True

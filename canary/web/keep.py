@@ -100,6 +100,11 @@ async def extract(
 
 
 def _first_group(match: Match[str], *, is_markup: bool) -> str:
-    """Return the first group that matched, or the whole match. In HTML, ``&amp;`` is read as a browser would."""
-    value = next((group for group in match.groups if group is not None), "" if match.groups else match.whole)
+    """Return the first group that matched, or the whole match if the pattern has no groups.
+
+    In HTML and XML, a reference such as ``&amp;`` is read as a browser would.
+    """
+    value = match.whole
+    if match.groups:
+        value = next((group for group in match.groups if group is not None), "")
     return _CHARACTER_REFERENCE.sub(lambda reference: html.unescape(reference[0]), value) if is_markup else value

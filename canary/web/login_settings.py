@@ -47,11 +47,14 @@ class LoginSettings(BaseModel):
 
     @model_validator(mode="after")
     def _check_login(self) -> Self:
-        if (self.username is None) != (self.password is None and self.password_file is None):
+        has_username = self.username is not None
+        has_password = self.password is not None or self.password_file is not None
+        if has_username != has_password:
             raise ValueError("username and password_file belong together, or username and password: ${NAME}")
         logins = [name for name in LOGIN_SETTINGS if name != "username" and getattr(self, name) is not None]
         if len(logins) > 1:
             raise ValueError(f"the header authorization is set twice; keep {logins[0]} or {logins[1]}")
+        # Each login sets the header Authorization. No header may come from two of headers, header_files and the login.
         names = [*{name.lower() for name in self.headers}, *map(str.lower, self.header_files)]
         names += ["authorization" for _ in logins]
         if twice := next((name for name in names if names.count(name) > 1), None):

@@ -12,10 +12,14 @@ REDIRECTS = frozenset({301, 302, 303, 307, 308})
 MAX_URL_CHARS = 16 * 1024
 
 _HOST = re.compile(r"(?=.{1,254}\Z)(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?|[0-9a-f.]*:[0-9a-f:.]+", re.ASCII)
+"""A host name or IPv4 address of at most 254 characters, with at most 63 between dots, or else an IPv6 address."""
 
 
 def resolve_url(base: str, reference: str, encoding: str = "utf-8") -> tuple[str, UrlTarget]:
-    """Return the URL that a response names, and its parts. Raises ``ValueError`` if it cannot be requested."""
+    """Return the URL that a response names, and its parts. Raises ``ValueError`` if it cannot be requested.
+
+    ``reference`` may be relative to ``base``. ``encoding`` turns it back into the bytes that the server has sent.
+    """
     if len(reference) > MAX_URL_CHARS:
         raise ValueError(f"the URL has more than {MAX_URL_CHARS} characters")
     try:
@@ -42,6 +46,7 @@ def redirected(message: Message, status: int, location: str) -> Message:
     parts = urlsplit(url)  # punctuation stays as the server wrote it, since a signature may cover the exact text
     path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
     target = replace(target, path=quote(path, safe=string.punctuation))
+    # 303 turns any other method than HEAD into a GET without a body, and 301 and 302 do so only with POST.
     if (status == 303 and message.method not in ("GET", "HEAD")) or (status < 303 and message.method == "POST"):
         headers = {name: value for name, value in message.headers.items() if not name.lower().startswith("content-")}
         return Message("GET", url, target, headers)

@@ -52,7 +52,11 @@ def _with_decoded(encoded: list[str]) -> list[str]:
 
 def _parameters(query: str) -> list[tuple[str, str]]:
     """Split a query string or form into names and undecoded values. A part without ``=`` is a value."""
-    return [(part.partition("=")[0] if "=" in part else "", part.split("=", 1)[-1]) for part in query.split("&")]
+    parameters = []
+    for part in query.split("&"):
+        name, equals, value = part.partition("=")
+        parameters.append((name, value) if equals else ("", part))
+    return parameters
 
 
 def possibly_secret(pairs: Iterable[tuple[str, str]]) -> list[str]:
@@ -62,4 +66,6 @@ def possibly_secret(pairs: Iterable[tuple[str, str]]) -> list[str]:
 
 def _credentials(value: str) -> list[str]:
     """Return the secret parts of a header value such as ``Bearer TOKEN`` or ``session=ID; theme=dark``."""
-    return [*value.split(None, 1)[1:], *re.findall(r'="?([^;,\s"=]+)', value)]
+    after_first_word = value.split(maxsplit=1)[1:]
+    after_equals_signs = re.findall(r'="?([^;,\s"=]+)', value)
+    return [*after_first_word, *after_equals_signs]

@@ -44,6 +44,7 @@ class Session:
         """Return all that may be secret in the requests so far, and in the cookies."""
         known = [*self.known_secrets, *possibly_secret(self.cookies.pairs())]
         found = [*known, *(secret for message in self.sent for secret in http_secrets(message, ()))]
+        # This replaces with "?" what is not valid Unicode, such as the raw bytes of a cookie in a sent header.
         return [secret.encode(errors="replace").decode() for secret in dict.fromkeys(found)]
 
 

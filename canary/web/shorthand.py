@@ -13,7 +13,9 @@ WRITE_SUCCESS_STATUSES = (200, 201, 202, 204)
 
 _STANDARD_STATUS = re.compile(r"20[0-8]|30[0-8]|4[0-2][0-9]|431|451|50[0-9]|51[01]")
 _COMPARISON = re.compile(r"\s*(?:[<>]=?|[=!]=)\s*-?\d+(?:\.\d+)?\s*")
+"""A text such as ``< 2.5``, which was probably meant for ``require``."""
 _JSON_START = re.compile(r"""\s*(?:\[\s*)?\{\s*["'“”„‘«]""")
+"""The start of a text that was meant to be JSON: ``{"`` or ``[{"``, with any kind of quote."""
 
 
 def expand_request(written: dict[str, Any]) -> dict[str, Any]:
@@ -81,8 +83,8 @@ def _expand_expect(settings: dict[str, Any], expect: Any) -> None:
             f'expect takes a status (200), a text of the body in quotes ("{example}") or JSON values ({{up: {example}}})'
         )
     statuses = [value for value in values if isinstance(value, int)]
-    # A number is always a status. Texts can be too, unless the check sets its status separately: a range such as "2xx"
-    # always, and "200" if the list has no ordinary text.
+    # A number is always a status. If the check does not set its status separately, some texts are statuses too. A range
+    # such as "2xx" is one. So is "200", except beside an ordinary text: in ["200", "ok"], both are texts of the body.
     if "expect_status" not in settings:
         statuses = [value for value in values if isinstance(value, int) or is_status_range(value)]
         if all(value in statuses or is_quoted_status(value) for value in values):

@@ -10,6 +10,7 @@ ALL = frozenset(range(100, 1000))
 """Statuses above 599 are not standard, but some sites send them."""
 
 _FORM = re.compile(r"(?:([1-9])xx|([1-9]\d\d) ?- ?([1-9]\d\d)|(<=|>=|<|>|!=|==|) ?([1-9]\d\d))", re.ASCII)
+"""The three forms of an entry: ``2xx``, ``200-299``, and one code with or without an operator, as in ``< 400``."""
 _REMEDY = 'write a status such as 200, 2xx, 200-299, "< 400" or any, or a list of these'
 
 
@@ -43,16 +44,23 @@ def is_status_range(text: str) -> bool:
     numbers = [int(number) for number in re.findall(r"\d+", text)]
     # A range across several hundreds must start at a round number from 200 up, or end in 99. Others, such as 100-200
     # and 250-500, are more likely prices or sizes.
-    if len(numbers) == 2 and numbers[0] // 100 != numbers[1] // 100 and (numbers[0] < 200 or numbers[0] % 100):
-        return numbers[1] % 100 == 99 and numbers[1] < 600
+    if len(numbers) == 2:
+        first, last = numbers
+        spans_several_hundreds = first // 100 != last // 100
+        has_round_start = first >= 200 and first % 100 == 0
+        if spans_several_hundreds and not has_round_start:
+            return last % 100 == 99 and last < 600
     return max(numbers) <= 600
 
 
 def _normalize(written: Any) -> tuple[int | str, ...]:
+    """Return the entries of one status, a list, or a text with commas: ``"200, 3XX"`` becomes ``(200, "3xx")``."""
     entries = written.split(",") if isinstance(written, str) else written
     statuses: list[int | str] = []
     for entry in entries if isinstance(entries, list | tuple) else [entries]:
-        text = " ".join(str(int(entry) if isinstance(entry, float) and entry.is_integer() else entry).lower().split())
+        is_whole_float = isinstance(entry, float) and entry.is_integer()  # 200.0 means 200
+        as_written = str(int(entry) if is_whole_float else entry)
+        text = " ".join(as_written.lower().split())
         if not _codes(text):
             raise ValueError(f"{_REMEDY}, not {text or 'nothing'}")
         statuses.append(int(text) if text.isdigit() else text)

@@ -31,6 +31,7 @@ UUID = "uuid"
 """The placeholder that every run fills with a new random id."""
 
 _PATH_IN_PLACEHOLDER = re.compile(rf"\{{\{{ *({NAME})[.\[]")
+"""The start of a mistaken placeholder, such as ``{{cart.id}}`` or ``{{items[0]}}``."""
 _TEMPLATED = {"url", "headers", "body", "form", "require", "token", "username", "password"} | {
     name for name in HttpRequest.model_fields if name.startswith(("expect_", "lacks"))
 }
@@ -41,7 +42,9 @@ _SETTING_GROUPS = (LOGIN_SETTINGS, ("proxy", "proxy_password_file"), ("certifica
 def _validate_step_url(url: str) -> str:
     if url.startswith("/") or PLACEHOLDER.match(url):
         return url
-    if PLACEHOLDER.search(re.split(r"[/?#]", url.partition("://")[2])[0]):
+    _, _, after_scheme = url.partition("://")
+    host = re.split(r"[/?#]", after_scheme)[0]
+    if PLACEHOLDER.search(host):
         raise ValueError('a kept value cannot be part of the host; keep the whole URL and write "{{name}}"')
     return validate_url(url)
 
@@ -83,11 +86,12 @@ class Step(HttpRequest):
 
         When the step is read back, it then inherits the same settings from its journey as before.
         """
-        values, shared = serialize(self), ClientSettings.model_fields
-        own = {name: getattr(self, name) for name in shared if name in self.model_fields_set}
-        if info.exclude_defaults:
-            values |= {name: value for name, value in own.items() if value == shared[name].default}
-        return {name: value for name, value in values.items() if name in own or name not in shared}
+        values = serialize(self)
+        inheritable = ClientSettings.model_fields
+        set_by_step = {name: getattr(self, name) for name in inheritable if name in self.model_fields_set}
+        if info.exclude_defaults:  # put back those that ``serialize`` has left out
+            values |= {name: value for name, value in set_by_step.items() if value == inheritable[name].default}
+        return {name: value for name, value in values.items() if name in set_by_step or name not in inheritable}
 
     def placeholders(self) -> set[str]:
         """Return the names of the values that the step uses."""
@@ -99,22 +103,25 @@ class Step(HttpRequest):
 
     def within(self, journey: ClientSettings, url: str) -> "Step":
         """Return the step with this URL, and with the journey's settings where it has none of its own."""
-        own = set(self.model_fields_set)
+        own_settings = set(self.model_fields_set)
         if self.has_login:
-            own.update(LOGIN_SETTINGS)
+            own_settings.update(LOGIN_SETTINGS)
         for group in _SETTING_GROUPS:
-            if not own.isdisjoint(group):
-                own.update(group)
-        update = {name: getattr(journey, name) for name in ClientSettings.model_fields if name not in own}
+            if not own_settings.isdisjoint(group):
+                own_settings.update(group)
+        update = {name: getattr(journey, name) for name in ClientSettings.model_fields if name not in own_settings}
         if self.expects_redirect:
             update.pop("follow", None)
-        own_names = {name.lower() for name in (*self.headers, *self.header_files)}
+
+        # Headers are inherited one by one.
+        own_headers = {name.lower() for name in (*self.headers, *self.header_files)}
         # A step with its own login must not get the journey's Authorization header either.
-        if own.issuperset(LOGIN_SETTINGS):
-            own_names.add("authorization")
-        for name in ("headers", "header_files"):
-            shared = {key: value for key, value in getattr(journey, name).items() if key.lower() not in own_names}
-            update[name] = shared | getattr(self, name)
+        if own_settings.issuperset(LOGIN_SETTINGS):
+            own_headers.add("authorization")
+        for setting in ("headers", "header_files"):
+            of_journey = getattr(journey, setting)
+            inherited = {name: value for name, value in of_journey.items() if name.lower() not in own_headers}
+            update[setting] = inherited | getattr(self, setting)
         return self.model_copy(update=update | {"url": url})
 
 

@@ -12,6 +12,7 @@ from urllib.parse import quote
 NAME = r"[A-Za-z_][A-Za-z0-9_-]*"
 PLACEHOLDER = re.compile(rf"\{{\{{ *({NAME}) *\}}\}}")
 _JSON_PART = re.compile(rf'"(?:[^"\\]|\\.)*"(\s*:)?|{PLACEHOLDER.pattern}')
+"""A JSON string, with the colon after it if it is a key, or else a placeholder outside any string."""
 
 Values = Mapping[str, object]
 """Kept values by name. Those from JSON have their JSON type."""
@@ -27,7 +28,12 @@ def fill(template: str, values: Values, escape: Callable[[str], str] = str) -> s
     """Replace the placeholders in one pass, so that a value is never read as a template."""
     if not values:
         return template
-    return PLACEHOLDER.sub(lambda name: escape(as_text(values[name[1]])) if name[1] in values else name[0], template)
+
+    def replace(placeholder: re.Match[str]) -> str:
+        name = placeholder[1]
+        return escape(as_text(values[name])) if name in values else placeholder[0]
+
+    return PLACEHOLDER.sub(replace, template)
 
 
 def fill_url(template: str, values: Values) -> str:
@@ -51,14 +57,17 @@ def fill_header(template: str, values: Values) -> str:
 
 
 def fill_json(template: str, values: Values) -> str:
-    """Fill a JSON text. A placeholder that is a whole value keeps its type; within a string it is escaped."""
+    """Fill a JSON text. A placeholder that is a whole value keeps its type; within a string it is escaped.
+
+    If ``id`` is the number 7, both ``{{id}}`` and ``"{{id}}"`` become ``7``, and ``"cart {{id}}"`` becomes ``"cart 7"``.
+    """
 
     def replace(part: re.Match[str]) -> str:
         # Group 1 is the colon after an object's key. A key must stay a string, whatever the type of the kept value.
         whole = None if part[1] else PLACEHOLDER.fullmatch(part[0].strip('"'))
         if whole and whole[1] in values:
             return json.dumps(values[whole[1]])
-        return fill(part[0], values, lambda text: json.dumps(text)[1:-1])
+        return fill(part[0], values, lambda text: json.dumps(text)[1:-1])  # escaped, without the quotes around it
 
     return _JSON_PART.sub(replace, template) if values else template
 

@@ -20,9 +20,12 @@ _MARKUP_START = re.compile(r"\s*<[!?a-zA-Z]")
 _HIDDEN = re.compile(
     r"(?is)<!--.*?(?:-->|\Z)|<(script|style|svg|template|noscript)\b.*?(?:</\1\s*>|\Z)|<!\[CDATA\[|\]\]>"
 )
+"""Comments, elements such as scripts with their contents, and the markers of CDATA. The body may end within one."""
 _TAG = re.compile(r"<(?:/?([a-zA-Z][\w:-]*)|[!?])[^>]*(?:>|\Z)")
+"""An opening or closing tag, whose name is group 1, or a declaration such as ``<!DOCTYPE html>``."""
 _INLINE_TAGS = frozenset({"a", "b", "code", "em", "i", "small", "strong", "u"})
 _JSON_ESCAPES = re.compile(r"\\\\|(?:\\u[0-9a-fA-F]{4})+")
+"""A run of numeric escapes. An escaped backslash is matched too, so that it is not taken for the start of one."""
 _TOKEN_CHARS = f"{string.ascii_letters}{string.digits}+/=_.%-"
 
 
@@ -42,8 +45,12 @@ def visible_text(body: bytes, content_type: str) -> str:
 
 def _strip_markup(text: str) -> str:
     """Return the text between the tags. An error page often repeats its title as a heading, so repeats are dropped."""
-    blocks = _TAG.sub(lambda tag: "" if (tag[1] or "").lower() in _INLINE_TAGS else "\0", _HIDDEN.sub("", text))
-    return " ".join(dict.fromkeys(filter(None, (" ".join(block.split()) for block in blocks.split("\0")))))
+    shown = _HIDDEN.sub("", text)
+    # An inline tag such as <b> is just removed. Any other ends a block of text, which a NUL character marks.
+    marked = _TAG.sub(lambda tag: "" if (tag[1] or "").lower() in _INLINE_TAGS else "\0", shown)
+    blocks = (" ".join(block.split()) for block in marked.split("\0"))
+    distinct_blocks = dict.fromkeys(block for block in blocks if block)
+    return " ".join(distinct_blocks)
 
 
 def _start_of(text: str) -> str:
