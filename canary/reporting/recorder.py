@@ -108,10 +108,10 @@ class Recorder:
     def record(self, result: ProbeResult) -> str | None:
         """Count the result. If it is discarded because this host stalled or is at fault, return the reason."""
         verdict, trace = result.verdict, result.trace
-        if verdict.outcome is not Outcome.SUCCESS and (doubt := self._doubt(result)):
-            if result.level is Level.ATTEMPT:
-                self.unobserved(result.cell, result.intended, doubt)
-            return doubt
+        if verdict.outcome is not Outcome.SUCCESS and (discard_reason := self._discard_reason(result)):
+            if result.level is Level.ATTEMPT:  # only a planned probe counts as unobserved, and not a retry
+                self.unobserved(result.cell, result.intended, discard_reason)
+            return discard_reason
         path = self.path(result)
         counter, stats = self._counters_for(result, path)
         if verdict.outcome is Outcome.SUCCESS:
@@ -136,19 +136,19 @@ class Recorder:
         self._request_self_check(result)
         return None
 
-    def _doubt(self, result: ProbeResult) -> str | None:
+    def _discard_reason(self, result: ProbeResult) -> str | None:
         """Return why a failure may be this host's own fault, or None if it counts against the service."""
         verdict, trace = result.verdict, result.trace
         stalls = self._lag_ticker.stalls(trace.ended)
         is_timeout = trace.has_timed_out or verdict.reason in TIMEOUT_REASONS
         if is_check(result.cell.operation):
-            return self._doubt_of_check(result, stalls, is_timeout=is_timeout)
+            return self._discard_reason_of_check(result, stalls, is_timeout=is_timeout)
         # Whose fault it is that a table refuses the access key is decided earlier, in canary.dynamodb.rejections.
         if verdict.outcome.is_bad and stalls.explains_failure(result.intended, trace.ended, is_timeout=is_timeout):
             return HOST_LAG
         return verdict.reason if verdict.reason in HOST_FAULTS else None
 
-    def _doubt_of_check(self, result: ProbeResult, stalls: StallLog, *, is_timeout: bool) -> str | None:
+    def _discard_reason_of_check(self, result: ProbeResult, stalls: StallLog, *, is_timeout: bool) -> str | None:
         verdict = result.verdict
         if verdict.reason in OWN_FAULTS or verdict.reason == STILL_RUNNING:
             return verdict.reason
@@ -202,9 +202,8 @@ class Recorder:
         trace = result.trace
         if is_check(result.cell.operation):
             return self._paths.path_of_check(result.cell.endpoint, trace.address, trace.headers, result.at)
-        several = not result.one_partition
-        path = self._paths.path(trace.address, trace.headers, None if several else result.partition)
-        if not several or result.verdict.outcome.is_bad:
+        path = self._paths.path(trace.address, trace.headers, result.partition if result.one_partition else None)
+        if result.one_partition or result.verdict.outcome.is_bad:
             return path
         return msgspec.structs.replace(path, node=None, node_zone=None, partition=None)
 

@@ -75,6 +75,7 @@ class Reporter:
                 await transport.close()
 
     async def _flush(self) -> None:
+        """Move the counts into the spool once a second, and on request, but then ``MIN_FLUSH_GAP_SECONDS`` apart."""
         next_urgent_at = -math.inf
         next_second = monotonic()
         while True:
@@ -83,7 +84,7 @@ class Reporter:
                     await self._flush_requested.wait()
                 await asyncio.sleep(max(0.0, next_urgent_at - monotonic()))
                 next_urgent_at = monotonic() + MIN_FLUSH_GAP_SECONDS
-            except TimeoutError:
+            except TimeoutError:  # the second is over without a request
                 next_second = max(next_second + 1.0, monotonic())
             self._flush_requested.clear()
             self._spool.add(self._counts.flush(), self._health(), self._clock.wall())
@@ -102,8 +103,10 @@ class Reporter:
             if batch is None and self._spool.streams[stream].healthy:
                 await self._wait(stream)
                 continue
+            # Without a batch here, the collector is down. It gets no new results until a readiness probe succeeds.
             result = await transport.offer(batch) if batch else await self._probe(transport)
-            if self._apply_result(stream, result):
+            is_collector_up = self._apply_result(stream, result)
+            if is_collector_up:
                 failures = 0
                 if result is SendResult.REFUSED:
                     await asyncio.sleep(PAUSE_AFTER_REFUSAL_SECONDS)

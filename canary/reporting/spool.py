@@ -46,8 +46,9 @@ IN_DOUBT = "in_doubt"
 class _Offer:
     """A batch that is assigned to a stream and not yet acknowledged.
 
-    ``doubtful`` means that the collector may have stored it. ``given_up`` means that its results have been reported as
-    unobserved. ``in_flight`` means that it is being sent now.
+    ``bound`` is the batch with its encoding, and ``since`` is when it was assigned. ``doubtful`` means that the
+    collector may have stored it. ``given_up`` means that its results have been reported as unobserved. ``in_flight``
+    means that it is being sent now.
     """
 
     bound: BoundBatch
@@ -79,7 +80,10 @@ class Stream:
 
 
 class Spool:
-    """One host's queue during one process run. ``streams`` are the collectors' names, the preferred one first."""
+    """One host's queue during one process run. ``streams`` are the collectors' names, the preferred one first.
+
+    The public methods name a stream by its index in that order. Times are UTC.
+    """
 
     def __init__(
         self,
@@ -274,8 +278,8 @@ class Spool:
         Its results are queued again as a count of unobserved probes. The emptied batch stays in its stream, so that the
         stream's sequence numbers have no gap.
         """
-        others = any(stream.healthy for stream in self.streams if stream is not state)
-        if state.healthy or offer.given_up or not others or now - offer.since <= self._doubt_seconds:
+        is_another_healthy = any(stream.healthy for stream in self.streams if stream is not state)
+        if state.healthy or offer.given_up or not is_another_healthy or now - offer.since <= self._doubt_seconds:
             return
         offer.given_up = True
         self._report_lost(offer.bound.batch, now)

@@ -7,6 +7,10 @@ A host's folder holds:
 * ``bound-BOOT``, one *slot* for each collector and process run (``BOOT`` is the run's id). A slot holds the batch that
   is being sent to that collector, and is written before the batch is sent.
 
+Results pass through four calls. ``put`` appends them to the queue. ``take`` returns the oldest entries, but changes
+nothing on disk. ``bind`` writes the batch that was made of them to its slot, and only then deletes the used segments.
+``settle`` empties the slot once the batch needs no more sending.
+
 A slot stores the batch and the queue's read position in one record, so a kill -9 between any two writes neither loses
 nor duplicates results. Without ``fsync``, a power failure may lose or duplicate the last half minute. If a write fails,
 it is reported as a trouble, and results wait in memory, up to a limit.
@@ -98,6 +102,7 @@ class DiskStorage:
         self._taken_upto = 0
         """The number of the last entry that ``take`` returned. ``bind`` then moves ``_batched_upto`` there."""
         self._put_at = 0.0
+        """The UTC time of the latest ``put``."""
         self._saved_until = 0.0
         """The UTC time up to which the newest slot says that all results are saved."""
         self.last_at: float | None = None
@@ -281,17 +286,23 @@ class DiskStorage:
         """
         del now  # a batch may be built long after its results
         self._batched_upto = max(self._batched_upto, self._taken_upto)
-        replaced = self._slot_by_boot.get(instead_of) if instead_of else None
+        old_boot = instead_of
+        old_slot = self._slot_by_boot.get(old_boot) if old_boot else None
         self._slot_serial += 1
         # A crash would lose the entries in memory, so the time up to which all is saved advances only without them.
         if not self._memory:
             self._saved_until = self._put_at
-        replaced_serial = replaced.record.serial if replaced else 0
-        slot = Slot(bound.stream, self._slot_serial, self._batched_upto, self._saved_until, bound.body, replaced_serial)
+        slot = Slot(
+            stream=bound.stream,
+            serial=self._slot_serial,
+            upto=self._batched_upto,
+            at=self._saved_until,
+            body=bound.body,
+            instead_of=old_slot.record.serial if old_slot else 0,  # serials start at 1, so 0 names no record
+        )
         self._write_slot(bound.batch.boot, slot)
-        if replaced and instead_of:
-            emptied = Slot(replaced.record.stream, replaced_serial, self._batched_upto, self._saved_until)
-            self._write_slot(instead_of, emptied)
+        if old_slot and old_boot:
+            self._write_slot(old_boot, self._emptied(old_slot.record, saved_until=self._saved_until))
         while self._segments and self._segments[0].last_entry <= self._batched_upto:
             if len(self._segments) == 1:
                 self._close_tail()
@@ -306,8 +317,11 @@ class DiskStorage:
                 (self._folder / f"bound-{boot}").unlink()
                 self._sync_names(self._folder)
             return
-        slot = known.record
-        self._write_slot(boot, Slot(slot.stream, slot.serial, self._batched_upto, slot.at))
+        self._write_slot(boot, self._emptied(known.record, saved_until=known.record.at))
+
+    def _emptied(self, slot: Slot, *, saved_until: float) -> Slot:
+        """Return a slot's record without its batch, and with the queue's present read position."""
+        return Slot(stream=slot.stream, serial=slot.serial, upto=self._batched_upto, at=saved_until, body=b"")
 
     def _write_slot(self, boot: str, slot: Slot) -> None:
         try:
@@ -340,7 +354,7 @@ class DiskStorage:
         times = [slot.at for slot in intact.values()]
         replaced_serials = {slot.instead_of for slot in intact.values() if slot.instead_of}
         for path in sorted(intact, key=lambda path: intact[path].serial):
-            if intact[path].serial in replaced_serials:
+            if intact[path].serial in replaced_serials:  # its batch was moved, and a crash came before it was emptied
                 continue
             bound = _bound(intact[path])
             # ``settle`` finds a slot by its batch's boot id, and so could never delete a file with another name.
@@ -356,8 +370,9 @@ class DiskStorage:
     def _start_slots(self, done: list[Path]) -> None:
         """Save the queue's read position in a slot of its own, then delete the finished slots that held it."""
         if self.last_at is not None:
+            position = Slot(stream="", serial=self._slot_serial, upto=self._batched_upto, at=self.last_at, body=b"")
             with replacing(self._folder / POSITION_SLOT, durable=self._is_durable) as file:
-                _write_all(file.fileno(), pack_slot(Slot("", self._slot_serial, self._batched_upto, self.last_at)), 0)
+                _write_all(file.fileno(), pack_slot(position), 0)
         for path in done:
             if path.name != POSITION_SLOT:
                 path.unlink()
@@ -367,6 +382,7 @@ class DiskStorage:
         paths = {int(path.name.removeprefix("queue-")): path for path in self._folder.glob("queue-*")}
         contents = {number: list(frames(path.read_bytes())) for number, path in paths.items()}
         self._last_segment = max(paths, default=0)
+        # A full spool records which segment it drops before it deletes the file, so a crash may have left that behind.
         dropped_segments = {frame.drops for records in contents.values() for _, frame in records}
         times: list[float] = []
         for number in sorted(paths):

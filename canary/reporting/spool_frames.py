@@ -13,6 +13,7 @@ import msgspec
 from canary.reporting.counts import BatchContent
 
 _HEAD = struct.Struct("<IIQdI")
+"""A record's header: the payload's length, the checksum, and the ``number``, ``at`` and ``drops`` of ``SpoolRecord``."""
 HEAD_BYTES = _HEAD.size
 _LENGTH_AND_CHECKSUM = struct.Struct("<II")
 """The first two fields of the header. The checksum covers everything after them."""
@@ -41,8 +42,9 @@ class Slot(msgspec.Struct, frozen=True, array_like=True):
     """The on-disk record of the batch that is being sent to one collector, which ``stream`` names.
 
     ``body`` is the encoded batch, and is empty once the batch needs no more sending. All queue entries numbered up to
-    ``upto`` have been put into batches. ``serial`` numbers these records. If the batch was moved here from another
-    collector, ``instead_of`` is the serial of the record that this one replaces.
+    ``upto`` have been put into batches, and all results up to the UTC time ``at`` are saved. ``serial`` numbers these
+    records from 1. If the batch was moved here from another collector, ``instead_of`` is the serial of the record that
+    this one replaces; otherwise it is 0.
     """
 
     stream: str

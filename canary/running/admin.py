@@ -43,6 +43,7 @@ class AdminListener:
         read = Token("canary.read_token_file", config.read_token_file)
         self._access = AccessPolicy(admin, read, public=("/ready", "/echo"))
         self._access.load()
+        # If there is an admin token, even listing the faults takes that token, and not the one for reading.
         self._fault_access = AccessPolicy(admin, admin if admin.file else read)
         self._not_ready_reason = not_ready_reason
         self._is_private = is_private
@@ -77,7 +78,10 @@ class AdminListener:
         return web.json_response({"error": text}, status=status)
 
     def _may_see_names(self, request: web.Request) -> bool:
-        """Return whether a reader may learn what is monitored. A private console's canary may have no read token."""
+        """Return whether the response may name what is monitored.
+
+        If the console is private, that takes a valid token, even where the request itself was let in without one.
+        """
         if not self._is_private():
             return True
         token = presented_token(request)

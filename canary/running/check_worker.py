@@ -2,6 +2,10 @@
 
 A planned probe that gives no usable result is recorded as unobserved. Retries, after a failure here or at another
 location, are recorded at the level ``confirm``: they are evidence for alarms, but do not count towards availability.
+
+An ``OpenLoop`` starts the planned probes, and a ``RetrySender`` the retries. Both go through ``_start``, which makes a
+task for the probe. Its result goes to the recorder, and then to the ``RetrySender``, which plans the next retries. A
+probe's ``tick`` holds its intended start, and names its check as ``tick.cell.endpoint``.
 """
 
 import asyncio
@@ -78,6 +82,7 @@ class CheckWorker:
         self._slots: ProbeSlots[asyncio.Task[None]] = ProbeSlots(self._capacity())
         self._shortage = FileShortages()
         self._extra_number = itertools.count()
+        """Numbers the ticks of retries. A tick's number selects the address in rotation, unless the retry names one."""
         self._group = asyncio.TaskGroup()
         self._open_loop: OpenLoop[tuple[Tick, _RunningCheck]] | None = None
 
@@ -85,7 +90,8 @@ class CheckWorker:
         """Probe until cancelled, beginning with the first probes of new checks."""
         async with self._group:
             schedules = self._start_schedules(monotonic())
-            self._retries.start({name: at for each in schedules for name, at in each.last_ticks().items()})
+            last_ticks = {name: at for schedule in schedules for name, at in schedule.last_ticks().items()}
+            self._retries.start(last_ticks)
             self._group.create_task(keep_running(f"retries of {self._host.name}", self._retries.run))
             self._group.create_task(keep_running(f"connections of {self._host.name}", self._refresh))
 
@@ -253,14 +259,15 @@ class CheckWorker:
             request_summary=(trace.failed_step or check.request_summary) if is_reported else None,
             timeout_seconds=timeout_seconds,
         )
-        if running.in_flight and trace.verdict is None and self._checks.get(check.name) is running:
+        is_success = trace.verdict is None
+        if running.in_flight and is_success and self._checks.get(check.name) is running:
             await self._wait_for_probes_between(running, result)
-        doubt = self._recorder.record(result)
+        discard_reason = self._recorder.record(result)  # set if this host may have caused the failure itself
         # If a reload has changed or removed the check meanwhile, this result must not steer its retries.
         if self._checks.get(check.name) is not running:
             return
-        if doubt:
-            self._retries.record_no_result(check.name, level, address, doubt)
+        if discard_reason:
+            self._retries.record_no_result(check.name, level, address, discard_reason)
         else:
             self._retries.record_result(result, address)
 

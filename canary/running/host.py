@@ -108,6 +108,7 @@ class CanaryHost:
             stood_still=ticker.stood_still,
         )
         self.on_table_failure: Callable[[ConfirmationRequest, Confirmer], None] | None = None
+        """Repeats another zone's failed probe of a table. It is set only while this host probes tables."""
 
     async def run(self) -> None:
         """Run the checks and deliver all results until cancelled."""
@@ -138,7 +139,10 @@ class CanaryHost:
         is_for_check = is_check(request.operation)
         if not is_for_check and self.on_table_failure:
             self.on_table_failure(request, self.confirmer)
-        elif (confirmation := self.confirmer.accept(request, (), monotonic())) and is_for_check:
+            return
+        # The confirmer counts every request, also one for a table that is not being probed now.
+        confirmation = self.confirmer.accept(request, keys=(), at=monotonic())
+        if confirmation and is_for_check:
             self._checks.confirm(request.endpoint, confirmation.address)
 
     def close(self) -> None:

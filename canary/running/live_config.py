@@ -45,15 +45,17 @@ class LiveConfig:
             if self._follower is None:
                 self.current = config
                 return
-            self._follower[0].call_soon_threadsafe(self._apply, config, applied)
+            canary_loop, _ = self._follower
+            canary_loop.call_soon_threadsafe(self._apply, config, applied)
         await asyncio.wrap_future(applied)
 
     def _apply(self, config: CanaryConfig, applied: Future[None]) -> None:
-        if not applied.set_running_or_notify_cancel():
+        if not applied.set_running_or_notify_cancel():  # ``change`` has been cancelled meanwhile
             return
         try:
             if self._follower is not None:
-                self._follower[1](config)
+                _, apply = self._follower
+                apply(config)
         except Exception as error:  # noqa: BLE001 -- raised in change()
             applied.set_exception(error)
         else:

@@ -63,6 +63,7 @@ async def run(
     """
     live = config if isinstance(config, LiveConfig) else LiveConfig(config)
     ports, metrics = ports or Ports(), Metrics(CollectorRegistry())
+    # These two functions share ``report`` and ``running``, which are first set below, before either can be called.
     report: CanaryReport
 
     def apply(changed: CanaryConfig) -> None:
@@ -95,7 +96,8 @@ async def run(
             faults=ports.faults,
         )
         with contextlib.closing(Zone(config, zone, surroundings)) as running:
-            names, listening = frozenset(host.host.name for host in running.hosts), asyncio.Event()
+            names = frozenset(host.host.name for host in running.hosts)
+            listening = asyncio.Event()
             admin = AdminListener(
                 ports.faults,
                 names,

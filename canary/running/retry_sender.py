@@ -33,16 +33,23 @@ class RetrySender:
         self._journal = RetryJournal(self._path("retries.jsonl"))
         self._wakeup, self._wakeup_at = asyncio.Event(), math.inf
         self._clock_offset = -math.inf
+        """UTC minus the monotonic time, at the latest result. It falls if the system clock is set back."""
 
     def start(self, last_ticks: Mapping[str, float]) -> None:
-        """Take over the retries that the previous run owed, and probe the new checks and those that only read.
+        """Take over the retries that the previous run owed, and ask for a first probe of the checks that need one.
 
-        A check that writes is probed if its last planned probe, which was due at ``last_ticks``, has no result.
+        New checks need one, and so do all that only read. A restart must not add writes, so a known check that writes
+        is probed only if its stored state shows that it has missed a planned probe. ``last_ticks`` has, for each check,
+        the monotonic time at which its latest planned probe was due.
         """
-        now, unwatched = monotonic(), {check.name for check in self._config.checks if not check.may_write}
+        now = monotonic()
+        unwatched = {check.name for check in self._config.checks if not check.may_write}
+        # A stored state has times on the previous run's monotonic clock. Adding ``shift`` converts them to this run's.
         for name, state, shift in self._journal.read(last_ticks, now, self._clock.wall(now)):
             self.policies.resume(name, state, shift, now)
-            if state.result_at + shift < last_ticks[name] - CLOCK_MARGIN_SECONDS:
+            last_result_at = state.result_at + shift
+            has_missed_planned_probe = last_result_at < last_ticks[name] - CLOCK_MARGIN_SECONDS
+            if has_missed_planned_probe:
                 unwatched.add(name)
         self._probe_new_checks(unwatched)
 
@@ -52,12 +59,14 @@ class RetrySender:
         self.policies = CheckRetries(config)
         self._config = config
         self.policies.continue_from(previous, unchanged, monotonic())
-        self._probe_new_checks(
-            {check.name for check in config.checks if not (check.name in unchanged or check.may_write)}
-        )
+        changed = [check for check in config.checks if check.name not in unchanged]
+        self._probe_new_checks(unwatched={check.name for check in changed if not check.may_write})
 
     def _probe_new_checks(self, unwatched: set[str]) -> None:
-        """Probe the checks that differ from the recorded ones, and then the ``unwatched`` ones."""
+        """Probe the checks that are new or changed since ``checks.json`` was written, and then the ``unwatched`` ones.
+
+        Those are the other checks that may lack a recent result.
+        """
         new, now = record_checks(self._config.checks, self._path("checks.json")), monotonic()
         self.policies.request_soon(new, Trigger.NEW_CHECK, now)
         self.policies.request_soon(sorted(unwatched.difference(new)), Trigger.UNWATCHED, now)
@@ -81,7 +90,7 @@ class RetrySender:
         self._follow_up(name)
 
     def record_result(self, result: ProbeResult, aimed_at: str | None) -> None:
-        """Record a result that counts."""
+        """Record a usable result. ``aimed_at`` is the address to which a retry was directed, if any."""
         name, trace, now = result.cell.endpoint, result.trace, monotonic()
         previous_offset = self._clock_offset
         self._clock_offset = self._clock.wall(now) - now
@@ -110,6 +119,7 @@ class RetrySender:
         self._follow_up(name)
 
     def _follow_up(self, name: str) -> None:
+        """Store a check's state, and wake :meth:`run` if a probe is now due sooner than it expects."""
         self._store(name)
         if self.policies.next_due() < self._wakeup_at:
             self._wakeup.set()

@@ -112,6 +112,7 @@ class CheckRetries:
         self._paced_at = -math.inf
         """The earliest time for the next paced probe."""
         self._queue: list[tuple[float, str]] = []
+        """A heap of the times at which policies may be due, each with its check's name."""
         self._queued_at: dict[str, float] = {}
         """The time of each check's valid entry in the queue. Entries with another time are skipped."""
 
@@ -128,7 +129,7 @@ class CheckRetries:
             self._enqueue(name)
 
     def resume(self, name: str, state: RetryState, shift: float, at: float) -> None:
-        """Let a check go on after a restart, from a state whose times are ``shift`` behind."""
+        """Let a check go on after a restart. Adding ``shift`` converts the state's times to this run's clock."""
         self._policies[name].resume(state, shift)
         self._policies[name].repeat_unfinished(at)
         self._enqueue(name)
@@ -174,7 +175,8 @@ class CheckRetries:
             self._policies[name].record_lost_planned()
         else:
             self._policies[name].record_no_result(aimed_at, at, was_sent=was_sent and reason != STILL_RUNNING)
-        if reason in (LATE, HOST_LAG) and (is_planned or self.is_idle(name)):  # an outage repeats its own retries
+        # During an outage, the policy repeats a lost retry by itself, so no further request is needed.
+        if reason in (LATE, HOST_LAG) and (is_planned or self.is_idle(name)):
             self.request_soon((name,), Trigger.UNWATCHED, at)
         self._enqueue(name)
 
@@ -214,7 +216,8 @@ class CheckRetries:
             queued_at, name = heapq.heappop(self._queue)
             if self._queued_at.get(name) == queued_at:
                 del self._queued_at[name]
-                probes += [Confirmation(self._cells[name], None, address) for address in self._policies[name].due(at)]
+                addresses = self._policies[name].due(at)
+                probes += [Confirmation(self._cells[name], address=address) for address in addresses]
                 self._enqueue(name)
         return tuple(probes)
 
@@ -231,6 +234,7 @@ class CheckRetries:
         self._enqueue(name)
 
     def _enqueue(self, name: str) -> None:
+        """Queue a check's next request, unless the check is queued for as early a time already."""
         policy = self._policies[name]
         if not policy.is_idle and (due_at := policy.next_due()) < self._queued_at.get(name, math.inf):
             self._queued_at[name] = due_at

@@ -48,7 +48,10 @@ class Confirmer:
         return self._cell_by_key.get((request.endpoint, request.operation, request.connection))
 
     def accept(self, request: ConfirmationRequest, keys: Iterable[PartitionKey], at: float) -> Confirmation | None:
-        """Return the attempt to make for a request at monotonic time ``at``, or None to skip it."""
+        """Return the attempt to make for a request at monotonic time ``at``, or None to skip it.
+
+        ``keys`` are the keys that are probed in a table. The attempt gets the first in the partition that has failed.
+        """
         cell = self.cell(request)
         skip_reason = self._skip_reason(request, cell, at)
         self.counts[skip_reason or "looked"] += 1
@@ -69,6 +72,7 @@ class Confirmer:
             return "unknown_cell"
         if at - self._probed_at.get(cell, float("-inf")) < DUPLICATE_SECONDS:
             return "twice"
+        # Checks are exempt from the budget, except that a budget of 0 turns off all confirmations.
         if is_check(cell.operation) and self._per_minute:
             return None
         return "budget" if len(self._accepted_times) >= self._per_minute else None

@@ -22,8 +22,11 @@ def record_checks(checks: Sequence[Check], path: Path | None) -> list[str]:
 
     If nothing can be recorded, a check that may write is never new, so that restarts add no writes.
     """
-    previous, current = _load(path).fingerprints, {check.name: _fingerprint(check) for check in checks}
-    is_saved = path is not None and (bool(checks) or path.exists()) and _save(_Record(current), path)
+    previous = _load(path).fingerprints
+    current = {check.name: _fingerprint(check) for check in checks}
+    is_saved = False
+    if path is not None and (checks or path.exists()):  # a host that has never had checks needs no file
+        is_saved = _save(_Record(current), path)
     changed = (check for check in checks if previous.get(check.name) != current[check.name])
     return [check.name for check in changed if is_saved or not check.may_write]
 

@@ -42,6 +42,7 @@ class OpenLoop(Generic[P]):
         self._missed = missed
         self._burst_limit = burst_limit
         self._ready: deque[tuple[float, P]] = deque()
+        """The prepared probes in the order of their start, each with its intended time."""
         self._timer: asyncio.TimerHandle | None = None
         self._stopped: asyncio.Future[None] | None = None
 
@@ -99,10 +100,11 @@ class OpenLoop(Generic[P]):
                 self._missed(missed)
         ticks.sort(key=_intended)
         if self._burst_limit and ticks:
-            shed = len(ticks) - self._burst_limit.admit(len(ticks), now - ticks[0].intended, now)
-            for tick in ticks[:shed]:
-                self._missed(Missed(tick.cell, tick.intended, 1))
-            del ticks[:shed]
+            admitted_count = self._burst_limit.admit(len(ticks), now - ticks[0].intended, now)
+            skipped_count = len(ticks) - admitted_count
+            for tick in ticks[:skipped_count]:
+                self._missed(Missed(tick.cell, tick.intended, count=1))
+            del ticks[:skipped_count]
         for tick in ticks:
             probe = self._prepare(tick)
             if probe is not None:

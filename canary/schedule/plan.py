@@ -141,7 +141,10 @@ def phases(cell_count: int, host_count: int, rank: int) -> tuple[float, ...]:
 
 
 def phases_of(group: CadenceGroup, host: Host, host_count: int) -> tuple[float, ...]:
-    """Return the phases of a group's cells on a host. A joined host has no slots, and treats tables like checks."""
+    """Return the phases of a group's cells on a host.
+
+    Time slots need the list of all hosts, which a joined host lacks. So it hashes the phases of tables too.
+    """
     slotted = [cell for cell in group.cells if not is_check(cell.operation) and not host.is_joined]
     spread = dict(zip(slotted, phases(len(slotted), host_count, host.rank), strict=True))
     return tuple(

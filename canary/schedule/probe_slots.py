@@ -39,8 +39,9 @@ class ProbeSlots(Generic[T]):
         self.capacity = capacity
         self._used = 0
         self._slots: dict[ProbeSlot[T], None] = {}
-        """In the order of their start."""
+        """The slots in use, as a set that keeps the order of their start."""
         self._latest: dict[str, ProbeSlot[T]] = {}
+        """The slot of each check's latest probe, for as long as that probe is waiting."""
         self._slow: dict[str, ProbeSlot[T]] = {}
         """The latest slot of each slow check."""
 
@@ -85,10 +86,14 @@ class ProbeSlots(Generic[T]):
         self._slow.pop(check, None)
 
     def _has_turn(self, last: ProbeSlot[T], timeout_seconds: float, at: float) -> bool:
-        """Space each slow check's probes so that together they fit into their share, even if all of them time out."""
-        share = self.capacity * SLOW_CHECKS_RATIO
-        spacing = timeout_seconds * last.files * len(self._slow) / share
-        return self._used + last.files <= share and at - last.since >= spacing
+        """Return whether a slow check, whose latest slot is ``last``, may start another probe.
+
+        The probes of slow checks are spaced so that they fit into their files even if all of them time out. If 200 slow
+        checks each hold one of 100 files for 30 s, each may start a probe every 60 s.
+        """
+        max_files = self.capacity * SLOW_CHECKS_RATIO
+        spacing_seconds = timeout_seconds * last.files * len(self._slow) / max_files
+        return self._used + last.files <= max_files and at - last.since >= spacing_seconds
 
     def _evict(self, files: int, at: float) -> list[ProbeSlot[T]]:
         """Free that many files, or none. The youngest slow probes go, because the oldest are about to have a result."""

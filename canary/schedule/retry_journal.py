@@ -36,7 +36,11 @@ class RetryJournal:
         """The lines added since the file was written anew, or None if it must be."""
 
     def read(self, checks: Container[str], monotonic: float, utc: float) -> Iterator[tuple[str, RetryState, float]]:
-        """Yield the stored states of these checks, each with the shift from its times to the present monotonic clock."""
+        """Yield the name and the stored state of each of these checks that has one, and the state's *shift*.
+
+        ``monotonic`` and ``utc`` are the present time on the two clocks. A state's times are on the monotonic clock of
+        an earlier run, which a reboot resets. Adding the shift converts them to the present run's clock.
+        """
         latest: dict[str, _Line] = {}
         with contextlib.suppress(OSError):
             for text in self._path.read_bytes().splitlines() if self._path else ():
@@ -46,7 +50,9 @@ class RetryJournal:
         for line in latest.values():
             if line.state and line.check in checks:
                 self._lines[line.check] = msgspec.json.encode(line) + b"\n"
-                yield line.check, line.state, monotonic - max(0.0, utc - line.utc) - line.monotonic
+                age_seconds = max(0.0, utc - line.utc)
+                written_at = monotonic - age_seconds  # the moment ``line.monotonic``, on the present run's clock
+                yield line.check, line.state, written_at - line.monotonic
 
     def __contains__(self, check: str) -> bool:
         """Return whether something is stored for a check."""

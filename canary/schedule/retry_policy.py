@@ -55,6 +55,7 @@ NO_RESERVE, PAGE_RESERVE, BACKOFF_RESERVE, RELATED_RESERVE = 0, 3, 5, 6
 recovery. ``RELATED_RESERVE`` is for probes prompted by a related check, and for samples of an intermittent fault.
 """
 RELATED_GAP_SECONDS = 10.0
+"""The least time between two probes of a check that the failures of related checks prompt."""
 REQUEST_EXPIRY_SECONDS = 10.0
 MAX_RESOLVED_ADDRESSES = 16
 UNWATCHED_INTERVALS = 3
@@ -95,9 +96,11 @@ class Trigger(Enum):
     """The canary was away, or a probe gave no result."""
     OTHER_LOCATION = "other_location"
     RELATED_CHECK = "related_check"
+    """A check at the same address has failed, or one of a service that needs this check's service."""
 
 
 _INSTEAD_OF_PLANNED = (Trigger.NEW_CHECK, Trigger.UNWATCHED)
+"""The triggers whose request stands in for a planned probe that has not happened yet, or gave no result."""
 
 
 class _Candidate(NamedTuple):
@@ -146,6 +149,7 @@ class RetryPolicy:
         """The extra requests since the latest planned probe."""
         self._outages: dict[str | None, Outage] = {}
         self._requests: dict[str | None, _Candidate] = {}
+        """The waiting requests that have a ``Trigger``, by address. Retries are worked out from ``_outages`` instead."""
         self._paused_until = self._related_request_at = self._result_at = NEVER
         self._planned_address: str | None = None
         self._is_rotating = False
@@ -166,7 +170,7 @@ class RetryPolicy:
         return self._retries - self._spent
 
     def state(self, at: float) -> RetryState | None:
-        """Return what a successor must know, or None if it can start afresh."""
+        """Return what the check's next policy must know after a restart or a reload, or None if it can start afresh."""
         spent = self._spent if self._retries < math.inf else 0
         # After a restart, a check that writes is probed at once only if ``result_at`` shows that it missed a planned
         # probe. A frequent one can simply wait for its next.
@@ -176,7 +180,10 @@ class RetryPolicy:
         return None
 
     def resume(self, state: RetryState, shift: float = 0.0) -> None:
-        """Go on from another policy's state, whose times are ``shift`` behind."""
+        """Go on from another policy's state.
+
+        After a restart, the state's times are on the earlier run's monotonic clock. Adding ``shift`` converts them.
+        """
         self._spent, self._paused_until = state.spent, state.paused_until + shift
         self._result_at = state.result_at + shift
         if self._settings.is_enabled:
@@ -231,7 +238,8 @@ class RetryPolicy:
         is_during_recovery = outage is not None and not outage.is_down and started > outage.succeeded_at
         if is_bad and (outage is None or is_during_recovery):
             self._begin_outage(address, started, ended)
-            return outage is None and self._settings.is_enabled
+            is_first_failure = outage is None
+            return is_first_failure and self._settings.is_enabled
         if outage is not None:
             outage.record(started, is_bad=is_bad)
             if outage.is_over:
@@ -300,6 +308,7 @@ class RetryPolicy:
         for known in (address, None):
             if known in self._requests and self._requests[known].trigger in _INSTEAD_OF_PLANNED:
                 del self._requests[known]
+        # If a check with one host name reaches another address than last time, the name resolves to several.
         if address is not None and self._settings.address_count == 1:
             self._is_rotating = self._planned_address not in (None, address)
             self._planned_address = address
@@ -311,7 +320,8 @@ class RetryPolicy:
         # An outage of an address that the name no longer has, or of the DNS lookup (None), moves to this address.
         for previous in (aimed_at, None):
             if previous != address and previous in self._outages:
-                self._outages.setdefault(address, self._outages.pop(previous))
+                moved = self._outages.pop(previous)
+                self._outages.setdefault(address, moved)  # an outage that the address has already takes precedence
         return address
 
     def _begin_outage(self, address: str | None, started: float, ended: float) -> None:
@@ -384,13 +394,16 @@ class RetryPolicy:
 
     def _while_down(self, outage: Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of each retry that a failing address is waiting for."""
+        # The retry that confirms the first failure, unless another probe has started since that.
         if not outage.is_confirmed and outage.probed_at <= outage.began_at:
             yield outage.retry_from, NO_RESERVE
+        # The retry whose failure may page.
         waits = (*self._settings.waits, RETURNING_OUTAGE_SECONDS)
         if (moment := self._next_page_moment(outage, waits)) is not None:
             yield moment, NO_RESERVE
         if self._retries_left <= ESSENTIAL_RETRIES:
             return
+        # The back-off. Its longest gap leaves no reserve, so that it still applies when the shorter ones are held back.
         if not self._is_planned_every(MAX_BACKOFF_SECONDS):
             yield outage.probed_at + MAX_BACKOFF_SECONDS, NO_RESERVE
         # The gaps double for a rare check, and grow more slowly where the rate limit has room.
@@ -401,12 +414,15 @@ class RetryPolicy:
 
     def _while_intermittent(self, outage: Outage, address: str | None) -> Iterator[_Candidate]:
         """Yield the next retry that samples an intermittent fault. These use at most half of the rate limit."""
-        at = outage.probed_at + max(INTERMITTENT_GAP_SECONDS, 2 * MINUTE_SECONDS / self._limit.per_minute)
+        gap_at_half_the_limit = 2 * MINUTE_SECONDS / self._limit.per_minute
+        at = outage.probed_at + max(INTERMITTENT_GAP_SECONDS, gap_at_half_the_limit)
         if at <= (until := outage.began_at + INTERMITTENT_SECONDS):
             yield _Candidate(max(at, outage.retry_from), RELATED_RESERVE, address, expires=until)
 
     def _while_recovering(self, outage: Outage) -> Iterator[tuple[float, int]]:
         """Yield the time and the reserve of the retry that confirms a recovery, unless it is already under way."""
+        # Results are reported by the second. So a recovery counts only from a success that starts a second after the
+        # last failure, which sets ``recovered_at``. Another success must then confirm it.
         if outage.recovered_at is None:
             at = outage.failed_at + RESOLUTION_SECONDS
         else:
@@ -416,7 +432,10 @@ class RetryPolicy:
 
     @staticmethod
     def _next_page_moment(outage: Outage, waits: tuple[float, ...]) -> float | None:
-        """Return the first moment at which a wait has ended and since which no probe has started."""
+        """Return the earliest end of a wait that is later than the latest probe's start, or None if there is none.
+
+        With waits of 10 s and 60 s, that is 10 s into the outage. Once a probe has started after that, it is 60 s.
+        """
         moments = (outage.began_at + wait + PAGE_MARGIN_SECONDS for wait in waits)
         return min((moment for moment in moments if moment > outage.probed_at), default=None)
 

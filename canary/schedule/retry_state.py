@@ -19,13 +19,18 @@ class Outage(msgspec.Struct):
 
     began_at: float
     retry_from: float
+    """No retry starts before this."""
     failed_at: float
+    """The latest failure."""
     probed_at: float
+    """The latest probe, which may be a retry that has no result yet."""
     succeeded_at: float = NEVER
     up_at: float | None = None
     recovered_at: float | None = None
     is_confirmed: bool = False
+    """True once a second probe has failed."""
     extra_count: int = 0
+    """The extra requests that have been sent during it."""
     is_intermittent: bool = False
     """True if it began during the recovery from earlier failures."""
     recovery_seconds: float = RECOVERY_SECONDS
@@ -41,7 +46,11 @@ class Outage(msgspec.Struct):
         return self.recovered_at is not None and self.succeeded_at >= self.recovered_at + self.recovery_seconds
 
     def record(self, started: float, *, is_bad: bool) -> None:
-        """Record a result. Probes overlap, so results may arrive in any order."""
+        """Record a result. Probes overlap, so results may arrive in any order.
+
+        After a failure at 10.0 s, successes at 10.3 s and 11.2 s set ``up_at`` to 10.3 and ``recovered_at`` to 11.2. If
+        a probe from 10.8 s then times out, ``up_at`` moves to 11.2, and ``recovered_at`` needs a success from 11.8 on.
+        """
         self.probed_at = max(self.probed_at, started)
         if is_bad:
             self.failed_at, self.is_confirmed = max(self.failed_at, started), True
@@ -67,7 +76,7 @@ class Outage(msgspec.Struct):
             self.extra_count = max(0, self.extra_count - 1)
 
     def shifted(self, seconds: float) -> "Outage":
-        """Return a copy with all times moved."""
+        """Return a copy with all times moved. They are the fields whose names end in ``_at`` or ``_from``."""
         times = {name: getattr(self, name) for name in self.__struct_fields__ if name.endswith(("_at", "_from"))}
         return msgspec.structs.replace(self, **{name: at + seconds for name, at in times.items() if at is not None})
 

@@ -60,7 +60,7 @@ class Schedule:
         self._cadence = cadence_seconds
         self._max_lateness = min(cadence_seconds, max_lateness_seconds)
         self._origin = origin
-        self._due = [(self._intended(i, n), i, n) for i, n in enumerate(self._first(start))]
+        self._due = [(self._intended(index, number), index, number) for index, number in enumerate(self._first(start))]
         """A heap with the next tick of each cell, as its time, the cell's index and the tick's number."""
         heapq.heapify(self._due)
 
@@ -117,7 +117,8 @@ def schedules_of(
         phased = zip(group.cells, phases_of(group, host, host_count), strict=True)
         if selected := [(cell, phase) for cell, phase in phased if cell.endpoint in names]:
             schedule = Schedule(
-                *zip(*selected, strict=True),
+                cells=[cell for cell, _ in selected],
+                phases=[phase for _, phase in selected],
                 cadence_seconds=group.cadence_seconds,
                 max_lateness_seconds=config.deadline_seconds,
                 origin=origin,

@@ -79,7 +79,9 @@ class HostHealth:
         failed = failed_checks(check)
         self._consecutive_failures = {name: self._consecutive_failures.get(name, 0) + 1 for name in failed}
         confirmed = tuple(
-            n for n, times in self._consecutive_failures.items() if times >= FAILURES_IN_A_ROW or n == "loop_lag"
+            name
+            for name, times in self._consecutive_failures.items()
+            if times >= FAILURES_IN_A_ROW or name == "loop_lag"
         )
         if failed:
             self._last_failed_at = at

@@ -58,6 +58,7 @@ class LagTicker:
         self._suspended = max(suspended_seconds() for _ in range(3))
         """The highest result of :func:`suspended_seconds` so far, since a single result may be too low."""
         self._worst_ms: dict[str, float] = {}
+        """For each caller of :meth:`worst_ms`, the worst lag since its last call. All hosts share one ticker."""
         self._recent_ms = deque([0.0], maxlen=round(1 / LAG_TICK_SECONDS) + 1)
         """The lag of each tick of the last second, and of the tick that is due next."""
 
@@ -167,7 +168,9 @@ class SelfCheckRunner:
         self._loopback_port = loopback_port
         self._echoes, self._peers = dict(echoes), frozenset(peers)
         self._addresses: dict[str, str] = {}
+        """The latest IP address of each host name in ``echoes``."""
         self._responding: set[str] = set()
+        """The host names whose latest echo was answered, and which therefore need no new lookup."""
         self._on_change = on_change
         self.has_tables = True
         """False if the host probes no DynamoDB tables.
@@ -214,6 +217,7 @@ class SelfCheckRunner:
             self._check_requested.clear()
             check = await self._run_check()
             failing = self._host_health.step(check, monotonic())
+            # A reason stays in ``failing`` for some seconds after a recovery, so this check must have failed too.
             if "loopback_failed" in failing and check.loopback is not EchoResult.ANSWERED:
                 self.network_failed_at = monotonic()
             self._last_result = check
@@ -225,6 +229,7 @@ class SelfCheckRunner:
             await self._pause()
 
     async def _pause(self) -> None:
+        """Wait for the next self-check: a second, or only ``RECHECK_SECONDS`` after a first failure or on request."""
         earliest = monotonic() + RECHECK_SECONDS
         if not self._host_health.suspicious:
             with contextlib.suppress(TimeoutError):
@@ -305,7 +310,7 @@ class SelfCheckRunner:
                 try:
                     began = monotonic()
                     response = await connection.request(f"GET /echo HTTP/1.1\r\nHost: {host}:{port}\r\n\r\n".encode())
-                    middle = (began + monotonic()) / 2
+                    middle = (began + monotonic()) / 2  # the best guess for when the peer read its clock
                 finally:
                     connection.abort()
             peer_time = float(msgspec.json.decode(response.body)["at"])

@@ -29,7 +29,11 @@ class Stall(NamedTuple):
 
     @property
     def likely_seconds(self) -> float:
-        """Its length on the monotonic clock. On average, it began half a tick before it was noticed."""
+        """An estimate of its full length on the monotonic clock.
+
+        ``start`` is when the loop was due to wake, and on average the stall began half a tick before that. At most the
+        noticed length is added for this, so a noticed stall of 30 ms counts as 60 ms, and one of 200 ms as 250 ms.
+        """
         noticed = self.end - self.start
         return noticed + min(noticed, LAG_TICK_SECONDS / 2)
 
@@ -79,7 +83,11 @@ class StallLog:
         return is_timeout and self._overlap(start, end) > MAX_LOST_RATIO * (end - start)
 
     def explains_timeout(self, start: float, end: float, timeout_seconds: float) -> bool:
-        """Return True if stalls took too much of a check's timeout, even after its deadline was extended for them."""
+        """Return True if stalls took too much of a check's timeout, even after its deadline was extended for them.
+
+        Suppose that a probe with a timeout of 4 s ends after 5 s, of which 3 s were stalls. The extension has made up
+        for 1 s. The other 2 s are more than a quarter of the timeout, so the stalls explain it.
+        """
         planned = min(end - start, timeout_seconds)
         extension = end - start - planned
         return self._overlap(start, end) - extension > MAX_LOST_RATIO * planned
