@@ -154,7 +154,8 @@ class ServiceAlerts:
         """Return the downtime of these alerts."""
         outages = []
         for alert in alerts:
-            # A single location's trouble is no downtime. Of a joint alert's, only its members' is recorded.
+            # A service that only one location cannot reach is not down. The downtime of traffic is computed from the
+            # ledger instead. A joint alert's checks have alerts of their own, its members, which are recorded.
             if alert.kind == "location" or alert.traffic:
                 continue
             try:

@@ -44,7 +44,10 @@ class ChronicRule(msgspec.Struct, array_like=True):
     """The share of failed probes that the alert's page has reported. It is 0 before the page, and after a recovery."""
 
     def known_share(self, key: TargetKey) -> float:
-        """Return the share of a target's probes that may fail without being news to whoever has the alert's page."""
+        """Return the share of a target's probes that must fail before the outage rule pages for a partial failure.
+
+        A lower share is no news to whoever has this alert's page. Without such a page, the result is 0.
+        """
         if self.alert is None or key not in self.alert.targets:
             return 0.0
         return min(WORSE_FACTOR * self.paged_share, WORSE_SHARE)
@@ -149,7 +152,10 @@ class ChronicRule(msgspec.Struct, array_like=True):
 
 
 def _follow_recovery(alert: Alert) -> None:
-    """Mark the service as working after enough successes in a row. Its alert stays open for much longer."""
+    """Mark the service as working after enough successes in a row. Its alert stays open for much longer.
+
+    If one probe in 200 had failed, that takes 2,000 successes, among which ``MISSING_FAILURES`` would be expected.
+    """
     counts = alert.counts
     failure_share = counts.failures / max(1, counts.attempts - counts.successes_since)
     has_recovered = counts.successes_since * failure_share >= MISSING_FAILURES

@@ -116,7 +116,8 @@ class OutageRule(msgspec.Struct, array_like=True):
     ) -> None:
         """Page if enough locations see a part of the probes fail. If it has paged already, add the target.
 
-        A share of failures below ``known_share`` has paged as a chronic failure, and needs no second page.
+        If the service has already paged for chronic failures, only a share of at least ``known_share`` pages again.
+        Otherwise ``known_share`` is 0. ``failure.example.at`` is the start of the failed probe.
         """
         alert = self.alert
         at = failure.example.at

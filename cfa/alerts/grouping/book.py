@@ -20,10 +20,11 @@ from cfa.incidents.triage import Triage
 from fivenines_core.wire.incident import EventName
 
 UNGROUPED_KINDS = ("chronic", "standing", "silent")
+"""The kinds of alert that never share an incident with another alert."""
 
 
 class GroupBook:
-    """The open groups and the recently closed incidents."""
+    """The open groups and the recently closed incidents. A *group* is an open incident with its ended alerts."""
 
     def __init__(self, triage: Triage, writer: IncidentWriter) -> None:
         self._triage = triage
@@ -38,7 +39,8 @@ class GroupBook:
         details = self.details(alerts)
         details["related"] = related
         signal = AlarmSignal.PAGE if first.severity == "page" else AlarmSignal.TICKET
-        # A service may have such an incident beside an outage, so their ids must differ.
+        # ``key`` ends the incident's id. A service may have an ungrouped incident beside an outage, and their ids must
+        # differ.
         key = first.kind if first.kind in UNGROUPED_KINDS else ""
         events = self.new_incident(Detection(signal, first.reason, at, details, key), first)
         group = Group(events[-1].incident)

@@ -321,7 +321,10 @@ class Alert(msgspec.Struct, kw_only=True):
             self.returns = self.returns.after(self.unbroken_since, self.down_seconds)
 
     def add_signs(self, signs: Collection[str]) -> None:
-        """Record how the service fails now. If that is a new way, a return need not last before it pages."""
+        """Add the ``signs`` of how the service fails now.
+
+        A return normally pages only once it has lasted. If its signs show that it is another outage, it pages at once.
+        """
         # A source that saw the earlier outage and is healthy now suggests another fault. That is ignored if checks have
         # failed, because the traffic's counts lag behind them and may still look healthy.
         signs_to_compare = failing_signs(signs) if self.targets else signs
@@ -336,7 +339,8 @@ class Alert(msgspec.Struct, kw_only=True):
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
         self.earlier_faults = previous.faults
         self.counts.planned_failures += previous.counts.planned_failures
-        self.earlier_cost = {each: previous.cost_in_incident(each) for each in previous.earlier_cost | previous.cost}
+        subjects = previous.earlier_cost | previous.cost
+        self.earlier_cost = {subject: previous.cost_in_incident(subject) for subject in subjects}
 
     def cost_in_incident(self, subject: str) -> list[Stretch]:
         """Return a subject's downtime by real requests, in this alert and the earlier ones together."""

@@ -17,10 +17,15 @@ from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 
 TOGETHER_SECONDS = 30.0
+"""Failures that begin at most this far apart have begun together."""
 
 
 class _FaultSoFar(msgspec.Struct, omit_defaults=True):
-    """A fault so far. Its ``summary`` is that of the checks, or else of the ``worst_share`` of its traffic."""
+    """A fault that may still be going on.
+
+    It has failed from ``since`` to ``until``, and was first noticed at ``found_at``. If checks have failed in it,
+    ``summary`` says how. Otherwise it describes the traffic at the tick with the highest share, ``worst_share``.
+    """
 
     since: Timestamp
     until: Timestamp
@@ -102,7 +107,10 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
         return entry
 
     def faults(self, service: str, started_at: float, ended_at: float | None) -> list[Fault]:
-        """Return the faults. The first begins with the alert, and the last to end does so with it."""
+        """Return the faults of an alert that began at ``started_at``. ``ended_at`` is None while its service fails.
+
+        The first fault is given the alert's start, and the fault that ends last is given the alert's end.
+        """
         last_to_end = max(self.entries, key=lambda each: (each.is_failing, each.until), default=None)
         faults = []
         for entry in self.entries:

@@ -38,11 +38,12 @@ def failing_signs(signs: Collection[str]) -> set[str]:
 
 
 def is_same_outage(signs: Collection[str], earlier: Collection[str]) -> bool:
-    """Return whether the same sources, no more and no fewer, see the same subjects fail."""
+    """Return whether a failure with these ``signs`` is a return of the outage that had the ``earlier`` ones."""
     if are_new(signs, earlier):
         return False
-    # Checks fail first, when the counts can say nothing yet.
+    # Checks show a failure before the counts of traffic do. So if they fail, it means nothing that signs are missing.
     if CHECKS in signs:
         return True
+    # It is another outage if the checks, or a part, failed last time and do not now.
     missing = set(earlier) - set(signs)
     return not any(sign == CHECKS or sign.startswith(_PART) for sign in missing)

@@ -106,12 +106,14 @@ def _how_requests_fail(alerts: Sequence[Alert]) -> str:
 
 
 def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
+    """Return the names of the checks that fail now."""
     checks = {key.check for alert in alerts for key in alert.targets}
     # A flapping service's checks stay among the targets after they have recovered. Such a check has examples, but none
     # from the latest return.
     with_example = {example.endpoint for alert in alerts for example in alert.counts.examples}
-    only_watched = with_example - {example.endpoint for example in examples_of(alerts)}
-    return checks - only_watched
+    with_current_example = {example.endpoint for example in examples_of(alerts)}
+    recovered = with_example - with_current_example
+    return checks - recovered
 
 
 def headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) -> str:
@@ -151,7 +153,10 @@ def _place(alerts: Sequence[Alert], scope: dict[str, str]) -> str:
 
 
 def _failing_since(alert: Alert) -> float:
-    """Return the start of the failure that the headline describes. The alert may have begun with a tenant's."""
+    """Return the start of the failure that the headline describes.
+
+    That may be later than the alert's start, for example if one tenant's requests failed before the checks did.
+    """
     if alert.only_traffic:
         return max(alert.started_at, alert.only_traffic.since)
     return max(alert.started_at, alert.checks_failed_since)
@@ -177,6 +182,7 @@ def summary(
         clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(failing_since)}"]
     else:
         outcome = "back" if subjects[0].end_reason in RECOVERY_REASONS else "closed"
+        # The duration leaves out the time between separate faults, in which the services worked.
         healthy = healthy_seconds([fault for fault in faults_of(everything) if fault.since >= started_at])
         clauses = [f"{lead}, {outcome} after {duration(ended_at - started_at - healthy)}"]
 

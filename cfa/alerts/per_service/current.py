@@ -28,7 +28,7 @@ class CurrentAlerts:
         return monitor.status(at) if monitor and monitor.results.checks else None
 
     def is_passing(self, service: str, at: float) -> bool:
-        """Return whether a service's checks have passed recently, and neither they nor its requests are in doubt."""
+        """Return whether a service's checks have passed recently, and no check or request of it is suspected to fail."""
         monitor = self._monitors.known.get(service)
         if monitor is None or service in self._monitors.active or monitor.joint.failures:
             return False
@@ -56,7 +56,10 @@ class CurrentAlerts:
         return {failure.source: failure.traced_to for failure in pending}
 
     def wide_outages(self, service: str, at: float) -> list[Alert]:
-        """Return a service's outages in which a check is down everywhere or half of the requests fail, but no blips."""
+        """Return a service's *wide* outages, in which a check is down at all addresses or half of the requests fail.
+
+        To leave out blips, an outage counts only once it has been wide for ``TRAFFIC_WAIT_SECONDS``.
+        """
         monitor = self._monitors.active.get(service)
         if monitor is None:
             return []
@@ -82,8 +85,10 @@ class CurrentAlerts:
         alert = self._alert_in(incident, service)
         if alert is None or not alert.is_failing:
             return False
-        # A slow shipper's lines may be from a mute that has ended meanwhile.
-        return max(alert.counts.last_failure_at, alert.traffic_failed_at - alert.traffic_late_seconds) >= since
+        # A request counts at the time when it was made, not when it was delivered. Otherwise log lines that arrive late
+        # could make a failure during a mute look like one after the mute's end.
+        request_failed_at = alert.traffic_failed_at - alert.traffic_late_seconds
+        return max(alert.counts.last_failure_at, request_failed_at) >= since
 
     def fails_only_in_traffic(self, incident: Incident, service: str) -> bool:
         """Return whether real requests are part of a service's alert in an incident, and no check fails now."""

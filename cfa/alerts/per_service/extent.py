@@ -1,5 +1,8 @@
 """Say how much of a service an alert is about: which checks are down everywhere, and whether most requests fail (pure).
 
+A check is *down everywhere* if it is down at all of its addresses. An outage is *wide* if a check is down everywhere, or
+half of the requests or probes fail. It can then explain the failure of a service that needs this one.
+
 While real requests fail, the service's alert has ``traffic``, and the alerts of its checks are ``monitor.members``.
 """
 
@@ -40,7 +43,10 @@ def total_failures(monitor: ServiceMonitor, alert: Alert, now: float) -> list[To
 
 
 def latest_worsening(monitor: ServiceMonitor, alert: Alert, now: float) -> Worsening | None:
-    """Return the check that went down everywhere last, unless it may have been so from the start of the outage."""
+    """Return the latest check to go down everywhere after the outage's first page was due, or None.
+
+    A check does not count if it may have been down from the start, and was merely probed later than the others.
+    """
     can_spread = len(list(monitor.results.targets())) > 1
     if alert.ended_at is not None or not can_spread:
         return None

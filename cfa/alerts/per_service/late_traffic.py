@@ -19,7 +19,7 @@ class PastOutage(NamedTuple):
     since: float
     until: float
     is_of_own_traffic: bool = False
-    """True if it was dated by the same source of counts as the failure, so that both have the same delay."""
+    """True if it was dated by the service's own counts. Its times then have the same delay as those of a failure."""
 
     def explains(self, failure: TrafficFailure) -> bool:
         """Return whether all of a failure's requests may be from this time."""
@@ -34,7 +34,12 @@ class PastOutage(NamedTuple):
 
 
 def past_outages(own: ServiceMonitor, needed: Iterable[ServiceMonitor], muted: Iterable[Span]) -> list[PastOutage]:
-    """Return a service's latest outages, those of the services that it needs, and the times of its ended mutes."""
+    """Return a service's latest outages, those of the services that it needs, and the times of its ended mutes.
+
+    ``own`` is the service's monitor. In a monitor, ``votes.history.announced`` has the outages of the checks that were
+    not blips, and ``joint.last_outage`` is the latest page that involved traffic. The times are widened by margins,
+    because requests may fail a little before and after the recorded outage.
+    """
     spans = [(since, until + RECOVERY_SECONDS) for since, until in own.votes.history.announced[-1:]]
     for monitor in needed:
         spans += [(since, until + TRAFFIC_RECONNECT_SECONDS) for since, until in _latest_outages(monitor)]
@@ -42,7 +47,8 @@ def past_outages(own: ServiceMonitor, needed: Iterable[ServiceMonitor], muted: I
     if own.joint.last_outage:
         since, until = own.joint.last_outage
         outages.append(PastOutage(since - SAME_START_SECONDS, until + RECOVERY_SECONDS, is_of_own_traffic=True))
-    # The checks have timed a blip better than slow samples can. Nobody was told of it, so it explains nothing around it.
+    # The latest blip of the checks counts too, because slow samples could make it look long enough to page. It gets no
+    # margins: nobody was told of it, so it must not hide a failure just before or after it.
     blips = [PastOutage(*span) for span in own.votes.history.spans[-1:]]
     return outages + blips
 

@@ -9,7 +9,8 @@ There are three kinds of alert, each with its own rule:
   failure is held as ``isolated`` for a moment, and counts only if no outage follows it.
 
 While the service's real requests fail, one :mod:`~cfa.alerts.traffic.joint` alert stands for them and its checks. Failed
-requests that do not page have a :mod:`~cfa.alerts.traffic.standing` alert beside that.
+requests that do not page have a :mod:`~cfa.alerts.traffic.standing` alert beside that. Requests that have stopped without
+paging have a *silent* alert (:mod:`~cfa.alerts.traffic.stop_ticket`), which has nothing to do with a silence.
 
 A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. An alert is usually
 ended by its rule. It also ends if an operator resolves it, if its check is removed, if its failures prove to be false,
@@ -163,7 +164,10 @@ class ServiceMonitor:
     def record_successes(
         self, subject: Subject, host: str, second: float, count: int, *, is_planned: bool, now: float
     ) -> None:
-        """Apply successes whose probes started in this whole second, and that arrived at ``now``."""
+        """Apply successes whose probes started in this whole second, and that arrived at ``now``.
+
+        Here and in :meth:`record_failure`, ``subject`` names the check, the address and the location of the probes.
+        """
         self.results.record_successes(subject, host, second, count)
         if is_planned:
             self._chronic.record_planned_successes(count)

@@ -41,11 +41,14 @@ def as_needed(monitor: ServiceMonitor) -> NeededService:
     joint = monitor.joint
     if joint.last_outage:
         failures.append(joint.last_outage)
-    # The first counts of a failure are partly healthy, so its share is not known while it is only watched.
+    # Failing traffic counts if half of the requests fail. The first counts of a failure are partly healthy, so a
+    # failure of the whole that is not yet due may still turn out to be that wide, and counts too.
     may_be_wide = [failure for failure in joint.failures if failure.part == WHOLE and not failure.is_due]
     for failure in (*wide_failures(monitor), *may_be_wide):
         failures.append((failure.since, inf if failure.is_failing else failure.until))
-    if not healthy_at_by_check and monitor.votes.service.part_labels:
+    has_checks = bool(healthy_at_by_check)
+    has_traffic = bool(monitor.votes.service.part_labels)  # it has an entry for each configured source of traffic
+    if has_traffic and not has_checks:
         lag_seconds = TRAFFIC_LAG_SECONDS
     return NeededService(failures, min(healthy_at_by_check.values(), default=NEVER), lag_seconds)
 

@@ -67,7 +67,10 @@ class TrafficAlerts:
         return rule
 
     def _is_past(self, service: str, at: float) -> Callable[[TrafficFailure], bool]:
-        """Return the test for failed requests that a past outage or a mute explains. Counts arrive late."""
+        """Return a test of whether a failure lies within a past outage or an ended mute, and so needs no alert.
+
+        Counts arrive late, so such a failure may first be reported when all is over.
+        """
         needed = [self._monitors.of(name) for name in sorted(self._inventory.dependencies_of(service))]
         past = past_outages(self._monitors.of(service), needed, self._triage.times_muted(service, at))
         return lambda failure: any(outage.explains(failure) for outage in past)
@@ -79,7 +82,11 @@ class TrafficAlerts:
             if is_paging and not self._triage.mutes_covering(affected_service(member), "page", at):
                 since = member.unbroken_since or member.started_at
                 return TotalFailure(
-                    member.kind, since, self._monitors.healthy_at(member), has_lasted=True, seconds=member.down_seconds
+                    check=member.kind,  # it stands for all of the member's checks
+                    since=since,
+                    worked_at=self._monitors.healthy_at(member),
+                    has_lasted=True,
+                    seconds=member.down_seconds,
                 )
         return None
 

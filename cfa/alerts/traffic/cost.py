@@ -74,7 +74,7 @@ class CostMeter(msgspec.Struct):
     origin: Timestamp
     sources: dict[TrafficSource, _SourceSlots] = {}
     seconds: dict[int, float] = {}
-    """The downtime of each interval, by its worst source."""
+    """The downtime of each interval that is not yet settled, by the interval's start. The worst source counts."""
     readable: list[tuple[float, float]] = []
     """The times in which counts could be read. They are copied from the uptime record, to be relative to ``origin``."""
     settled_end: int = 0
@@ -112,9 +112,10 @@ class CostMeter(msgspec.Struct):
         stretches = []
         if self.settled_seconds:
             stretches.append(self._stretch(0, self.settled_end, self.settled_seconds))
-        return stretches + [
-            self._stretch(start, INTERVAL_SECONDS, each) for start, each in sorted(self.seconds.items())
-        ]
+        for start, seconds in sorted(self.seconds.items()):
+            stretches.append(self._stretch(start, INTERVAL_SECONDS, seconds))
+        return stretches
 
     def _stretch(self, start: float, length: float, seconds: float) -> Stretch:
+        """Return a stretch in absolute time, over whose ``length`` the ``seconds`` of downtime are spread evenly."""
         return Stretch(self.origin + start, self.origin + start + length, seconds / length)

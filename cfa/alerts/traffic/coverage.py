@@ -6,7 +6,8 @@ This is the rule of :mod:`cfa.incidents.worsening` for traffic. A page covers:
 * what began with it, and was only late to show;
 * the same failed requests, counted again by the other source. Within a source, each belongs to one failure anyway.
 
-Each piece of news gets a number, under which triage treats it like a further check that is down.
+Any other failure is *news*: it makes the alert worse, and so may page again. Each piece of news gets a number, under
+which triage treats it like a further check that is down.
 
 A failure's ``subject`` is a part, or the whole service, as one source counts it. A failure is *general* if it is not
 limited to certain parts. Throughout, ``told_at`` is when people last had a page or news, and ``known`` are the open
@@ -36,9 +37,10 @@ class _Covered(msgspec.Struct):
     news: int
     """The number of the news that it came with. That of the first page is zero."""
     known: KnownShare
+    """How bad people know it to be."""
     is_failing: bool = True
     told_at: Timestamp | None = None
-    """The time of that page. Releases up to 0.4.0 did not keep it."""
+    """The time of the page or news that covers it. Releases up to 0.4.0 did not keep it."""
 
 
 class Coverage(msgspec.Struct):
@@ -49,9 +51,9 @@ class Coverage(msgspec.Struct):
     covered: dict[TrafficSubject, _Covered] = {}
     recovered_at: dict[TrafficSubject, Timestamp] = {}
     passed_over_at: dict[TrafficSubject, Timestamp] = {}
-    """Until when a failure was muted."""
+    """The latest tick at which each subject's failure was muted."""
     news_of_checks: int | None = None
-    """Set while people know that the service's checks fail."""
+    """While people know that the service's checks fail, the number of the news that covers them. Otherwise None."""
     checks_recovered_at: Timestamp = NEVER
     zone: str | None = None
     """The zone to which the covered failures were last seen to be limited."""
@@ -73,7 +75,11 @@ class Coverage(msgspec.Struct):
         return len(self.news_at)
 
     def follow(self, report: TrafficReport, checks: TotalFailure | None, paged_at: float, now: float) -> None:
-        """Take in a tick. ``checks`` is the alert of the service's checks, if that would page by itself."""
+        """Take in a tick, and record each of its failures as covered or as news once that can be decided.
+
+        ``checks`` is the alert of the service's checks, if that would page by itself. ``paged_at`` is the time of the
+        alert's latest page or update about a worsening, or ``now`` if its first page has yet to be sent.
+        """
         told_at = now if self.told_at is None else max(self.told_at, paged_at)
         self._forget_ended(report, checks, now)
         # If the page has yet to be sent, as at the end of a mute, it will report all that fails by then.
@@ -117,6 +123,7 @@ class Coverage(msgspec.Struct):
 
     def as_failures(self) -> list[TotalFailure]:
         """Return the news that still holds, each under a name of its own. The first page is no news."""
+        # A piece of news holds while a failure that it covers goes on. Triage gets it as a check that is down.
         still_failing = {self.news_of_checks, *(each.news for each in self.covered.values() if each.is_failing)}
         return [
             TotalFailure(f"news {number}", since=at, worked_at=at, has_lasted=True)
@@ -152,13 +159,17 @@ class Coverage(msgspec.Struct):
     # --- Failures that people know of ---
 
     def _has_grown(self, failure: TrafficFailure, report: TrafficReport, told_at: float) -> bool:
-        """Return whether a covered failure is clearly worse than its page said."""
+        """Bring a covered failure's record up to date, and return whether it is clearly worse than its page said."""
         covered = self.covered[failure.subject]
         covered.is_failing = failure.is_failing
         return covered.known.is_exceeded(failure, report, self._known_until(failure, told_at))
 
     def _known_until(self, failure: TrafficFailure, told_at: float) -> float:
-        """Return the time up to which a failure's counts still show how bad it was at the page."""
+        """Return the time up to which a failure's counts belong to the page, so that a higher share in them is no news.
+
+        That is normally the tick before the page. It is later if the page came before the counts could show how bad the
+        failure is.
+        """
         has_just_begun = failure.began_by + failure.sample_seconds > told_at
         # A slow source's next count has only a part of a change that the checks or a quicker source have reported.
         is_behind_news = bool(self.news_at) and failure.source not in self.news_sources
@@ -213,7 +224,10 @@ class Coverage(msgspec.Struct):
         return dark_at > stop.since or has_stopped_with_checks or have_callers_given_up
 
     def _began_with(self, failure: TrafficFailure, known: Sequence[TrafficFailure]) -> bool:
-        """Return whether a failure may be the same fault as one that has paged."""
+        """Return whether a failure may be the same fault as one that has paged.
+
+        It may if it neither began clearly before that one, nor long after that one's page.
+        """
         # Without a known failure, this one has taken the place of what has paged, as after a new ``part`` setting.
         if self._covers_checks or not known:
             return True
@@ -239,13 +253,17 @@ class Coverage(msgspec.Struct):
         return has_lasted_as_return(failure.since, failure.until - failure.since, recovered_at)
 
     def _cover(self, failure: TrafficFailure, told_at: float, *, is_further: bool) -> None:
-        """Record that people know of a failure. With ``is_further``, a part not yet named joins ``further_parts``."""
+        """Record that people know of a failure.
+
+        ``is_further`` means that it is worth an update. Its part then joins ``further_parts``, unless a failure of that
+        part is covered already.
+        """
         is_named = any(TrafficSubject(source, failure.part) in self.covered for source in ("servers", "clients"))
         if is_further and failure.part != WHOLE and not is_named:
             others = [part for part in self.further_parts if part != failure.part]
             self.further_parts = [*others, failure.part][-MAX_WORST_PARTS:]
-        share = KnownShare(failure.share, failure.level.requests, failure.shown_time)
-        self.covered[failure.subject] = _Covered(self._latest_news, share, told_at=told_at)
+        share = KnownShare(share=failure.share, requests=failure.level.requests, shown=failure.shown_time)
+        self.covered[failure.subject] = _Covered(news=self._latest_news, known=share, told_at=told_at)
 
     def _follow_checks(self, checks: TotalFailure, known: Sequence[TrafficFailure], told_at: float, now: float) -> None:
         """Decide whether checks that have begun to fail are news, and record them as covered.
@@ -254,9 +272,10 @@ class Coverage(msgspec.Struct):
         parts, they are news even if only one address fails, or only some probes do.
         """
         are_like_any_request = any(failure.is_general for failure in known)
-        if not are_like_any_request and not is_late_to_show(checks.since, checks.worked_at, told_at):
+        are_covered = are_like_any_request or is_late_to_show(checks.since, checks.worked_at, told_at)
+        if not are_covered:
             if not has_lasted_as_return(checks.since, checks.seconds, self.checks_recovered_at):
-                return
+                return  # they fail again soon after a recovery, which is news only once it has lasted
             self.news_at.append(now)
             self.told_at = now
         self.news_of_checks = self._latest_news

@@ -1,6 +1,8 @@
 """Tell from the ends of an alert's failures whether its service has recovered (pure).
 
-The terms are those of :mod:`cfa.detectors.traffic`, except that the service's checks are a source too.
+A failure is that of one part, or of the ``WHOLE`` service, at one source. It is *due* once it deserves a page or a
+ticket. It may end without a recovery, for example if its source stops delivering counts. The service has then recovered
+only if another source, which may be its checks, has seen that.
 """
 
 from collections.abc import Sequence
@@ -28,7 +30,7 @@ def ends_after_tick(ends: Sequence[End], failures: Sequence[TrafficFailure]) -> 
     reported = {(failure.source, failure.part) for failure in due}
     earlier = [end for end in ends if (end.source, end.part) not in reported]
     new = [
-        End(failure.source, failure.part, failure.end_reason, failure.missing_share is not None)
+        End(failure.source, failure.part, failure.end_reason, lacks_successes=failure.missing_share is not None)
         for failure in due
         if failure.end_reason
     ]
@@ -47,8 +49,8 @@ def end_reason(ends: Sequence[End]) -> str:
     for end in unconfirmed:
         # A tenant's recovery must be seen for that tenant: if it merely stops sending, the whole looks healthy too.
         # Another source's recovery of the whole counts only if the tenant's source has lost sight of the whole too.
-        shown_by = {end.part, WHOLE} if end.source in silent_sources else {end.part}
-        is_shown = any(other.source != end.source and other.part in shown_by for other in recovered)
-        if end.lacks_successes or not is_shown:
+        proving_parts = {end.part, WHOLE} if end.source in silent_sources else {end.part}
+        has_recovered_elsewhere = any(other.source != end.source and other.part in proving_parts for other in recovered)
+        if end.lacks_successes or not has_recovered_elsewhere:
             return end.reason
     return RECOVERED

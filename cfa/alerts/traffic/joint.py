@@ -8,6 +8,11 @@ that only counts the other source's failing parts again, as when a load balancer
 While traffic is involved, only the *joint* alert is grouped into an incident. The rules for checks go on opening and
 ending their own alerts, which are then its *members* and have no incident. If one of those has paged first, the joint
 alert takes over its incident. It ends when every member and every failure of traffic has ended, apart from muted parts.
+
+At each tick, the service's monitor calls ``take_failures``, opens the alert if need be (``open`` or ``take_over``), and
+calls ``follow_traffic``. It then calls ``follow_members``, as it also does when the checks are evaluated. That method
+combines traffic and checks, and ends the alert. A page also goes through ``follow_coverage``. The ``alert`` that these
+methods take is the rule's own, which the caller knows to exist.
 """
 
 from collections.abc import Mapping, Sequence
@@ -88,7 +93,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         of_checks.fault_log = FaultLog()
 
     def open(self, service: str, due: Sequence[TrafficFailure]) -> Alert:
-        """Open an alert for the traffic alone."""
+        """Open an alert for the traffic alone. ``due`` are the failures that deserve one."""
         first = min(due, key=lambda failure: failure.since)
         since = first.since
         self.muted.are_alone = all(failure.is_muted for failure in due)
@@ -192,6 +197,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             # A load balancer may first fail by itself, and later only echo the servers' failing tenants. That is
             # noticed once the servers explain all of its latest requests (its ``level``). So its own failure is taken
             # to have ended in the first count of those requests.
+            # The coverage is updated after this, and drops echoes. One that it still has was no echo a tick ago.
             has_become_echo = failure.echo_of and failure.subject in self.coverage.covered
             if has_become_echo:
                 self.last_count = (failure.level.since, failure.level.since + failure.sample_seconds)
@@ -256,7 +262,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     # --- The cost ---
 
     def start_meters(self) -> dict[str, float]:
-        """Give a cost meter to each *subject* that a message may name: the whole service, and its worst parts.
+        """Give a cost meter to each subject that a message may name: the whole service, and its worst parts.
+
+        In the methods for the cost, a ``subject`` is only a name, that of a part or ``WHOLE``, whatever the source.
 
         Return the subjects that had no meter, each with the time from which its cost counts.
         """
@@ -279,8 +287,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         time of the previous outage is left out, unless the alert itself starts within it, as that of a silenced tenant
         may.
         """
-        own = [failure for failure in self._failing(alert) if subject in (WHOLE, failure.part)]
-        traced_to = min((failure.traced_to for failure in own), default=alert.started_at)
+        of_subject = [failure for failure in self._failing(alert) if subject in (WHOLE, failure.part)]
+        traced_to = min((failure.traced_to for failure in of_subject), default=alert.started_at)
         _, last_outage_ended_at = self.last_outage or (NEVER, NEVER)
         return min(alert.started_at, max(traced_to, last_outage_ended_at))
 
@@ -299,7 +307,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self.alert.fault_log.end_checks(member.ended_at)
         if member.has_fired and member.end_reason in RECOVERY_REASONS:
             self.checks_up_since = max(self.checks_up_since, member.ended_at or NEVER)
-            self.ends = list(dict.fromkeys([*self.ends, End("checks", WHOLE, RECOVERED)]))
+            recovery = End(source="checks", part=WHOLE, reason=RECOVERED)
+            self.ends = list(dict.fromkeys([*self.ends, recovery]))  # without duplicates
 
     def follow_members(self, alert: Alert, members: Sequence[Alert], now: float) -> bool:
         """Bring the alert up to date with its open members, and return whether it has ended.
@@ -324,10 +333,13 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             self._update_scope(alert, [member for member in fired if member.is_failing])
             return False
 
+        # Nothing fails now. It remains to record the recovery, and to decide whether the alert can end.
         if all(member.recovered_at for member in fired):
             alert.record_recovery(self._up_since(alert))
             if alert.returns:
-                self.coverage.told_at = None  # the flapping rule decides about the next failure
+                # The next failure is a return, which pages only if it lasts. None keeps the coverage from also
+                # reporting it as news: the coverage then counts all that fails at its next tick as known.
+                self.coverage.told_at = None
         # The alert of a flapping service stays open for a while, to see whether this recovery lasts.
         is_watched_return = alert.returns is not None and now - self._up_since(alert) < alert.recovery_seconds
         reason = end_reason(self.ends)
@@ -405,10 +417,15 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         return not self.failures and end_reason(self.ends) == RECOVERED and at <= self.traffic_until + RECOVERY_SECONDS
 
     def _up_since(self, alert: Alert) -> float:
-        """Return the end of the outage. Checks know it to the second, unless requests surely failed after that."""
+        """Return the end of the outage.
+
+        The recovery of the checks is known to the second, so it is preferred. But if the last count with a failure
+        began after that recovery, the end is estimated from that count.
+        """
         since, until = self.last_count or (NEVER, NEVER)
         likely_end = since + self.fraction_of_last * (until - since)
-        ended_at = likely_end if since > self.checks_up_since else self.checks_up_since
+        have_requests_failed_later = since > self.checks_up_since
+        ended_at = likely_end if have_requests_failed_later else self.checks_up_since
         return max(alert.started_at, ended_at)
 
     def forget(self, alert: Alert) -> None:
@@ -462,7 +479,10 @@ def _is_outdated_stop(latest: FailingTraffic, shown: FailingTraffic) -> bool:
 def _keeping_leads(
     earlier: FailingTraffic | None, latest: FailingTraffic, current: Sequence[TrafficFailure]
 ) -> FailingTraffic:
-    """Return ``latest``, with the ``earlier`` leads of the same failure if it has none, as after a restart."""
+    """Return the ``latest`` description, with the leads of the ``earlier`` one if it has none, as after a restart.
+
+    The earlier leads are kept only if they are about the same failure, and still hold for all ``current`` failures.
+    """
     if earlier is None or earlier.leads is None or earlier.since != latest.since or latest.leads:
         return latest
     if not all(earlier.leads.hold_at(failure.failed_after) for failure in current):

@@ -25,7 +25,12 @@ class _Better(msgspec.Struct):
 
 
 class KnownShare(msgspec.Struct):
-    """The ``share`` that a page gave, of so many ``requests``, and each writer's requests in the time ``shown``."""
+    """How bad people know a failure to be.
+
+    It starts from what the page said: that this ``share`` of so many ``requests`` failed in the time ``shown``.
+    ``by_writer`` has each writer's requests in that time. ``share`` rises if late counts show that the failure was worse
+    at the time of the page, and falls after a lasting improvement.
+    """
 
     share: float = 1.0
     requests: float = 0.0
@@ -36,7 +41,10 @@ class KnownShare(msgspec.Struct):
     lowest_of_rest: float = 1.0
     """The lowest share that the other writers have had since a failing one was lost."""
     better: list[_Better] = []
-    """Each has a later start and a lower share than the one before it."""
+    """The milder periods that have not yet lasted for long enough to lower ``share``. All reach up to the present.
+
+    Each has a later start and a lower share than the one before it.
+    """
 
     def is_exceeded(self, failure: TrafficFailure, report: TrafficReport, known_until: float) -> bool:
         """Take in a tick, and return whether the failure is clearly worse. Counts up to ``known_until`` are no news."""
@@ -63,9 +71,10 @@ class KnownShare(msgspec.Struct):
         has_too_few_failures = level.share * level.requests < thresholds.RECENT_FAILURES
         if has_too_few_failures or level.at_least < failure.limit:  # ``limit`` is the lowest share that is a failure
             return False
-        share = min(self._share_without(lost), self.lowest_of_rest)
-        evidence = evidence_of_difference(level.share, level.requests, share, self.requests)
-        return bool(is_clearly_worse(level.at_least, share) and evidence >= thresholds.GROWN_EVIDENCE)
+        # The present share is only that of the writers that are left, so it is compared with what is known of those.
+        known_share = min(self._share_without(lost), self.lowest_of_rest)
+        evidence = evidence_of_difference(level.share, level.requests, known_share, self.requests)
+        return bool(is_clearly_worse(level.at_least, known_share) and evidence >= thresholds.GROWN_EVIDENCE)
 
     def _add_late_counts(self, page_time: PageTime) -> None:
         """Take in what slow writers have shown of the page's time since it was sent."""
@@ -74,7 +83,10 @@ class KnownShare(msgspec.Struct):
         self.share = max(self.share, float(sum_of(self.by_writer.values()).share))
 
     def _share_without(self, lost: Collection[str]) -> float:
-        """Return the share at the writers that are left. It is higher if the lost ones were healthy, and else lower."""
+        """Return the share that the page would have given without the ``lost`` writers.
+
+        If two equal writers failed 80 % and 0 %, the page gave 40 %. Without the healthy one, that becomes 80 %.
+        """
         of_all = sum_of(self.by_writer.values())
         of_rest = sum_of([sums for name, sums in self.by_writer.items() if name not in lost])
         if not of_all.failed or not of_rest.requests:
@@ -89,7 +101,7 @@ class KnownShare(msgspec.Struct):
         if level.at_most >= self.share:
             self.better = []
             return
-        # An earlier, milder period ends here. Its time counts as having had at most the present share.
+        # Periods that were at least as mild as the present merge into it. Their time has had at most its share.
         since = level.since
         while self.better and self.better[-1].share <= level.at_most:
             since = self.better.pop().since

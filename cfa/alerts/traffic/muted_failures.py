@@ -1,7 +1,10 @@
 """Decide which muted failures a service's alert is not about (pure).
 
 While only muted parts fail, the alert is theirs, and wakes nobody. Once something else pages, they are *left out*: they
-neither give the outage its start, nor hold back its all-clear.
+neither give the outage its start, nor hold back the message that resolves it.
+
+An *echo* is a failure of the whole service that only counts the other source's failing parts again, as when a load
+balancer sees one tenant's errors.
 """
 
 from collections.abc import Iterable, Sequence
@@ -28,7 +31,7 @@ class MutedFailures(msgspec.Struct, omit_defaults=True):
         muted = [failure for failure in failures if failure.is_muted]
         self.left_out &= {failure.subject for failure in muted}
         if self.left_out:
-            # A balancer's echo becomes muted later than the parts, when the last unmuted one in it has recovered.
+            # An echo is muted only once its last unmuted part has recovered, which may be after ``leave_out``.
             self.left_out |= {failure.subject for failure in muted if failure.echo_of}
 
     def remaining(self, failures: Iterable[TrafficFailure]) -> list[TrafficFailure]:
@@ -39,6 +42,6 @@ class MutedFailures(msgspec.Struct, omit_defaults=True):
 def first_unmuted_start(failures: Sequence[TrafficFailure]) -> float | None:
     """Return the start of the first failure that pages and is not muted, or None if there is none."""
     unmuted = [failure for failure in failures if failure.severity == "page" and not failure.is_muted]
-    # An echo is as old as the muted parts in it.
-    own = [failure for failure in unmuted if not failure.echo_of] or unmuted
-    return min((max(failure.since, failure.traced_to) for failure in own), default=None)
+    # An echo may have begun with a muted part in it, so it gives the start only if nothing else fails.
+    without_echoes = [failure for failure in unmuted if not failure.echo_of]
+    return min((max(failure.since, failure.traced_to) for failure in without_echoes or unmuted), default=None)

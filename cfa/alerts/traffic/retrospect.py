@@ -1,4 +1,8 @@
-"""Describe all that has failed during an alert about traffic, for its all-clear (pure)."""
+"""Describe all that has failed during an alert about traffic, for its *all-clear*, the message that resolves it (pure).
+
+A ``FailingTraffic`` is the description of the failures at one tick. While the alert is open, ``add`` takes in each such
+description, and ``count_ended`` each failure that ends. ``describe`` and ``note`` then sum them up.
+"""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -29,6 +33,7 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
     parts: dict[str, float] = {}
     """The highest share of each part that messages have named."""
     part_count: int = 0
+    """How many parts have failed at least. Only the worst are named, so it may exceed the number of ``parts``."""
     unmuted_since: Timestamp | None = None
     """The start of the first failure that was not muted, if the alert began with muted parts."""
     failed_requests: dict[str, int] = {}
@@ -69,6 +74,7 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
     def describe(self, latest: FailingTraffic) -> FailingTraffic:
         """Return the description for the all-clear."""
         traffic = latest
+        # Describe the worst moment instead of the latest, if the latest would understate the failure.
         if worst := self.at_its_worst:
             has_narrowed = latest.is_limited_to_parts and not worst.is_limited_to_parts
             if has_narrowed or worst.share > MUCH_WORSE_FACTOR * latest.share:
@@ -82,6 +88,7 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
             traffic = replace(traffic, failures=self.failed_requests[source], requests=self.requests[source])
         if not self.parts or (traffic.only_part and self.part_count == 1):
             return traffic
+        # Name the worst of all parts that have failed during the alert, and not only those of that one moment.
         parts = [FailedShare(name, share) for name, share in self.parts.items()]
         parts.sort(key=lambda part: part.share, reverse=True)
         return replace(
@@ -93,7 +100,10 @@ class Retrospect(msgspec.Struct, omit_defaults=True):
         )
 
     def note(self, alert: Alert, traffic: FailingTraffic, still_muted: Sequence[str]) -> str:
-        """Return what the description of the alert leaves out."""
+        """Return remarks on what ``traffic``, the description in the all-clear, leaves out.
+
+        ``still_muted`` are the muted parts that go on failing.
+        """
         # If checks have failed, the title is theirs, and names no part.
         have_checks_failed_later = (
             not alert.only_traffic and alert.checks_failed_since - alert.started_at > TOGETHER_SECONDS

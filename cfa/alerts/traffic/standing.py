@@ -33,7 +33,11 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
     """How many failures had moved from a page to this ticket at the last report. None before the first report."""
 
     def follow(self, service: str, report: StandingReport, routed_parts: AbstractSet[str], now: float) -> list[Alert]:
-        """Take in a report, and return the ticket if it has ended."""
+        """Take in a report, and return the ticket if it has ended.
+
+        The ticket is updated once a day, or sooner if another part is dead or a page has moved here. ``routed_parts``
+        are the parts that a notification route or an escalation names.
+        """
         if report.description is None:
             return self._end(report, now)
         if self.alert:
