@@ -86,10 +86,8 @@ class TableIncidents(AlertTracker):
             for subject in distinct(subject_of(rows)).tolist():
                 self._assign_table(vantage, subject, rows, tick, counter_set)
             return []
-        # One alert takes in all the others: the one with the widest scope, and among equals the oldest.
-        widest = max(alerts, key=lambda alert: (SCOPE_KINDS.index(alert.kind), -alert.since), default=None)
-        if widest is not None:
-            return self._widen_alert(widest, (kind, scope), failing_rows, tick, counter_set)
+        if alerts:
+            return self._widen_alert(max(alerts, key=_precedence), (kind, scope), failing_rows, tick, counter_set)
         self._start_alert(
             CounterAlert(vantage=vantage, kind=kind, scope=scope, rows=failing_rows, since=float(tick.at)),
             tick,
@@ -180,6 +178,16 @@ class TableIncidents(AlertTracker):
         if alert.incident is not None and alert.scope != scope_before:
             events += self._apply(alert, AlarmSignal.NEWS, "rescoped", tick.at, counter_set)
         return events
+
+
+def _precedence(alert: CounterAlert) -> tuple[bool, bool, int, float]:
+    """Return the key by which one alert is chosen to take in the others.
+
+    What people have been told of comes first, or a page would be resolved while its table still fails. Then the widest
+    scope wins, and then the earliest start.
+    """
+    has_paged = alert.incident is not None and alert.incident.paged_at is not None
+    return has_paged, alert.incident is not None, SCOPE_KINDS.index(alert.kind), -alert.since
 
 
 def count_active_tables(counter_set: CounterSet, vantage: int) -> int:

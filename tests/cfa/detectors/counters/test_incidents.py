@@ -170,6 +170,21 @@ def test_a_failure_that_spreads_stays_one_incident() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("head_start", [10, 20, 30])
+def test_a_page_grows_although_a_mild_failure_began_before_it(head_start: int) -> None:
+    region = Region(1000, rate=1000)
+    region.run(60)
+    region.fail([0], 0.008)
+    region.run(head_start)
+    region.fail([1], 1.0)
+    region.run(30)
+    region.fail(list(range(2, 200)), 1.0)
+    region.run(60)
+    assert region.notified(region.events) == ["trigger", "update"]
+    assert [incident.scope for incident in region.open] == [{"region": "local"}]
+
+
+@pytest.mark.slow
 def test_a_slow_burn_is_a_ticket() -> None:
     """One percent of a busy table's requests fails for 90 s, which is significant but not yet worth a page."""
     region = Region(300, rate=2000)
