@@ -7,6 +7,9 @@ The extra probes that confirm a failure (``Level.CONFIRM``) count in no scope, b
 The input comes from the ledger, the collector's database, in any order and in any number of chunks. The ledger groups
 the same requests in two ways: by table, and by "cell", which is a zone and an endpoint. Each interval has a version,
 which is 0 until its counts are final.
+
+The grouping by cell goes straight into the scopes of the region, its zones and its endpoints. The grouping by table may
+have thousands of names, so it waits in :class:`NamedSums` until ``select_worst_names`` is called.
 """
 
 import hashlib
@@ -93,15 +96,16 @@ class IntervalAggregator:
         self.rows += len(cells.key)
         self.rows_by_version.update(cells.version.tolist())
         intervals = self._indexes_of(cells.start)
-        counted: dict[ScopeKey, list[Ints]] = defaultdict(list)
+        # Many keys count in the same scope. Their rows are gathered first, so that each scope is added to only once.
+        rows_by_scope: dict[ScopeKey, list[Ints]] = defaultdict(list)
         for number, rows in _rows_by_number(cells.key):
             key = cells.keys[number]
             counts = cells.counts[:, rows]
             self._digest += _sum_of_hashes(key, cells.start[rows], cells.version[rows], counts)
             for scope in self._add_cell(key, intervals[rows], cells.version[rows], counts):
-                counted[scope].append(rows)
-        for scope, parts in counted.items():
-            rows = np.concatenate(parts)
+                rows_by_scope[scope].append(rows)
+        for scope, rows_of_keys in rows_by_scope.items():
+            rows = np.concatenate(rows_of_keys)
             self.scopes[scope].add(intervals[rows], cells.counts[:, rows])
 
     def _within_period(self, totals: Totals) -> Totals:
@@ -168,7 +172,10 @@ class IntervalAggregator:
         return self.excluded | (self.exclusion_starts[key] & ~self.scopes[key].has_data)
 
     def due(self, has_data: Mask) -> Mask:
-        """Return all intervals but a running one without data. That is no gap, as its first result may yet come."""
+        """Return the intervals that should have data by now, given those that have some.
+
+        These are all of them, except a running one that is still empty, since its first result may yet come.
+        """
         return has_data | ~self.running
 
     def any_of(self, masks: Iterable[Mask]) -> Mask:
@@ -198,7 +205,7 @@ class IntervalAggregator:
 
 
 def _rows_by_number(numbers: NDArray[np.integer]) -> Iterator[tuple[int, Ints]]:
-    """Yield each distinct number, and the indexes at which it occurs."""
+    """Yield each distinct number, and the indexes at which it occurs: 7, 3, 7 gives (3, [1]) and (7, [0, 2])."""
     order = np.argsort(numbers, kind="stable")
     firsts = np.flatnonzero(np.diff(numbers[order], prepend=-1))
     return zip(numbers[order[firsts]].tolist(), np.split(order, firsts)[1:], strict=True)
@@ -263,22 +270,23 @@ class NamedSums:
 
     def add(self, totals: Totals, names: Sequence[str | None]) -> None:
         """Add per-table sums, each key under its entry in ``names``. Keys whose name is None are skipped."""
-        numbers = np.array(
+        number_of_key = np.array(
             [self._index_of(key, name) for key, name in zip(totals.keys, names, strict=True)], dtype=np.int64
         )
-        number = numbers[totals.key] if len(totals.keys) else totals.key
-        chosen = np.flatnonzero(number >= 0)
+        # ``totals.key`` has, for each row, the position of its key in ``totals.keys``.
+        number_of_row = number_of_key[totals.key] if len(totals.keys) else totals.key
+        chosen = np.flatnonzero(number_of_row >= 0)
         if not len(chosen):
             return
         # Sort the rows by name and interval, and add up those that agree in both. ``firsts`` is where each group
         # begins.
-        order = chosen[sort_order(number[chosen], totals.start[chosen])]
-        number, start = number[order], totals.start[order]
-        firsts = np.flatnonzero(np.diff(number, prepend=-1) | np.diff(start, prepend=-1))
+        order = chosen[sort_order(number_of_row[chosen], totals.start[chosen])]
+        numbers, starts = number_of_row[order], totals.start[order]
+        firsts = np.flatnonzero(np.diff(numbers, prepend=-1) | np.diff(starts, prepend=-1))
         sums = sum_groups(totals.counts, order, firsts)
         # This is the smallest integer type that holds the sums. The negative argument makes it a signed type.
         narrow = np.min_scalar_type(-sums.max() - 1)
-        self._chunks.append((number[firsts].astype(np.int32), start[firsts], sums.astype(narrow)))
+        self._chunks.append((numbers[firsts].astype(np.int32), starts[firsts], sums.astype(narrow)))
 
     def _index_of(self, key: TotalKey, name: str | None) -> int:
         """Return the number under which a key's counts are summed, or -1 if they are skipped."""

@@ -1,6 +1,8 @@
 """Take a period's uptime and downtime from the book, and join them with their incidents and causes (pure).
 
-Each service's timeline lists its downtime as rows. Those that name no incident are matched to a page by their time.
+Two lists are joined. A service's timeline lists its downtime as *rows*, and an incident lists its services' *outages*.
+Each row gets its incident and its causes, and each outage is *charged* with the downtime of its rows. Rows that name no
+incident are matched by their time to one that paged.
 """
 
 from collections import defaultdict
@@ -35,20 +37,20 @@ def add_uptime(
     lines = [line for line in lines if line.watched_seconds or line.service in book.inventory.services]
     lines.sort(key=least_budget_first)
     rows = [row for line in lines for row in join.rows(line.service)]
-    recorded = defaultdict(list)
+    recorded_rows = defaultdict(list)
     for row in rows:
         if row.is_recorded:
-            recorded[row.incident, row.service].append(row)
+            recorded_rows[row.incident, row.service].append(row)
     incidents = []
-    names = set(services)
+    with_uptime = set(services)
     for incident in report.incidents:
         outages = list[Outage]()
         for name in dict.fromkeys(outage.service for outage in incident.outages):
-            own = incident.outages_of(name)
-            if name in names:
-                charged = list(join.charge(own, recorded[incident.id, name]))
-                own = [_with_budget(outage, charged, objective_of(name)) for outage in charged]
-            outages += own
+            of_service = incident.outages_of(name)
+            if name in with_uptime:
+                charged = list(join.charge(of_service, recorded_rows[incident.id, name]))
+                of_service = [_with_budget(outage, charged, objective_of(name)) for outage in charged]
+            outages += of_service
         incidents.append(replace(incident, outages=tuple(outages)))
     causes = {name: book.inventory.title_of(name) for row in rows for name in row.caused_by}
     titles = report.titles | {name: title for name, title in causes.items() if title != name}
@@ -89,7 +91,11 @@ def _title_during(incident: ReportedIncident, row: DowntimeRow) -> str:
 
 
 def _turns(outages: dict[int, Outage]) -> list[tuple[float, int]]:
-    """Return from when on downtime is each outage's: the newest has it, until it ends while an older one goes on."""
+    """Return the times at which the downtime passes to another outage, each with that outage's number.
+
+    ``outages`` may overlap, and are given by number, oldest first. Downtime is charged to the one that began last. If
+    outage 0 lasts from 100 to 900, and outage 1 from 300 to 500, the turns are (100, 0), (300, 1) and (500, 0).
+    """
     turns = [(outage.began_at // 1, number) for number, outage in outages.items()]
     for outage in outages.values():
         if outage.ended_at is not None:
@@ -142,22 +148,23 @@ class _Join:
         return not watched or watched[-1][1] < book.at
 
     def rows(self, service: str) -> Iterator[ReportedDowntime]:
+        """Yield a service's rows of downtime, with their incidents and causes."""
         rows = self._timeline(service).rows(*self._span)
-        recorded = {incident.id for row in rows if (incident := self._incident_of(row))}
+        incidents_with_rows = {incident.id for row in rows if (incident := self._incident_of(row))}
         for row in rows:
-            own = ReportedDowntime(**asdict(row))
-            incident = self._incident_of(row) if own.is_recorded else self._page_during(row)
+            reported = ReportedDowntime(**asdict(row))
+            incident = self._incident_of(row) if reported.is_recorded else self._page_during(row)
             # A "counted" row has the failed requests outside recorded outages. It belongs to a page only if that page
             # has no recorded outage at all, as under older releases, which recorded none for real traffic.
-            is_scattered = row.kind == "counted" and (incident is None or incident.id in recorded)
+            is_scattered = row.kind == "counted" and (incident is None or incident.id in incidents_with_rows)
             if is_scattered:
-                yield own
+                yield reported
                 continue
-            own = replace(own, caused_by=self._causes(row))
+            reported = replace(reported, caused_by=self._causes(row))
             if incident:
                 summary = row.summary or _title_during(incident, row)
-                own = replace(own, incident=incident.id, summary=summary, updates=incident.updates)
-            yield own
+                reported = replace(reported, incident=incident.id, summary=summary, updates=incident.updates)
+            yield reported
 
     def _incident_of(self, row: DowntimeRow) -> ReportedIncident | None:
         """Return a row's incident or, if that was merged into another, the other one."""
@@ -191,7 +198,10 @@ class _Join:
         return (uptime.downtime_seconds or 0.0) + uptime.planned_downtime_seconds + uptime.excluded_downtime_seconds
 
     def charge(self, outages: Sequence[Outage], rows: Sequence[ReportedDowntime]) -> Iterator[Outage]:
-        """Divide a service's downtime in one incident among its outages."""
+        """Yield a service's ``outages`` in one incident, each with its share of the downtime of the ``rows``.
+
+        An outage's number is its index in ``outages``. Those outside the period get no downtime.
+        """
         oldest_first = sorted(enumerate(outages), key=lambda item: item[1].began_at)
         inside = {number: outage for number, outage in oldest_first if outage.overlaps(*self._span)}
         if rows and len(inside) > 1:
@@ -210,7 +220,11 @@ class _Join:
             )
 
     def _rows_by_turn(self, outages: dict[int, Outage], any_row: DowntimeRow) -> dict[int, list[DowntimeRow]]:
-        """Cut the period at the outages' turns, and give each outage the rows of its incident in its own times."""
+        """Cut the period at the outages' :func:`_turns`, and return the incident's rows in the turns of each outage.
+
+        The timeline is asked again for each turn, as one row may span several. ``any_row`` is one of the incident's
+        rows, and serves only to name the incident and the service.
+        """
         start, end = self._span
         turns = _turns(outages)
         # The first turn begins with the period, so that no downtime is left out.

@@ -29,14 +29,17 @@ class LocationSums:
         """Add a chunk of totals of the kind ``locations``."""
         counts = location_counts(totals)
         is_inside = (totals.start >= self._starts.start) & (totals.start < self._starts.stop)
-        # ``counts[:2]`` are the good and the bad probes. The rows of the period that have any are grouped by key, and
-        # ``firsts`` is where each key's group begins.
+        has_probes = counts[:2].any(axis=0)  # these two are the good and the bad probes
+        is_wanted = is_inside & has_probes
+        # ``order`` lists the wanted rows, sorted by key, and ``firsts`` is where each key's group begins in it.
         order = sort_order(totals.key, totals.start)
-        order = order[(is_inside & counts[:2].any(axis=0))[order]]
+        order = order[is_wanted[order]]
         firsts = np.flatnonzero(np.diff(totals.key[order], prepend=-1))
-        intervals = np.split((totals.start[order] - self._starts.start) // INTERVAL_SECONDS, firsts)[1:]
+        interval_of_row = (totals.start[order] - self._starts.start) // INTERVAL_SECONDS
+        intervals_by_key = np.split(interval_of_row, firsts)[1:]  # the piece before the first group is empty
         keys = totals.key[order[firsts]]
-        for key, sums, own in zip(keys, sum_groups(counts, order, firsts).T, intervals, strict=True):
+        sums_by_key = sum_groups(counts, order, firsts).T
+        for key, sums, intervals in zip(keys, sums_by_key, intervals_by_key, strict=True):
             place = service_and_location(totals.keys[key])
             if place is None:
                 continue
@@ -44,12 +47,12 @@ class LocationSums:
             if service != STORE:
                 for name in (service, ALL_SERVICES):
                     self._counts[name][location] += sums
-                    self._has_results[name, location][own] = True
+                    self._has_results[name, location][intervals] = True
 
     def lines(
         self, inventory: Inventory, slow: Mapping[str, SlowObjective], due: Callable[[Mask], Mask]
     ) -> Iterator[LocationLine]:
-        """Yield the lines of all services together, then those of each, for the locations that probed or were to.
+        """Yield a line for each location that probed or should have: for all services together, then for each service.
 
         Given the intervals that have results, ``due`` returns those that should have some by now.
         """

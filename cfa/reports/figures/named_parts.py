@@ -32,6 +32,7 @@ def add_named_parts(
     by_id = {incident.id: incident for incident in incidents}
     lines = list(report.uptime)
     titles = {str(part): line_title(part, report, book.inventory) for part in report.named_parts}
+    # Any rows that the report already has for the named parts are replaced by those from the parts' timelines.
     rows = [row for row in report.downtime if row.service not in titles]
     exclusions = [row for row in report.exclusions if row.service not in titles]
     for part in report.named_parts:
@@ -83,9 +84,14 @@ def own_row(
     name: ServiceOrPart, row: DowntimeRow, incident_ids: Sequence[str], incidents: Mapping[str, ReportedIncident]
 ) -> ReportedDowntime:
     """Return one such row, with the updates of all the incidents that it belongs to."""
-    own = [incidents[each] for each in incident_ids if each in incidents]
-    unfolded = {each.id: each for each in (incidents.get(one.folded_into or "", one) for one in own)}
-    updates = tuple(update for incident in unfolded.values() for update in incident.updates_for(name))
+    # An incident that was folded gives way to the broader one. If several were folded into that, it is taken once.
+    by_id: dict[str, ReportedIncident] = {}
+    for incident_id in incident_ids:
+        if incident_id in incidents:
+            incident = incidents[incident_id]
+            incident = incidents.get(incident.folded_into or "", incident)
+            by_id[incident.id] = incident
+    updates = tuple(update for incident in by_id.values() for update in incident.updates_for(name))
     return replace(ReportedDowntime(**asdict(row)), service=str(name), incident=None, parts=(), updates=updates)
 
 

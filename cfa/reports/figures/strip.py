@@ -52,13 +52,15 @@ def merge_runs(starts: range, good: Ints, bad: Ints, is_excluded: Mask | None = 
         names[is_excluded] = "excluded"
     changes = (np.flatnonzero(names[1:] != names[:-1]) + 1).tolist()
     edges = [0, *changes, len(starts)] if starts else []
+    # These are the running totals at each edge, so a run's counts are the difference between its two edges.
     bad_before = np.append(0, bad.cumsum())[edges].tolist()
     good_before = np.append(0, good.cumsum())[edges].tolist()
     runs = []
     for number, (first, end) in enumerate(pairwise(edges)):
         failed = bad_before[number + 1] - bad_before[number]
         total = good_before[number + 1] - good_before[number] + failed
-        runs.append(IntervalRun(starts[first], starts[end - 1] + starts.step, names[first], total, failed))
+        ends_at = starts[end - 1] + starts.step
+        runs.append(IntervalRun(start=starts[first], end=ends_at, shade=names[first], n=total, bad=failed))
     return tuple(runs)
 
 

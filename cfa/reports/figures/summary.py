@@ -44,6 +44,7 @@ class TimeBins:
         self.edges = sorted(set(edges))
         self._kinds = kinds
         self.sums: dict[ScopeKey, Ints] = {}
+        """Each scope's counts, indexed by bin and then by outcome or latency bucket."""
 
     def add(self, totals: Totals, *, stands_alone: bool = False) -> None:
         """Add a chunk of the ledger, skipping the same rows as :class:`IntervalAggregator`.
@@ -55,8 +56,10 @@ class TimeBins:
         if not len(totals.key) or totals.start.max() < self.edges[0]:
             return
         keyed_scopes = list(self._scopes(totals, stands_alone))
+        # The rows are first summed by ledger key and bin. Each key's sums are then added to every scope that it is in.
+        # Only the keys that are in some scope get a position in ``sums``, which is indexed by [kind of count, position,
+        # bin]. The other keys have the position -1.
         numbers = np.unique([number for number, _ in keyed_scopes]).astype(np.int64)
-        # ``sums`` below is indexed by [kind of count, position, bin]. A key that is not needed has the position -1.
         positions = np.full(len(totals.keys), -1)
         positions[numbers] = np.arange(len(numbers))
         bin_indexes = np.searchsorted(self.edges, totals.start, side="right") - 1
@@ -86,6 +89,7 @@ class TimeBins:
             if not is_counted(key):
                 continue
             service = service_of_key(key)
+            # This is the key's name in each kind of scope, or None if it is in no such scope. The region's name is "".
             names = {"region": "" if is_region else None, "service": service}
             if has_store and not service and not is_check(key.operation):
                 names["store"] = WHOLE_STORE

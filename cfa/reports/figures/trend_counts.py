@@ -23,7 +23,10 @@ NO_ROW = -1
 
 
 class _CandidateSource(NamedTuple):
-    """A source of a service's counts. The greatest is preferred."""
+    """A source of a service's counts. Candidates compare as tuples, and the greatest is preferred.
+
+    ``last_week`` is the index of the last week in which it has requests. A higher ``quality`` is a better source.
+    """
 
     last_week: int
     quality: int
@@ -67,13 +70,15 @@ class TrendCounts:
     def add(self, totals: Totals) -> None:
         """Add sums by table. Sums by zone and endpoint can stand in for them, but only for the service None."""
         self._key_rows |= {key: self._row_of(key) for key in totals.keys if key not in self._key_rows}
-        rows = np.array([self._key_rows[key] for key in totals.keys], dtype=np.int64)[totals.key]
+        row_of_key = np.array([self._key_rows[key] for key in totals.keys], dtype=np.int64)
+        # From here on, each array has an entry for each of the ledger's sums: its row here, its start and its counts.
+        rows = row_of_key[totals.key]
         self._make_room()
         starts, (good, bad) = totals.start, good_and_bad(totals)
         is_wanted = (rows != NO_ROW) & (starts >= self.since) & (starts < self.until)
         if not is_wanted.any():
             return
-        # Unwanted rows stay in the arrays. Clipping gives them some valid position, to which they then add zero.
+        # Unwanted entries stay in the arrays. Clipping gives them some valid position, to which they then add zero.
         bins = self._bin_of_interval.take((starts - self.since) // INTERVAL_SECONDS, mode="clip")
         positions = np.ravel_multi_index((rows, GOOD, bins), self._sums.shape, mode="clip")
         np.add.at(self._sums.reshape(-1), positions, good * is_wanted)  # add.at is fast only in one dimension
@@ -126,15 +131,21 @@ class TrendCounts:
         """Return the source and row of each service with requests: its best source in the last week that has any."""
         candidates: dict[str | None, list[_CandidateSource]] = {}
         for (service, source), row in self._rows.items():
-            if len(weeks := np.flatnonzero(self.by_week(row).any(axis=0))):
-                candidates.setdefault(service, []).append(
-                    _CandidateSource(int(weeks[-1]), -source_rank(source), row, source)
+            weeks_with_requests = np.flatnonzero(self.by_week(row).any(axis=0))
+            if len(weeks_with_requests):
+                candidate = _CandidateSource(
+                    last_week=int(weeks_with_requests[-1]), quality=-source_rank(source), row=row, source=source
                 )
-        best = {service: max(found) for service, found in sorted(candidates.items(), key=lambda item: min(item[1]))}
-        return {service: (each.source, each.row) for service, each in best.items()}
+                candidates.setdefault(service, []).append(candidate)
+        preferred = {}
+        # This order affects no service's choice of source.
+        for service in sorted(candidates, key=lambda service: min(candidates[service])):
+            best = max(candidates[service])
+            preferred[service] = (best.source, best.row)
+        return preferred
 
     def by_week(self, row: int) -> Ints:
-        """Return the good and the bad requests of each week, oldest first."""
+        """Return two arrays, the good and the bad requests of each week, oldest first."""
         return self._sum_between(row, self._week_edges)
 
     def by_day(self, row: int) -> Ints:

@@ -32,6 +32,7 @@ class OutageTrends:
         self.blips: dict[str, list[Outage]] = defaultdict(list)
         self.paged: dict[str, list[Outage]] = defaultdict(list)
         self._all_paged: list[Outage] = []
+        """The outages of whole incidents, in which a page about several services counts once."""
         downtime: dict[str, list[Outage]] = defaultdict(list)
         for incident in incidents:
             if incident.folded_into or not (incident.blip or incident.severity == "page"):
@@ -48,6 +49,8 @@ class OutageTrends:
                     whole for whole in incident.outages_of(None) if whole.paged_at and whole.began_at < until
                 ]
         self._month_pages = {service: list(_pages_with_downtime(outages)) for service, outages in downtime.items()}
+        """Each service's outages that paged in the last 30 days, each with its seconds of downtime."""
+        # These pages were not useless, because at least one of their services was down for long enough.
         self._needed_pages = {
             (outage.incident, outage.episode)
             for pages in self._month_pages.values()
@@ -104,6 +107,7 @@ def _pages_with_downtime(outages: Iterable[Outage]) -> Iterator[tuple[Outage, fl
 
     Only a ``page_after`` above that downtime would have spared the page. It is infinite unless all of them recovered.
     """
+    # A run is a sequence of outages that follow each other within ten minutes.
     runs: list[list[Outage]] = []
     for outage in sorted(outages, key=lambda outage: outage.began_at):
         if not runs or outage.began_at - (runs[-1][-1].ended_at or inf) > DOWNTIME_WINDOW_SECONDS:

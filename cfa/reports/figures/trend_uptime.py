@@ -33,32 +33,39 @@ def with_uptime(trend: ServiceTrend, book: UptimeBook, weeks: Sequence[Period], 
     """Add the figures in time. They run up to now, unless ``until`` is the end of a period that is over."""
     timeline = book.timeline(trend.service)
     objective = trend.objective
-    # In a running period, ``until`` is an edge of the current interval. A past midnight is taken as a period's end.
+    # ``until`` is where the counts end, and ``book.at`` is the present. In a running period, ``until`` is the end or
+    # the start of the current five minutes. If it is their start and also a midnight, it is taken as the end of a
+    # finished period.
     is_midnight = weeks[0].local(until).time() == dt.time()
     is_current = until > book.at or (until == interval_of(book.at) and not is_midnight)
+    # The weeks are judged up to ``end``, so a running week is allowed a whole week's downtime. The 30 days end ``now``.
     end = weeks[-1].end if is_current else until
     now = ceil(book.at) if is_current else until
     month = timeline.uptime(now - BUDGET_SECONDS, now, objective)
     starts = np.arange(now - BUDGET_SECONDS, now, DAY_SECONDS).tolist()
     days = [timeline.uptime(start, start + DAY_SECONDS, objective) for start in starts]
     watched, down = np.array([(day.watched_seconds, day.downtime_seconds or 0.0) for day in days]).T
-    budget = forecast_budget(np.array([watched - down, down]), objective, 1.0, now)
+    # The forecast counts probes. Each second stands in for one, which is good if the service was up.
+    budget = forecast_budget(np.array([watched - down, down]), objective, probes_per_second=1.0, now=now)
     blips = [row.downtime_seconds for row in timeline.outage_rows(starts[0], now) if row.kind == "blip"]
     if month.downtime_allowed_seconds:
         burned = sum(blips) / month.downtime_allowed_seconds
     else:  # under an objective of 100 %, any blip spends the whole budget
         burned = 1.0 if any(blips) else 0.0
     by_week = []
-    for own, week in zip(trend.weeks, weeks, strict=True):
-        figures = timeline.uptime(week.start, min(week.end, end), own.former_objective or objective)
-        by_week.append(replace(own, **_pick(figures, _WEEK_FIELDS)))
+    for week_trend, week in zip(trend.weeks, weeks, strict=True):
+        figures = timeline.uptime(week.start, min(week.end, end), week_trend.former_objective or objective)
+        by_week.append(replace(week_trend, **_pick(figures, _WEEK_FIELDS)))
+    downtime_blips = None
+    if trend.blips is not None:  # it is None if the incidents are not known
+        downtime_blips = BlipCost(count=sum(map(bool, blips)), seconds=sum(blips), budget_burned=burned)
     return replace(
         trend,
         has_uptime=True,
         **_pick(timeline.uptime(weeks[0].start, end, objective), _FIELDS),
         weeks=tuple(by_week),
         downtime_budget=budget if budget.left is None else replace(budget, left=month.downtime_budget_remaining),
-        downtime_blips=trend.blips and BlipCost(count=sum(map(bool, blips)), seconds=sum(blips), budget_burned=burned),
+        downtime_blips=downtime_blips,
     )
 
 

@@ -39,7 +39,7 @@ def build_trends(
     # Each service has its best source, and that source's row in ``counts``. The service None is the data store.
     rows = {service: best for service, best in counts.preferred_rows().items() if only is None or service in only}
     # The trends begin with the first week in which any of these services had requests.
-    first = min((int(np.argmax(counts.by_week(row).any(axis=0))) for _, row in rows.values()), default=0)
+    first = min((_first_week_with_requests(counts, row) for _, row in rows.values()), default=0)
     weeks = counts.weeks[first:]
     store = ServiceCatalogue(inventory.services).store
     outages = None if incidents is None else OutageTrends(incidents, weeks[0].start, counts.until)
@@ -55,7 +55,7 @@ def build_trends(
         all_weeks = _build_weeks(name, counts, row, outages)
         by_week = tuple(_with_former_objectives(all_weeks, counts, history, objective))[first:]
         good, bad = sum(week.good for week in by_week), sum(week.bad for week in by_week)
-        planned = monitored.probes_per_second if source == "canary" else 0.0
+        probes_per_second = monitored.probes_per_second if source == "canary" else 0.0
         services.append(
             ServiceTrend(
                 service=name,
@@ -67,7 +67,7 @@ def build_trends(
                 ratio=good / (good + bad),
                 weeks=by_week,
                 hours=_find_failing_hours(counts.by_hour(row), sum(week.ratio is not None for week in by_week)),
-                budget=forecast_budget(counts.by_day(row), objective, planned, counts.until),
+                budget=forecast_budget(counts.by_day(row), objective, probes_per_second, counts.until),
                 blips=outages.blip_cost(name) if outages else None,
                 response=outages.response_times(name) if outages else None,
                 page_after=outages.advise(monitored) if outages and monitored.checks else None,
@@ -87,6 +87,12 @@ def build_trends(
         services=tuple(sorted(services, key=_rank)),
         response=outages.response_times(None) if outages else None,
     )
+
+
+def _first_week_with_requests(counts: TrendCounts, row: int) -> int:
+    """Return the index in ``counts.weeks`` of the first week in which a row has any requests."""
+    has_requests = counts.by_week(row).any(axis=0)
+    return int(np.argmax(has_requests))
 
 
 def _rank(trend: ServiceTrend) -> tuple[bool, float, str]:
@@ -131,6 +137,7 @@ def _count_by_week(outages: Iterable[Outage], starts: Sequence[int]) -> Counter[
 def _find_failing_hours(counts: HourCounts, watched_weeks: int) -> tuple[FailingHour, ...]:
     """Return the hours of the week with failures, worst first."""
     # Failures without a pattern fall into any hour alike, or into the busy hours because those have more requests.
+    # Each hour gets the larger of these two shares. ``expected_weeks`` is how often it would then fail by chance.
     shares = np.maximum(1 / HOURS_PER_WEEK, counts.good / max(1, int(counts.good.sum())))
     expected_weeks = shares * counts.failed_weeks.sum()
     hours = [

@@ -1,6 +1,7 @@
-"""Take the work on single parts and their exclusions out of a service's lines, as they concern one tenant (pure).
+"""Keep the planned work and the exclusions of single tenants or routes out of a service's public report (pure).
 
-The uptime and the downtime stay as they are. Only the mention of the downtime that such work has excused is removed.
+One customer must not learn of work on another. The uptime and the downtime stay as they are. Only the mention of the
+downtime that such work has excused is removed. A service's *common* timeline is the one without those excuses.
 """
 
 from collections.abc import Iterator, Sequence
@@ -18,7 +19,7 @@ def without_work_on_parts(report: Report, book: UptimeBook) -> Report:
     for line in report.uptime:
         own_rows = [row for row in report.downtime if row.service == line.service]
         common = book.common_timeline(line.service)
-        if common is None:
+        if common is None:  # none of its parts has an excuse of its own
             lines.append(line)
             rows += own_rows
             continue

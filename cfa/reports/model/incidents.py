@@ -1,4 +1,9 @@
-"""Reduce incidents to what reports and trends need: one summary each, with the outages of its services (pure)."""
+"""Reduce incidents to what reports and trends need: one summary each, with the outages of its services (pure).
+
+An incident has one or more episodes, and in each episode a service has one or more outages. The incident object itself
+serves as its latest episode. A *fault* is one of a service's separate failures, such as a return, or a tenant that
+fails at its own time. :func:`_outages` lists a service's outages, and :func:`_by_fault` splits them into their faults.
+"""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
@@ -230,6 +235,8 @@ class ReportedIncident:
             return [outage for outage in self.outages if outage.service == service]
         if len({outage.service for outage in self.outages}) == 1:
             return list(self.outages)
+        # Each group becomes one row. A group is a whole episode, except that a fault which begins after all earlier
+        # outages have ended starts a new one. Only the outage of a single fault has a title.
         together: list[list[Outage]] = []
         episode = None
         latest_end = -inf
@@ -262,8 +269,10 @@ class ReportedIncident:
         began = min(piece.began_at for piece in pieces)
         ended = max(piece.ended_at or inf for piece in pieces)
         burned = max(piece.budget_burned or 0.0 for piece in pieces)
+        # The remaining fields, such as the time of the page, come from the first piece that paged, or else the first.
+        first_paged = max(pieces, key=lambda piece: piece.paged_at is not None)
         return replace(
-            max(pieces, key=lambda piece: piece.paged_at is not None),
+            first_paged,
             service="",
             title="",
             began_at=began,
@@ -292,7 +301,11 @@ def _leading_cost(costs: list[Cost]) -> Cost | None:
 
 
 def _earlier_title(incident: Incident, episode: Episode, inventory: Inventory) -> str:
-    """Return an earlier episode's title. Only its services' entries say how it failed; the rest is the latest's."""
+    """Return an earlier episode's title.
+
+    Of how such an episode failed, only its services' entries (``affected``) are kept. The title is therefore worded
+    from a copy of the incident that has those entries in place of the present ones.
+    """
     if not episode.affected or not all(each.summary for each in episode.affected):
         subject = describe(Situation(incident, inventory, incident.opened_at)).subject
         return f"{subject}: an earlier episode, whose details are not kept"
@@ -300,15 +313,15 @@ def _earlier_title(incident: Incident, episode: Episode, inventory: Inventory) -
     return title_of(replace(incident, affected=episode.affected, scope=scope, cause=None), inventory)
 
 
-def _cost(service: str, own: AffectedService | None, *, has_ended: bool) -> Cost:
-    """Return the downtime that a service's entry states. An open incident is stored with outdated figures."""
-    if own is None or not has_ended:
+def _cost(service: str, entry: AffectedService | None, *, has_ended: bool) -> Cost:
+    """Return the downtime that a service's entry states. Until the outage ends, the stored figures are out of date."""
+    if entry is None or not has_ended:
         return Cost(service=service)
-    parts = own.traffic.worst_parts if own.traffic and own.traffic.part_label else ()
+    parts = entry.traffic.worst_parts if entry.traffic and entry.traffic.part_label else ()
     worst = max(parts, key=lambda part: part.downtime_seconds or 0.0, default=None)
     if worst is None or not worst.downtime_seconds:
-        return Cost(service=service, seconds=own.downtime_seconds)
-    return Cost(service=service, seconds=own.downtime_seconds, part=worst.name, part_seconds=worst.downtime_seconds)
+        return Cost(service=service, seconds=entry.downtime_seconds)
+    return Cost(service=service, seconds=entry.downtime_seconds, part=worst.name, part_seconds=worst.downtime_seconds)
 
 
 def _outages(incident: Incident, service: str) -> Iterator[Outage]:
@@ -316,6 +329,7 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
     evidence = incident.evidence
     ratio = evidence.failures / evidence.attempts if evidence.attempts and len(incident.affected) <= 1 else None
     for number, episode in enumerate(incident.episodes):
+        # The service's own entry in the episode is preferred. Without one, the values are those of the whole episode.
         own = next((each for each in episode.affected if each.service == service), None)
         spans = outages_in(episode, service)
         burned = episode.budget_burned if isinstance(episode, Episode) else evidence.budget_burned
@@ -323,7 +337,7 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
             burned = own.budget_burned
         end_reason = (own.end_reason if own else None) or episode.closed_reason
         for began, ended in spans:
-            # ``own`` is the service's entry in the episode. It ``was_due`` if it was down for long enough to page.
+            # A service ``was_due`` if it was down for long enough to page.
             is_paged = began == spans[0][0] and (own is None or own.was_due)
             paged_at = acknowledged_at = None
             if is_paged:
@@ -363,7 +377,9 @@ def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Itera
     ]
     for fault in inside:
         ended_at = fault.until or outage.ended_at
+        # The first fault may have joined an incident that had paged already. Any other needs a page of its own.
         has_joined_page = fault is inside[0] and (outage.paged_at or inf) <= fault.found_at
+        ended_before_outage = (ended_at or inf) < (outage.ended_at or inf)
         page = outage.paged_at if has_joined_page else page_time(fault, faults, timeline)
         acknowledgements = (each.at for each in timeline if each.event == "acknowledged" and each.at >= (page or inf))
         yield Outage(
@@ -376,7 +392,7 @@ def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Itera
             duration_seconds=None if ended_at is None else ended_at - fault.since,
             paged_at=page,
             acknowledged_at=next(acknowledgements, None),
-            recovered=outage.recovered or (ended_at or inf) < (outage.ended_at or inf),
+            recovered=outage.recovered or ended_before_outage,
             budget_burned=outage.budget_burned if fault is inside[-1] else None,
             scope={"service": outage.service},
             checks=outage.checks,
@@ -385,11 +401,16 @@ def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Itera
         )
 
 
-def _cost_of_fault(fault: Fault, faults: list[Fault], of_all: Cost | None) -> Cost:
-    """Return a cost for the report to complete. The worst part's stays if no other fault can have added to it."""
-    hitting_worst_part = [each for each in faults if of_all and (not each.parts or of_all.part in each.parts)]
-    if of_all and hitting_worst_part == [fault]:
-        return replace(of_all, seconds=None)
+def _cost_of_fault(fault: Fault, faults: list[Fault], episode_cost: Cost | None) -> Cost:
+    """Return the cost of one of a service's ``faults``, without the service's seconds, which the report fills in.
+
+    The worst part's downtime is known only for the whole episode. It is given to this fault if no other one hit that
+    part. A fault that names no parts hit them all.
+    """
+    if episode_cost:
+        hitting_worst_part = [each for each in faults if not each.parts or episode_cost.part in each.parts]
+        if hitting_worst_part == [fault]:
+            return replace(episode_cost, seconds=None)
     return Cost(service=fault.service)
 
 
@@ -400,7 +421,7 @@ def _page_times(
 
     The timeline is preferred to ``paged_at``, which an earlier episode has even if a silence held its page back.
     """
-    first: dict[str, float] = {}
+    first: dict[str, float] = {}  # the time at which each kind of event first occurred in the episode
     for entry in incident.timeline:
         if service and entry.services and service not in entry.services:
             continue
@@ -410,4 +431,5 @@ def _page_times(
             first.setdefault(entry.event, entry.at)
     if "paged" in first:
         return first["paged"], first.get("acknowledged")
-    return None if "muted" in first else episode.paged_at, None
+    paged_at = None if "muted" in first else episode.paged_at
+    return paged_at, None

@@ -75,7 +75,10 @@ class Period:
 
     @classmethod
     def of_calendar(cls, text: str, zone: str = "UTC") -> Self:
-        """Parse any period but a range, which would pass for the contracts' period in which it ends."""
+        """Parse any period but a range of days.
+
+        Asked for a range, customers' figures would silently be those of the contract's period in which it ends.
+        """
         period = cls.parse(text, zone)
         if period.unit == "range":
             raise ValueError("contracts are settled by the calendar; name a month such as 2026-11, not a range of days")

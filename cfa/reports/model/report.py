@@ -1,6 +1,10 @@
 """The availability report's data model, which is also the JSON schema of ``GET /v1/report`` (pure).
 
 A scope is the thing measured: the region, a service, a table, a zone and so on.
+
+A report has two families of figures. *Uptime* is measured in time (:class:`ServiceUptime`, :class:`ReportedDowntime`).
+*Availability* is measured in requests or probes (:class:`SourcedLine` and its subclasses). In the second family, a
+"source" is a vantage with a level, such as ``canary`` or ``customer_call``, and not one of checks, servers and clients.
 """
 
 from dataclasses import dataclass, field
@@ -293,7 +297,7 @@ class ServiceUptime(Uptime):
     """The time in those gaps that was not watched, as in a pushed log or in a silence of over a week."""
     uncounted_run: LongRun | None = None
     has_open_run: bool = False
-    """These two are set only under a contract, as in ``CustomerLine``."""
+    """This and ``uncounted_run`` are set only under a contract. ``CustomerLine`` explains both."""
     unwatched: tuple[tuple[float, float], ...] | None = None
     """Under a contract, the counted times that were not watched. The reports of releases up to 0.5.0 lack it."""
 
@@ -347,7 +351,7 @@ class ReportedDowntime(DowntimeRow):
     caused_by: tuple[str, ...] = ()
     updates: tuple[str, ...] = ()
     failed_requests: int | None = None  # type: ignore[assignment]
-    """None wherever that of its :class:`ServiceUptime` is."""
+    """None for a whole service in a public report, and in the reports of releases up to 0.4.0."""
 
     @property
     def about(self) -> ServiceOrPart:
@@ -356,7 +360,7 @@ class ReportedDowntime(DowntimeRow):
 
     @property
     def is_recorded(self) -> bool:
-        """False if it is mostly an estimate, or has only scattered failures."""
+        """True if the alarm engine or an operator recorded it. The other rows are estimates, or scattered failures."""
         return self.kind in ("outage", "blip", "recorded")
 
     def as_outage(self) -> Outage:
@@ -538,12 +542,15 @@ class Report:
 
     @property
     def outages(self) -> list[Outage]:
-        """The incidents' outages in the period, and then the downtime that none of them holds."""
+        """The incidents' outages in the period, and then the rows of ``downtime`` that belong to none of them."""
         outages = (outage for incident in self.incidents if not incident.folded_into for outage in incident.outages)
         listed = [outage for outage in outages if outage.overlaps(self.start, self.end)]
-        held = {(outage.incident, outage.service) for outage in listed}
-        rest = (row for row in self.downtime if not (row.is_recorded and (row.incident, row.service) in held))
-        return [*listed, *(row.as_outage() for row in rest)]
+        listed_keys = {(outage.incident, outage.service) for outage in listed}
+        for row in self.downtime:
+            is_in_listed_outage = row.is_recorded and (row.incident, row.service) in listed_keys
+            if not is_in_listed_outage:
+                listed.append(row.as_outage())
+        return listed
 
     @property
     def weeks(self) -> list[WeekTrend]:

@@ -152,11 +152,11 @@ def verdict_from_counts(good: int, bad: int, objective: float) -> Verdict:
     """
     if good + bad == 0:
         return "unobserved"
+    # This is the probability that the true failure ratio is within the allowed one. The 95 % interval leaves 2.5 % on
+    # either side.
     probability_met = beta_cdf(bad + 0.5, good + 0.5, 1 - objective) if objective < 1 else 0.0
     if bad and probability_met < 0.025:
         return "breach"
-    return (
-        "ok"
-        if good and probability_met >= 0.975 and good + bad >= requests_needed(objective)
-        else "not_enough_evidence"
-    )
+    if good and probability_met >= 0.975 and good + bad >= requests_needed(objective):
+        return "ok"
+    return "not_enough_evidence"
