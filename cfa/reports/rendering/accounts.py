@@ -77,42 +77,52 @@ class Account:
 def build_accounts(report: Report) -> list[Account]:
     """Return an account for each service that has an uptime: the worst first, and removed ones last."""
     incidents = {incident.id: incident for incident in report.incidents}
-    rows, others = defaultdict(list), defaultdict(list)
+    rows = defaultdict(list)
     for row in report.downtime:
         if row.downtime_seconds:
             rows[row.service].append(row)
-    explained = {(row.incident, row.service) for row in report.downtime}
-    for outage in report.outages:
-        incident = incidents.get(outage.incident)
-        is_notified = incident and incident.severity != "watch" and not incident.is_job
-        if is_notified and (outage.incident, outage.service) not in explained:
-            others[outage.service].append((incidents[outage.incident], outage))
+    others = _incidents_without_downtime(report, incidents)
     sources = defaultdict(list)
     for source in report.sources:
         sources[source.service].append(source)
     accounts = []
     for line in report.uptime:
-        own = [row for row in rows[line.service] if not is_scattered(row)]
-        pieces = [row.downtime_seconds for row in own]
+        outage_rows = [row for row in rows[line.service] if not is_scattered(row)]
+        # Each outage is one piece of the downtime, and all scattered failures together are the last. The pieces are
+        # rounded together, so that they add up to the total.
+        pieces = [row.downtime_seconds for row in outage_rows]
         pieces.append(sum(row.downtime_seconds for row in rows[line.service] if is_scattered(row)))
-        *seconds, scattered = whole_seconds(pieces, round(line.downtime_seconds or 0))
-        pairs = list(zip(own, seconds, strict=True))
-        outages = [_row(row, whole, report, incidents) for row, whole in pairs if row.kind != "blip"]
-        blips = [whole for row, whole in pairs if row.kind == "blip"]
-        name = line.service
+        *outage_seconds, scattered_seconds = whole_seconds(pieces, round(line.downtime_seconds or 0))
+        rounded = list(zip(outage_rows, outage_seconds, strict=True))
+        outages = [_row(row, seconds, report, incidents) for row, seconds in rounded if row.kind != "blip"]
         accounts.append(
             Account(
-                report.title_of(name),
-                line,
-                outages,
-                blips,
-                scattered,
-                others[name],
-                sources[name],
-                hit_hardest(report, name),
+                title=report.title_of(line.service),
+                line=line,
+                outages=outages,
+                blips=[seconds for row, seconds in rounded if row.kind == "blip"],
+                scattered_seconds=scattered_seconds,
+                others=others[line.service],
+                sources=sources[line.service],
+                hit_hardest=hit_hardest(report, line.service),
             )
         )
     return accounts
+
+
+def _incidents_without_downtime(
+    report: Report, incidents: Mapping[str, ReportedIncident]
+) -> defaultdict[str, list[tuple[ReportedIncident, Outage]]]:
+    """Return, by service, the pages and tickets that have no row of downtime. Those about jobs are left out."""
+    with_downtime = {(row.incident, row.service) for row in report.downtime}
+    by_service = defaultdict(list)
+    for outage in report.outages:
+        incident = incidents.get(outage.incident)
+        if incident is None or incident.severity == "watch" or incident.is_job:
+            continue
+        if (outage.incident, outage.service) not in with_downtime:
+            by_service[outage.service].append((incident, outage))
+    return by_service
 
 
 def services_table(report: Report) -> Table:

@@ -29,7 +29,7 @@ UTC_SUFFIX = "_utc"
 
 
 class ExportedTable(NamedTuple):
-    """``attribute`` is that of the report which holds the rows. The ``columns`` are fields of ``row_type``."""
+    """One table. Its rows are ``getattr(report, attribute)``, and its ``columns`` are fields of ``row_type``."""
 
     attribute: str
     row_type: type
@@ -322,6 +322,6 @@ def _is_exported(name: str, report: Report) -> bool:
         return report.from_logs and bool(report.missing)
     if name == "proof":
         return bool(report.proof)
-    if report.public or report.contract:  # an empty table of incidents would be taken for a statement
+    if report.public or report.contract:  # an empty table of incidents would be taken to mean that there were none
         return name in ("uptime", "outages") or bool(getattr(report, TABLES[name].attribute))
     return True

@@ -74,8 +74,12 @@ def credit_lines(report: Report) -> Iterator[tuple[str, str]]:
 
 
 def _credits(by_credit: Mapping[str, Sequence[CustomerEntry]]) -> Iterator[str]:
-    """Yield who gets each of the first credits. Under a multiple of the downtime, each customer may have another."""
+    """Yield phrases such as ``10 % of the fee to 3 customers``, for the first few credits and then for all others.
+
+    The list is cut because a credit that is a multiple of the downtime may differ for every customer.
+    """
     groups = list(by_credit.items())
+    # A single further credit is named too, since "other credits" would take the same room.
     named = len(groups) if len(groups) <= wording.MAX_PHRASES + 1 else wording.MAX_PHRASES
     for credit, entries in groups[:named]:
         yield f"{credit} to {_count(entries)}"

@@ -88,7 +88,11 @@ def _how_counted(lines: Sequence[ServiceUptime], report: Report) -> str:
 
 
 def _at_stake(lines: Sequence[ServiceUptime], report: Report) -> str:
-    """Name what the gaps of some lines could change. A line that has missed already may still have a credit or parts."""
+    """Name what the gaps of some lines could change.
+
+    A line has gaps only if they matter. If they cannot make it miss, they could change its credit or, without a
+    contract, the verdict of one of its parts.
+    """
     is_only_line = len(report.uptime) == 1
     if any(could_miss(line, length(line.gaps)) for line in lines):
         return "the result" if is_only_line else "a result"

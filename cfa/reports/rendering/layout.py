@@ -118,6 +118,7 @@ def sources_with_data(report: Report) -> list[str]:
 
 def build_headlines(report: Report) -> list[Headline]:
     """Return a headline for each service without an uptime, worst first, then one for the store or the region."""
+    # This maps the kind and name of a scope to its figure from each source. The region's name is "".
     by_scope: dict[tuple[str, str], dict[str, AvailabilityFigure]] = defaultdict(dict)
     for figure in report.figures:
         if figure.scope_kind in SUMMARISED_KINDS and _is_default_view(figure):
@@ -135,7 +136,8 @@ def build_headlines(report: Report) -> list[Headline]:
     for name in _without_verdict_by_requests(report):
         by_scope.pop(("service", name), None)
     for (kind, scope), by_source in by_scope.items():
-        first, *others = (by_source[name] for name in SOURCE_PRIORITY if name in by_source)
+        first, *others = (by_source[source] for source in SOURCE_PRIORITY if source in by_source)
+        # For the region, the name and the title are empty. Its page lists whole incidents, and not one service's.
         name = _store_name(report) if kind == "store" else scope
         title = STORE_TITLE if kind == "store" else report.title_of(scope)
         pages.append(
@@ -237,7 +239,10 @@ def _credits_outcome(report: Report) -> str:
 
 
 def verdicts(report: Report, who_missed: str = "") -> str:
-    """Count who met their objective. Jobs are mentioned only if there is nothing else."""
+    """Count who met their objective. Jobs are mentioned only if there is nothing else.
+
+    ``who_missed`` is a phrase such as ``missed: shop, api``, which is put after the count of the services.
+    """
     phrases = [_services_outcome(report), who_missed]
     phrases += [_credits_outcome(report), customers_outcome(report), gaps_outcome(report)]
     if idle := [report.title_of(line.service) for line in report.uptime if line.has_requests is False]:
@@ -337,7 +342,9 @@ def build_sections(report: Report) -> list[Section]:
     rows: dict[str, dict[tuple[str, str], list[AvailabilityFigure]]] = {title: defaultdict(list) for title in TITLES}
     for figure in sorted(report.figures, key=lambda figure: (figure.scope, SOURCES.index(figure.source))):
         title = _section_title(figure)
-        if title and (_is_default_view(figure) or (report.sla and not figure.of_service)):
+        # Under DynamoDB's SLA, a data store's rows show every view. All other rows show only the default one.
+        shows_every_view = report.sla and not figure.of_service
+        if title and (_is_default_view(figure) or shows_every_view):
             rows[title][figure.scope, figure.source].append(figure)
     is_store = has_store(report)
     for title in ("Tables", *SERVICE_TITLES):
@@ -413,6 +420,7 @@ def _watched_seconds(episodes: Iterable[tuple[float, float | None]], report: Rep
 
 
 def _union_seconds(episodes: Iterable[tuple[float, float | None]], now: float) -> float:
+    """Return the time that the episodes cover. Overlaps count once, and an open episode lasts until ``now``."""
     spans = sorted((began, now if ended is None else ended) for began, ended in episodes)
     seconds, reached = 0.0, float("-inf")
     for began, ended in spans:

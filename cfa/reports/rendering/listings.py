@@ -72,11 +72,15 @@ def _outlook(report: Report) -> Iterator[tuple[str, str]]:
 
 
 def _recorded_for_parts(report: Report) -> Iterator[tuple[str, str]]:
-    """Yield a line for each record that no service's own rows have. The parts that it cost the same share one."""
+    """Yield lines on the downtime that operators have recorded for single parts, which is in no service's figures.
+
+    If one record cost several parts the same downtime, they share a line.
+    """
     with_own_rows = {line.service for line in report.uptime}
     parts: dict[ReportedDowntime, list[str]] = defaultdict(list)
     for row in report.downtime:
         if row.service not in with_own_rows and row.downtime_seconds:
+            # Without the part's name and its own failures, the rows of such parts are equal, and so are one key.
             of_service = replace(row, service=row.about.service, failed_requests=None)
             parts[of_service].append(row.about.name)
     for row in sorted(parts, key=lambda row: row.began_at):

@@ -126,6 +126,7 @@ def _environment(report: Report) -> jinja2.Environment:
         undefined=jinja2.StrictUndefined,
         optimized=False,  # a template is compiled for one report, so folding its constants costs more than it saves
     )
+    # These functions of ``wording`` become filters under their own names.
     names = (
         "against",
         "availability",

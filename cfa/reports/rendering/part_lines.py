@@ -51,13 +51,17 @@ def _loss(line: ReportedPart) -> str:
 
 
 def _titles(service: str, parts: Sequence[str], report: Report) -> list[str]:
-    """Return the parts' names for people. A part that is all that one customer has of a service gets their title."""
-    owners = defaultdict(list)
+    """Return the parts' names for people, such as ``Acme Inc.`` for ``acme``.
+
+    A part gets a customer's title only if no other customer has that part, and the customer has no other part of the
+    service. Any other part keeps its name.
+    """
+    candidates = defaultdict(list)  # for each part, one title from every customer who has it
     for customer in report.customers:
-        own = [part for part in parts_among(map(parse_name, customer.services)) if part.service == service]
-        for part in own:
-            owners[part.name].append(customer.title if len(own) == 1 else part.name)
-    titles = {part: names[0] for part, names in owners.items() if len(names) == 1}
+        of_customer = [part for part in parts_among(map(parse_name, customer.services)) if part.service == service]
+        for part in of_customer:
+            candidates[part.name].append(customer.title if len(of_customer) == 1 else part.name)
+    titles = {part: names[0] for part, names in candidates.items() if len(names) == 1}
     titles[OTHER] = "all others together"
     return [titles.get(part, part) for part in parts]
 

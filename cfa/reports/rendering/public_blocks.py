@@ -145,7 +145,11 @@ def _basis_of_part(report: Report, line: ServiceUptime) -> str:
 
 
 def _requests(report: Report, line: ServiceUptime) -> str:
-    """Say how many requests there were and how many failed, and name the time of each if they differ."""
+    """Say how many requests there were and how many failed.
+
+    A contract may count only some of the period, such as business hours. Failures are then those of that time, while
+    the requests are those of the whole period unless the contract has ``interval: period``.
+    """
     assert report.contract is not None
     failed = f"{line.failed_requests:,}" if line.failed_requests else "none"
     if report.counts_all_time:

@@ -83,7 +83,8 @@ def _method(report: Report) -> Iterator[str]:
 
 
 def _for_engineers(report: Report) -> Iterator[str]:
-    if report.contract and report.rule:  # the whole accounting has them already
+    # Without a brief ``rule``, the method shows the whole accounting, which includes the failure rules.
+    if report.contract and report.rule:
         yield from report.contract.failure_rules
     if report.proof:
         yield WORKBOOK_NOTE

@@ -91,7 +91,10 @@ def _basis(rows: Sequence[ReportedDowntime]) -> str:
 
 
 def uncounted_events(report: Report, line: ServiceUptime, durations: DurationFormat, most: int) -> list[Event]:
-    """Return the exclusions with the downtime that they take out, and then the planned work with all of its own."""
+    """Return the exclusions, each with the downtime that it takes out, and then the times of planned work.
+
+    The downtime during planned work is not given for each time, but as one sum in a last row.
+    """
     events = []
     for row in report.exclusions:
         if row.service == line.service:

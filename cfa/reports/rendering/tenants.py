@@ -46,6 +46,7 @@ def tenant_rows(report: Report, most: int) -> list[TenantRow]:
 
 def tenants_outcome(report: Report) -> str:
     """Return text such as ``Target 99.9 %, which allows 43 min 12 s: 1 missed, 139 met; 1 credit due``."""
+    # The line ``OTHER`` sums the tenants that have no line of their own. It is counted only if it is the only one.
     lines = [line for line in report.uptime if line.about.name != OTHER] or report.uptime
     verdicts = Counter(_verdict(line, report) for line in lines)
     counts = [
@@ -92,8 +93,8 @@ def _downtime(line: ServiceUptime, durations: DurationFormat) -> str:
 def _failed(line: ServiceUptime, report: Report) -> str:
     """Return ``120 of 44,640``, but only if both numbers are of the same time.
 
-    Failures count only within a contract's hours, and from its first day. Its requests are known for that time only if
-    it divides by them; otherwise they are those of the whole period.
+    Failures count only within a contract's hours, and from its first day. The requests are limited to that time only
+    under ``interval: period``, which divides the failures by them. Otherwise they are those of the whole period.
     """
     if not line.requests:
         return NOTHING

@@ -206,7 +206,8 @@ def against(ratio: float | None, *objectives: float) -> str:
         return "–"
     usual = formatting.uptime_percent(ratio)
     shown = round(float(usual.removesuffix(" %")) / 100, 10)
-    return availability(ratio) if any(shown < round(objective, 10) <= ratio for objective in objectives) else usual
+    seems_to_miss = any(shown < round(objective, 10) <= ratio for objective in objectives)
+    return availability(ratio) if seems_to_miss else usual
 
 
 def uptime(figures: Figures, *objectives: float) -> str:
@@ -320,11 +321,13 @@ def impact(outage: Outage, category: str) -> str:
     A service with an uptime gets its downtime instead, as in the console: its ratio may count probes, and includes
     the successes that confirmed the recovery.
     """
-    phrases = [
-        PLACES.get(key, f"{key.replace('_', ' ')} {{}}").format(value)
-        for key, value in outage.scope.items()
-        if key not in ("service", "region") and not (key == "table" and outage.has_uptime)
-    ]
+    phrases = []
+    for key, value in outage.scope.items():
+        # For a service with an uptime, the scope's ``table`` is no database table, but the service or one of its parts.
+        if key in ("service", "region") or (key == "table" and outage.has_uptime):
+            continue
+        template = PLACES.get(key, key.replace("_", " ") + " {}")
+        phrases.append(template.format(value))
     if outage.has_uptime and category != "latency":
         if outage.cost and outage.cost.seconds:
             phrases.insert(0, _downtime(outage.cost))
@@ -338,7 +341,7 @@ def impact(outage: Outage, category: str) -> str:
 def _downtime(cost: Cost) -> str:
     seconds = cost.seconds or 0.0
     of_service = duration(seconds) if seconds >= 1 else "under 1 s"
-    if cost.part_stands_out_from(cost):
+    if cost.part_stands_out_from(cost):  # its worst part was down for longer than its own service
         return f"downtime {duration(cost.part_seconds)} for {cost.part}, {of_service} for the whole service"
     return f"downtime {of_service}"
 
@@ -352,6 +355,7 @@ def budget_cost(outage: Outage, title_of: Callable[[str], str]) -> str | None:
         return "partly excluded" if outage.downtime_seconds else "excluded"
     cost = outage.cost
     if cost is None or cost.budget_seconds is None:
+        # There is no cost in time. The detector's figure in requests is shown only for a service without an uptime.
         if outage.has_uptime or outage.budget_burned is None:
             return None
         return formatting.budget_percent(outage.budget_burned)

@@ -1,6 +1,14 @@
 """Lay out one line's proof, with formulas that do what :mod:`cfa.contracts.costs` does (pure).
 
-The names in the formulas, such as ``Down_at``, are those of cells on the summary sheet.
+A *proof* lists the intervals in which a service or part had a failure. Each becomes a row of a sheet. The contract's
+kind of counting decides which columns lead to its downtime: :func:`_by_worst_source`, :func:`_by_interval` or
+:func:`_by_period`. Every formula comes with its result, so each rule is written twice: for Excel, and in NumPy.
+
+In a formula, ``{length}`` is the same row's cell in the column with that key, and ``{length_above}`` and
+``{length_below}`` are its neighbours. Names such as ``Down_at`` are those of cells on the summary sheet.
+
+Under a contract by intervals, the proof's ``checks_seconds`` and the column ``checks`` hold all downtime that hit
+everybody, and not only that of the checks.
 """
 
 import datetime as dt
@@ -53,7 +61,8 @@ def line_sheets(number: int, title: str, proof: Proof, counting: Counting, perio
     """Return the sheets of the report's line with this ``number``."""
     name = _sheet_name(f"{number} {title}")
     if not proof.start:
-        return LineSheets(_table(name, proof, period, _Rule({}, "0", "No failure was recorded.")))
+        no_failures = _Rule(columns={}, cost="0", explanation="No failure was recorded.")
+        return LineSheets(_table(name, proof, period, no_failures))
     if counting.interval is None:
         sources = Sources(_sheet_name(f"Slots {number} {title}"), proof, period)
         return LineSheets(_table(name, proof, period, _by_worst_source(sources)), sources.slots)
@@ -91,12 +100,17 @@ def _table(name: str, proof: Proof, period: Period, rule: _Rule) -> ColumnSheet:
 
 
 def _by_worst_source(sources: Sources) -> _Rule:
+    """Return fivenines' own rule: a row costs the seconds of its worst source."""
     columns = sources.columns()
     cells = ",".join("{" + key + "}" for key in columns)
     return _Rule(columns, f"MAX({cells})", sources.explanation())
 
 
 def _by_interval(proof: Proof, counting: Counting) -> _Rule:
+    """Return the rule of a contract by intervals, in which a row costs its failed share of its length.
+
+    With ``down_at``, it costs its whole length or nothing. With a shortest outage too, its series must last that long.
+    """
     grid = Grid(np.array(proof.start), np.add(proof.start, proof.seconds))
     failed = np.array(proof.checks_seconds)
     share = "{checks}/{length}"
@@ -130,14 +144,21 @@ def _by_interval(proof: Proof, counting: Counting) -> _Rule:
 
 
 def _series(grid: Grid, down_seconds: Array) -> dict[str, Column]:
-    """Return the length of each row's series. One column adds it up downwards, and the other hands it back up."""
+    """Return two columns that find the length of each row's *series*, the rows that are down without a break.
+
+    The first column adds up the lengths downwards, and the second hands the last sum back up. For a series of three
+    minutes, they hold 60, 120, 180 and 180, 180, 180.
+    """
     series = series_of(grid, down_seconds > 0)
+    # ``series`` has an ascending number for each row, such as 1, 1, 1, 2. The search finds the first row of each.
     began_at = grid.start[series.searchsorted(series)]
     so_far = (grid.end - began_at) * (down_seconds > 0)
     whole = np.bincount(series, down_seconds)[series]
-    # N() reads the heading above the first row as 0.
+    # A row follows the one above if it starts where that ends. Excel's times are in days, and N() reads the heading
+    # above the first row as 0.
     follows = "ROUND(({utc}-N({utc_above}))*86400,0)=N({length_above})"
     adds_up = "{down}*({length}+IF(" + follows + ",N({so_far_above}),0))"
+    # The series goes on in the row below if that row's sum is more than its own length.
     hands_back = "IF({so_far_below}>{length_below},{series_below},{so_far})"
     return {
         "so_far": calculated("Series so far (s)", adds_up, so_far.tolist()),
@@ -146,6 +167,10 @@ def _series(grid: Grid, down_seconds: Array) -> dict[str, Column]:
 
 
 def _by_period(number: int, proof: Proof, of_requests: Sequence[float]) -> _Rule:
+    """Return the rule of a contract whose one interval is the whole period.
+
+    ``of_requests`` has the seconds that each row's failed requests cost.
+    """
     seconds = (
         f"IF(Requests_{number}>=MAX(1,Min_requests),({{failed}}-{{excused}})*60*Elapsed_{number}/Requests_{number},0)"
     )
@@ -162,6 +187,7 @@ def _by_period(number: int, proof: Proof, of_requests: Sequence[float]) -> _Rule
 
 
 def _seconds_of_period(proof: Proof, counting: Counting) -> list[float]:
+    """Return what each row's failed requests cost, if every request stands for an equal share of the elapsed time."""
     requests = proof.period_requests or 0
     seconds_each = (proof.elapsed_seconds or 0.0) / requests if requests >= max(1, counting.min_requests) else 0.0
     return [failed * seconds_each for failed in _unexcused(proof).tolist()]

@@ -1,4 +1,6 @@
-"""Lay out each source's seconds under fivenines' own figure, and the slots behind them (pure).
+"""Lay out the workbook's downtime by checks, servers and clients, and the sheet of the slots behind it (pure).
+
+This is for a contract that has no intervals of its own, and so counts downtime by fivenines' own rules.
 
 Some seconds depend on more than a row shows, such as a run of failures or the requests of other tenants. So a cell has a
 formula only where that gives the stated value.
@@ -62,6 +64,7 @@ class Sources:
         return text
 
     def _formulas(self, source: str, row: int) -> Iterator[Formula]:
+        """Yield the formulas that may explain a source's seconds in a row: sums of its slots, then the failed share."""
         proof = self._proof
         yield from self._sums.get((source, proof.start[row]), ())
         if proof.requests:
@@ -71,7 +74,7 @@ class Sources:
 
 
 def cause_of_rows(proof: Proof) -> str:
-    """Return what each row of a proof has."""
+    """Return the words that complete "Each row is an interval with …"."""
     return "a failure or with recorded downtime" if proof.recorded else "a failure"
 
 
