@@ -131,7 +131,8 @@ def look_after_engine(
 class Ports:
     """The alarm engine's replaceable dependencies: the evaluator class, its network connections and its clocks.
 
-    Simulations and tests pass their own.
+    Simulations and tests pass their own. ``troubles`` builds the background tasks that watch fivenines itself.
+    ``call_hook`` replaces the real call of a mitigation hook.
     """
 
     evaluator_class: type[Evaluator] = Evaluator
@@ -262,17 +263,17 @@ async def build(
         app = _build_application(engine, api, ledger_tls)
         store_name = api.services.catalogue.store
         features = Features(
-            engine,
-            database,
-            uptime,
-            api.status_pages,
-            registry,
-            store_name,
-            ports.clock,
-            permit,
-            ports.call_hook,
-            api.operators,
-            terms,
+            engine=engine,
+            database=database,
+            uptime=uptime,
+            status_pages=api.status_pages,
+            registry=registry,
+            store_name=store_name,
+            clock=ports.clock,
+            permit=permit,
+            call_hook=ports.call_hook,
+            operators=api.operators,
+            terms=terms,
         )
         features.add_routes(app.router)
         if pair is not None:

@@ -1,4 +1,8 @@
-"""HTTP endpoints for availability reports: compute one on demand, or fetch those already written (shell)."""
+"""HTTP endpoints for availability reports: compute one on demand, or fetch those already written (shell).
+
+A report is computed in a child process, from an :class:`Order`. That of a finished period is then *kept* in memory with
+a fingerprint of its inputs (:mod:`cfa.reports.generating.fingerprint`), and is served again while that stays the same.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Hashable
@@ -40,7 +44,7 @@ GROWING_SECONDS = INTERVAL_SECONDS
 
 
 class _Kept(NamedTuple):
-    """A finished period's report, with the fingerprint of what it was computed from, which reaches ``until`` a time."""
+    """A finished period's report, with the fingerprint of its inputs up to the time ``until``."""
 
     until: float
     fingerprint: bytes
@@ -152,7 +156,8 @@ class ReportsApi:
                 body, read_until = msgspec.msgpack.decode(await run_in_child(job, order, *arguments), type=Output)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
-            kept = _Kept(until, fingerprint, body) if fingerprint else None
+            # There is no fingerprint if the report could change unnoticed. It is then not kept.
+            kept = _Kept(until=until, fingerprint=fingerprint, body=body) if fingerprint else None
             if kept and read_until > until:
                 kept = await self._with_later_counts(kept, order, read_until, arguments)
         self._kept.pop(key, None)
@@ -163,12 +168,17 @@ class ReportsApi:
     async def _with_later_counts(
         self, kept: _Kept, order: Order, until: float, arguments: tuple[object, ...]
     ) -> _Kept | None:
-        """Extend the fingerprint of a report that needed later counts, for a run of failures or for a silence."""
+        """Extend a report's fingerprint to ``until``, the end of the counts that its computation has read.
+
+        A run of failures, or a time without requests, may be followed far beyond the period's end. Return None if the
+        inputs have changed during the computation, so that the report must not be kept.
+        """
         if kept.fingerprint != await fingerprint_of(order, kept.until, *arguments):
             return None
         if fingerprint := await fingerprint_of(order, until, *arguments):
-            return _Kept(until, fingerprint, kept.body)
-        # While a run may be open, the counts reach to the present, of which there is no fingerprint.
+            return _Kept(until=until, fingerprint=fingerprint, body=kept.body)
+        # While a run may be open, the counts were read up to the present. They are not final and have no fingerprint,
+        # so the report is kept only briefly.
         return kept._replace(expires_at=self._clock() + GROWING_SECONDS)
 
     async def _order(self, report: ReportConfig, period: Period) -> Order:

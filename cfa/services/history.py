@@ -106,7 +106,8 @@ def build_fine_graph(starts: range, counts: Counts, histograms: Counts, slow_ms:
 def uptime_by_step(timeline: Timeline, starts: range, stopped: Sequence[Span] = ()) -> list[Uptime]:
     """Return the figures of each step. They are empty for a step of which nothing is known.
 
-    So they are if requests had ``stopped`` for at least half of a step that has no downtime.
+    ``stopped`` has the times in which the service's requests had stopped. A step without downtime also counts as
+    unknown if at least half of it lies in those times, or if its counts have not arrived yet.
     """
     watched_from = min((start for start, _ in timeline.watched), default=starts.stop)
     watched_until = max((end for _, end in timeline.watched), default=starts.stop)

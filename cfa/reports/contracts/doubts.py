@@ -15,7 +15,13 @@ from fivenines_core.wire.part import WholeService
 
 
 def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
-    """Return a line with its ``gaps``, and with its open or uncounted run, as far as they matter."""
+    """Return a line with the doubts that could change its verdict or its credit. There are three kinds.
+
+    * ``gaps``: times without requests, which may have been outages.
+    * ``has_open_run``: under fivenines' own rules, a run of failures is still open after the period, and may yet add
+      downtime to it.
+    * ``uncounted_run``: a contract by intervals is not missed, although runs of failures lasted longer than it allows.
+    """
     gaps = figure.unexplained(lines.gaps(line.about, contract))
     if _could_change(line, length(gaps), contract):
         watched_seconds = sum(figure.uptime(*gap, line.objective).watched_seconds for gap in gaps)

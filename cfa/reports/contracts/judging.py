@@ -55,7 +55,7 @@ def judged_by_contract(
     """Return the report with a line for each of ``names``, and with the contract's target in place of every objective."""
     customer = contract.customer
     inventory = lines.book.inventory
-    counted = replace(contract.period, start=contract.start)
+    counted_period = replace(contract.period, start=contract.start)
     uptime = []
     downtime = []
     proof = []
@@ -71,8 +71,8 @@ def judged_by_contract(
         titles[str(name)] = line_title(name, report, inventory)
 
     missing = (
-        *missing_records(lines.book, {name.service for name in names}, counted),
-        *late_parts(lines.counts, parts_among(names), counted),
+        *missing_records(lines.book, {name.service for name in names}, counted_period),
+        *late_parts(lines.counts, parts_among(names), counted_period),
     )
     terms = ContractTerms(
         customer=customer.title,
@@ -102,7 +102,11 @@ def judged_by_contract(
 
 
 def _failure_rules(lines: Sequence[ServiceUptime], inventory: Inventory) -> tuple[str, ...]:
-    """Return the rules of the sources, each with the place where it applies, unless all sources have the same."""
+    """Return the sentences that say which requests count as failed, for the sources that the lines use.
+
+    If all sources have the same rule, it is stated once. Otherwise each is labelled, such as ``API, as counted by the
+    servers: …``. The keys of a service's ``part_labels`` are its sources of requests.
+    """
     rules = {}
     for line in lines:
         if service := inventory.services.get(line.about.service):
@@ -146,6 +150,7 @@ def judge_line(name: ServiceOrPart, figure: Figure, contract: ContractPeriod, li
     )
     # Later successes lower the failed share of a whole period, so no credit is certain before its end.
     may_improve = sla.counting.interval == "period" and line.uptime_from != ("checks",) and lines.book.at < end
+    # A report may also name services that the contract does not cover. They get a verdict, but no credit.
     if may_improve or not sla.credits or name not in contract.customer.covered:
         return line
 
@@ -175,7 +180,7 @@ def _downtime_rows(
     outages = figure.outages()
     with_updates = [incident for incident in incidents.values() if incident.updates_for(line.about)]
     rows = []
-    for row, own_incidents, _ in outages:
+    for row, own_incidents, _records in outages:
         # An incident may not list a quiet tenant, although the operator has addressed its updates to them too.
         at_that_time = [each.id for each in with_updates if _is_during(each, row, line.about.service)]
         rows.append(own_row(line.about, row, [*own_incidents, *at_that_time], incidents))

@@ -22,14 +22,19 @@ from fivenines_core.wire.traffic import EvidenceSource
 
 
 class Lines:
-    """The services and parts of a period for which ``book``, ``counts`` and ``volumes`` have been read."""
+    """The services and parts of a period, with all that has been read for them from the ledger.
+
+    ``book`` has the counts of whole services, and ``counts`` those of their parts. ``volumes`` has all requests of the
+    lines whose contracts count by the hour or by the period. Where a private method takes ``sources``, None means
+    those that count for the service's own uptime.
+    """
 
     def __init__(self, book: UptimeBook, counts: PartCounts, volumes: Volumes, period: Period) -> None:
         self.book = book
         self.counts = counts
         self._volumes = volumes
         self._span = (period.start, period.end)
-        # A thousand customers may share a service.
+        # These are cached, because a thousand customers may share a service.
         self._parts = cache(self._part_book)
         self._of_service = cache(self._service_figures)
         self._silence = cache(self._longest_silence)
@@ -52,7 +57,10 @@ class Lines:
         return figure
 
     def common_figure(self, line: ServiceOrPart, contract: ContractPeriod) -> Figure | None:
-        """Return a whole service's figure without the excuses of single parts, if there are any."""
+        """Return a whole service's figure without the excuses of single parts, which other customers must not see.
+
+        Return None for a part, and for a service that has no such excuses.
+        """
         if isinstance(line, Part):
             return None
         _, common = self._of_service(line, contract.customer.sla.counting, contract.time)
@@ -109,6 +117,7 @@ class Lines:
     def _service_figures(
         self, service: WholeService, counting: Counting, time: CountedTime
     ) -> tuple[Figure, Figure | None]:
+        """Return a service's :meth:`figure` and its :meth:`common_figure`."""
         evidence = self._evidence(service, counting.uptime_from)
         figure = self._figure(service, evidence, counting, time)
         common = evidence.common()

@@ -1,4 +1,8 @@
-"""Find the period of each customer's contract, and the terms that apply to it (pure)."""
+"""Find the period of each customer's contract, and the terms that apply to it (pure).
+
+A period is judged by the terms that are in force at its end. A contract may change its unit or its time zone, and every
+moment must still count in exactly one period.
+"""
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
@@ -50,7 +54,9 @@ def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -
     ``zone`` is the time zone of the reports, which applies unless the contract has its own.
     """
     period = _calendar_period(customer, history, at, zone)
-    # A period that finished under an earlier unit must not earn its credit twice.
+    # A period that finished under an earlier unit must not earn its credit twice. If a monthly contract becomes
+    # quarterly on 15 November, October is settled already, and Q4 counts from 1 November. The loop steps over each
+    # such period. Usually there is none, and ``earlier`` is ``period`` itself.
     previous_end = period.start
     earlier = _calendar_period(customer, history, previous_end, zone)
     while earlier.end <= at:
@@ -60,13 +66,16 @@ def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -
 
 
 def _calendar_period(customer: Customer, history: TermsHistory, at: float, zone: str) -> Period:
-    sla = history.customer_at(customer, at).sla
-    period = _period_containing(at, sla.every, sla.time_zone or zone)
+    """Return the contract's whole week, month, quarter or year at a time, even if some of it was settled before."""
+    sla_then = history.customer_at(customer, at).sla
+    by_old_terms = _period_containing(at, sla_then.every, sla_then.time_zone or zone)
     # If the contract has changed its unit or its time zone within that period, the new one applies.
-    sla = history.customer_at(customer, period.end).sla
+    sla = history.customer_at(customer, by_old_terms.end).sla
     new_zone = sla.time_zone or zone
-    period = _period_containing(max(at, _same_days(period, new_zone).start), sla.every, new_zone)
-    # After a move to the west, the hours between the two midnights would be in no period.
+    # In a zone further west, the same days begin later. A time before that must not fall back into the previous period.
+    start_in_new_zone = _same_days(by_old_terms, new_zone).start
+    period = _period_containing(max(at, start_in_new_zone), sla.every, new_zone)
+    # After such a move, the hours between the two midnights would be in no period. So this one begins at the old one.
     earlier_zone = history.customer_at(customer, period.start).sla.time_zone or zone
     start = _same_days(period, earlier_zone).start
     return replace(period, start=start) if start < period.start else period
@@ -104,4 +113,5 @@ def contract_of_report(
         return ContractPeriod(Customer(name="", title="", sla=without_credits, services=()), period)
     if period.unit != strictest.sla.every:  # a bad week earns no credit under a monthly contract
         return ContractPeriod(replace(strictest, sla=without_credits), period)
-    return ContractPeriod(strictest, period, period_at(strictest, history, period.end - 1, zone).previous_end)
+    previous_end = period_at(strictest, history, period.end - 1, zone).previous_end
+    return ContractPeriod(strictest, period, previous_end=previous_end)

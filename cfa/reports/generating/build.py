@@ -141,7 +141,8 @@ def _report_of_counts(
     until = period.elapsed_until(now)
     lines = tuple(interval_lines(aggregator))
     services = terms.inventory.services
-    counted = [name for name in terms.services if name not in services or services[name].is_measured]
+    # These get a total even without any counts. A service that is only a scheduled job is not measured, and gets none.
+    always_listed = [name for name in terms.services if name not in services or services[name].is_measured]
     listed = [incident for incident in incidents or () if incident.overlaps(period.start, period.end)]
     budgets = full_budgets(terms.inventory, terms.objective)
     return Report(
@@ -172,7 +173,7 @@ def _report_of_counts(
         left_out={kind: count for kind, count in aggregator.left_out.items() if count},
         time_zone=period.zone,
         summaries=tuple(build_summaries(aggregator, bins, terms.objective_of, budgets, terms.slow)),
-        totals=total_lines(bins, terms.objective_of, counted),
+        totals=total_lines(bins, terms.objective_of, always_listed),
         off_spans=_find_off_spans(aggregator, terms.inventory, until),
         titles={name: service.title for name, service in services.items() if service.title},
         jobs={name: service.job.description for name, service in services.items() if service.job},
@@ -216,7 +217,9 @@ def _availability_figures(terms: ReportTerms, aggregator: IntervalAggregator) ->
         if key.vantage != "server":
             figures.append(_count_based_figure(key, aggregator, objective, "customer"))
         is_sla_first = terms.sla and key.kind not in SERVICE_KINDS
-        yield from figures if is_sla_first else reversed(figures)
+        if not is_sla_first:
+            figures.reverse()
+        yield from figures
 
 
 def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
@@ -319,17 +322,20 @@ def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
         probed = aggregator.cells.get(zone_and_endpoint, {})
         # An interval counts as observed only if this zone probed every one of the endpoint's operations in it.
         has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[endpoint]
-        is_observed = np.logical_and.reduce(list(probed.values())) if has_all_operations else aggregator.any_of(())
+        if has_all_operations:
+            is_observed = np.logical_and.reduce(list(probed.values()))
+        else:
+            is_observed = np.zeros(len(aggregator.starts), dtype=np.bool_)
         observed = int(is_observed.sum())
         intervals = int(aggregator.due(is_observed).sum())
         reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_endpoint, {}))
-        is_clients = not probed and bool(reasons) and reasons.keys() <= CLIENTS_REASONS
+        lacks_only_client_counts = not probed and bool(reasons) and reasons.keys() <= CLIENTS_REASONS
         yield CoverageLine(
             zone=zone,
             endpoint=endpoint,
             intervals=intervals,
             observed_intervals=observed,
-            unobserved_minutes=0 if is_clients else (intervals - observed) * INTERVAL_SECONDS // 60,
+            unobserved_minutes=0 if lacks_only_client_counts else (intervals - observed) * INTERVAL_SECONDS // 60,
             attempts=aggregator.attempts[zone_and_endpoint],
             unobserved=sum(reasons.values()),
             reasons=reasons,

@@ -94,8 +94,9 @@ async def compute_report(
     if contract:
         with_uptime = {line.service for line in report.uptime}
         judged = [name for name in audience.covered if isinstance(name, Part) or name.service in with_uptime]
-        for_all = replace(contract, customer=replace(contract.customer, services=tuple(map(str, judged))))
-        lines = await read_lines(book_of_parts, ledger, period, judged, [for_all])
+        # ``read_lines`` reads what a contract needs only for the names that it covers. The report may name others too.
+        covering_all = replace(contract, customer=replace(contract.customer, services=tuple(map(str, judged))))
+        lines = await read_lines(book_of_parts, ledger, period, judged, [covering_all])
         report = judged_by_contract(report, judged, contract, lines, {each.id: each for each in incidents or ()})
     elif report.named_parts:
         lines = await read_lines(book_of_parts, ledger, period, report.named_parts)
@@ -129,7 +130,7 @@ async def _report_of_services(
         counters = counters and selected.select(counters)
         incidents = incidents and select_incidents(incidents, services)
     aggregator, bins = await _read_period(ledger, period, book, with_latency=bool(terms.slow))
-    known_from = period.start
+    known_from = period.start  # the time from which the book has been given the ledger's counts
     if aggregator.rows and not audience.public:
         await _read_earlier_weeks(ledger, bins, book)
         await separate_small_parts(ledger, bins, book.inventory)
@@ -184,6 +185,7 @@ async def _read_latency_and_locations(ledger: LedgerSource, bins: ReportBins, st
 
 def _latency_of(by_location: Totals) -> Totals:
     """Return the latency histograms of sums by location, with one key for all locations."""
+    # Without their zones, several keys become equal. ``merged`` has the new number of each old key.
     numbers: dict[TotalKey, int] = {}
     merged = [numbers.setdefault(structs.replace(key, zone=None), len(numbers)) for key in by_location.keys]
     # The counts by location begin with the outcomes. The latency buckets follow them.

@@ -30,6 +30,8 @@ from fivenines_core.wire.part import ServiceOrPart, parts_among
 
 def record_needed_from(config: CfaConfig, period: Period) -> int:
     """Return the time from which the customers' figures for a period need the record. A contract may be yearly."""
+    # This is the start of the earliest week, month, quarter or year of any contract that contains the period's start.
+    # The keys of ``EXAMPLES`` are all units that a period can have.
     units = {"month", *(customer.sla.every for customer in config.customers)}
     zones = {period.zone, *(customer.sla.time_zone or period.zone for customer in config.customers)}
     start = min(
@@ -46,7 +48,10 @@ async def read_lines(
     names: Collection[ServiceOrPart],
     contracts: Iterable[ContractPeriod] = (),
 ) -> Lines:
-    """Read a period's counts of these services and parts, also for the ``contracts``. ``book`` must hold no counts yet."""
+    """Read a period's counts of these services and parts. ``book`` must hold no counts yet.
+
+    Some ``contracts`` need further counts, which :func:`read_volumes` reads.
+    """
     inventory = book.inventory
     selected = SelectedLedger(ledger, inventory, {name.service for name in names})
     until = min(period.end, ceil(book.at))
@@ -81,7 +86,7 @@ class CustomerFigures:
 
     @property
     def history(self) -> TermsHistory:
-        """The terms of all times."""
+        """The objectives and contracts, past and present."""
         return TermsHistory(self.record.terms, self.config.inventory.renames)
 
     async def reports(

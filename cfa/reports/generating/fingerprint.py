@@ -26,7 +26,9 @@ async def fingerprint_of(order: Order, until: float, *more_inputs: object) -> by
     since = order.record.since - REACH_SECONDS
     is_expiring = order.record.since - AROUND_SECONDS < order.now - RETENTION_SECONDS
     has_open_incident = any(incident.closed_at is None for incident in order.incidents or ())
-    if order.now < until or is_expiring or has_open_incident:  # time alone changes these reports
+    # Time alone changes a report while its counts are still to come, its oldest records are being deleted for their
+    # age, or one of its incidents is open.
+    if order.now < until or is_expiring or has_open_incident:
         return None
     if order.config.counters_feed:  # bulk counters have no revision
         return None
@@ -46,7 +48,10 @@ async def fingerprint_of(order: Order, until: float, *more_inputs: object) -> by
 
 
 def _record_between(record: UptimeRecord, since: float, until: float) -> tuple[object, ...]:
-    """Return what the record says about a time. A field that is not named here is included whole."""
+    """Return what the record says about a time: the failures in it, and the rest of the record cut down to it.
+
+    A field that is not named here is included whole, so that a new field is never missing from the fingerprint.
+    """
     watched = copy(record.watched)
     watched.keep(since, until)
     counted_until = {service: at for service, at in record.parts_counted_until.items() if at < until}

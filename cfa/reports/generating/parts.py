@@ -28,6 +28,7 @@ from fivenines_core.wire.part import Part, parts_among
 async def separate_small_parts(ledger: LedgerSource, bins: ReportBins, inventory: Inventory) -> None:
     """Replace the period's total of a service's small parts with the total of each."""
     sums = bins.period_totals.sums
+    # The ledger gives that total a name such as ``shop/``, which ``small_parts_of`` leaves as it is.
     together = [key for key in sums if key.scope == small_parts_of(key.scope)]
     if not together:
         return
@@ -44,6 +45,7 @@ async def with_parts(report: Report, book: UptimeBook, ledger: LedgerSource) -> 
     services = {line.service for line in report.uptime}.intersection(divided_services(book.inventory))
     counts = await read_part_counts(ledger, book, services, report.start, min(report.end, book.at))
     parts = tuple(ReportedPart(**asdict(line)) for line in part_uptimes(book, counts, (report.start, report.end)))
+    # The parts that have a total but no detailed figures are counted again, as the small ones now have totals too.
     with_totals = {line.scope for line in report.totals if line.scope_kind == "part"}
     without_figures = len(with_totals - {figure.scope for figure in report.figures})
     left_out = report.left_out | {"part": without_figures} if without_figures else report.left_out

@@ -17,6 +17,7 @@ def public_report(report: Report, supplier: Supplier) -> Report:
     """Return the services' figures, the times of their outages, and the updates that were addressed to them."""
     uptime = tuple(replace(line, failed_requests=_own_failures(line)) for line in report.uptime if not line.removed)
     names = {line.service for line in uptime}
+    # Totals of requests are shown only for the real services that have no uptime.
     skipped = {*(line.service for line in report.uptime), *report.names_from_data}
     totals = tuple(line for line in report.totals if line.scope_kind == "service" and line.scope not in skipped)
     listed = {*names, *report.jobs, *(line.scope for line in totals)}
@@ -31,7 +32,7 @@ def public_report(report: Report, supplier: Supplier) -> Report:
             ExclusionRow(**_values(row, EXCLUSION_FIELDS)) for row in report.exclusions if row.service in names
         ),
         totals=totals,
-        jobs=dict.fromkeys(report.jobs),
+        jobs=dict.fromkeys(report.jobs),  # their names, without their schedules
         supplier=supplier.name,
         supplier_contact=supplier.contact,
         supplier_note=supplier.note,

@@ -31,7 +31,9 @@ class SelectedLedger:
     def select(self, totals: Totals) -> Totals:
         """Return the services' rows, without the keys of any other."""
         owners = (service_of_key(key) or self._store for key in totals.keys)
-        own = totals.take(np.array([owner in self._services for owner in owners], dtype=np.bool_)[totals.key])
+        is_selected_key = np.array([owner in self._services for owner in owners], dtype=np.bool_)
+        own = totals.take(is_selected_key[totals.key])
+        # Each row refers to its key by a position in ``keys``. The unused keys are dropped, and the rows renumbered.
         numbers, key = np.unique(own.key, return_inverse=True)
         return replace(own, keys=tuple(totals.keys[number] for number in numbers), key=key)
 
@@ -43,7 +45,9 @@ class SelectedLedger:
         if kind != "cells":
             return own
         self._endpoints.update(key.endpoint for key in own.keys if key.endpoint)
-        return merge_totals([replace(own, kind=kind, keys=tuple(structs.replace(key, table=None) for key in own.keys))])
+        # Without the ``table``, which names the service, a key is that of a cell. Rows with equal keys are added up.
+        cell_keys = tuple(structs.replace(key, table=None) for key in own.keys)
+        return merge_totals([replace(own, kind=kind, keys=cell_keys)])
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
         """Return the missed probes of the services' checks, and of the endpoints that their counts have named."""

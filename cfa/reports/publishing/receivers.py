@@ -32,14 +32,18 @@ def list_receivers(config: CfaConfig, report: ReportConfig) -> Iterator[tuple[Re
     """
 
     def groups(addresses: tuple[str, ...]) -> list[tuple[str, ...]]:
-        return [addresses] if addresses and not report.public else [(address,) for address in addresses]
+        """Return the recipients of each mail."""
+        if report.public:
+            return [(address,) for address in addresses]
+        return [addresses] if addresses else []
 
     for receiver in report.to:
         if receiver.smtp:
             yield from (_by_mail(receiver.smtp, group) for group in groups(receiver.smtp.recipients))
         elif not receiver.addresses:
             yield receiver, [receiver.bucket or f"{receiver.folder}/"]
-    for group in groups(tuple(dict.fromkeys(address for receiver in report.to for address in receiver.addresses))):
+    without_server = dict.fromkeys(address for receiver in report.to for address in receiver.addresses)
+    for group in groups(tuple(without_server)):
         yield _by_mail(_default_server(config, report, group[0]), group)
 
 

@@ -52,6 +52,8 @@ def period_number(period: Period) -> int:
 
 
 class _Subscription(NamedTuple):
+    """A receiver of one report, which by default is the full weekly one. ``content`` is a digest of what it shows."""
+
     receiver: str
     unit: str = "week"
     title: str = ""
@@ -79,18 +81,24 @@ def updated_marks(
     because that is what an edited title or list of services looks like.
     """
     wanted = {mark_key(report, name) for report, names in reports for name in names}
+    # These are the marks of the subscriptions that are no longer configured.
     lost = {_parse_key(key): number for key, number in stored.items() if key not in wanted}
     marks: dict[str, int] = {}
     for report, names in reports:
-        latest = period_number(due_periods(report, now)[-1])
-        start = mark_key(report, BEFORE_FIRST)
+        latest_due = period_number(due_periods(report, now)[-1])
+        start_key = mark_key(report, BEFORE_FIRST)
+        is_existing_report = start_key in stored
         keys = [mark_key(report, name) for name in names]
         for key in keys:
-            inherited = _inherited_mark(_parse_key(key), lost, latest)
-            if start in stored:  # whoever joins a running report has not had its next edition
-                inherited = min(inherited, latest)
-            marks[key] = stored.get(key, inherited)
-        marks[start] = stored.get(start, min([latest, *(marks[key] for key in keys)]))
+            mark_if_new = _inherited_mark(_parse_key(key), lost, latest_due)
+            # A receiver may have got a period early from a report with an earlier schedule. If it moves to a report
+            # that exists already, it is still owed that report's next edition.
+            if is_existing_report:
+                mark_if_new = min(mark_if_new, latest_due)
+            marks[key] = stored.get(key, mark_if_new)
+        # A new report starts early enough for every edition that one of its receivers is owed.
+        start_if_new = min([latest_due, *(marks[key] for key in keys)])
+        marks[start_key] = stored.get(start_key, start_if_new)
     return marks
 
 

@@ -78,12 +78,14 @@ class ScheduledReports:
         while True:
             due = min(next_due_at(report, self._clock()) for report in reports)
             results = await asyncio.gather(*map(self._catch_up, reports), return_exceptions=True)
+            # Each result is None, or the exception with which that report failed.
             if failed := [(report, error) for report, error in zip(reports, results, strict=True) if error]:
                 has_several = len(reports) > 1
                 problems = (
                     f"{report.title or report.id}: {error}" if has_several else str(error) for report, error in failed
                 )
-                raise ReportFailed("; ".join(problems)) from next(filter(None, results))
+                _, first_error = failed[0]
+                raise ReportFailed("; ".join(problems)) from first_error
             while (remaining := due - self._clock()) > 0:
                 await sleep(min(RECHECK_SECONDS, remaining))
 
@@ -93,7 +95,7 @@ class ScheduledReports:
         If a receiver fails, its later editions are held back. The other receivers still get theirs.
         """
         database = self._database
-        problems: dict[str, str] = {}
+        problems: dict[str, str] = {}  # the error message for each address, bucket or folder that was not reached
         async with self._working:
             # This mark says where the report's schedule starts. Only later periods are generated.
             before_first = (await database.run(database.reports_sent))[mark_key(report, BEFORE_FIRST)]
@@ -102,8 +104,8 @@ class ScheduledReports:
                     continue
                 edition = await self._load_or_publish(report, period)
                 for receiver, names in list_receivers(self._config, report):
-                    sent = await database.run(database.reports_sent)
-                    owed = (name for name in names if sent[mark_key(report, name)] < period_number(period))
+                    marks = await database.run(database.reports_sent)
+                    owed = (name for name in names if marks[mark_key(report, name)] < period_number(period))
                     if waiting := [name for name in owed if name not in problems]:
                         problems |= await finish_before_cancel(self._send(report, period, edition, receiver, waiting))
         if problems:
