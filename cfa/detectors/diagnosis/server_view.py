@@ -94,16 +94,16 @@ class ServersView:
             by_router = series.node is None
             self.recent_counts.append(
                 ScrapedCounts(
-                    entry.received_at,
-                    target,
-                    series.zone,
-                    series.endpoint,
-                    series.table,
-                    series.partition,
-                    by_router,
-                    good,
-                    bad,
-                    series.software_version,
+                    at=entry.received_at,
+                    target=target,
+                    zone=series.zone,
+                    endpoint=series.endpoint,
+                    table=series.table,
+                    partition=series.partition,
+                    by_router=by_router,
+                    good=good,
+                    bad=bad,
+                    version=series.software_version,
                 )
             )
 
@@ -155,14 +155,15 @@ class ServersView:
 
         The two are never added, because a request passes through both.
         """
-        views, within = [], [c for c in self.recent_counts if c.at > since and _matches(c, scope)]
+        within = [c for c in self.recent_counts if c.at > since and _matches(c, scope)]
         # ``_matches`` ignores a scope's ``zone``, so an excluded zone is compared here.
         for other in excluded_scopes:
             within = [c for c in within if not (_matches(c, other) and other.get("zone") in (None, c.zone))]
+        failed_and_total = []
         for by_router in (True, False):
             selected = [c for c in within if c.by_router is by_router]
-            views.append((sum(c.bad for c in selected), sum(c.bad + c.good for c in selected)))
-        return max(views)
+            failed_and_total.append((sum(c.bad for c in selected), sum(c.bad + c.good for c in selected)))
+        return max(failed_and_total)
 
     def _current_targets(self) -> list[ScrapeState]:
         """Return the latest state of each scrape target.

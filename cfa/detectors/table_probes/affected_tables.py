@@ -29,7 +29,10 @@ WORSE_FACTOR = 3.0
 
 
 def may_be_located(tables: Incident, cube: Cube, rows: Rows) -> bool:
-    """Return whether the probes in ``rows`` fail often enough that they may yet explain an incident of tables."""
+    """Return whether the probes in ``rows`` fail often enough that they may yet explain the incident ``tables``.
+
+    That incident comes from the request counts of tables. Only probes of the same database and operations count.
+    """
     owners = _owners(tables)
     since_start = rows.compress((rows["at"] >= tables.first_failure_at) & ~rows["confirm"])
     is_comparable = np.array(
@@ -76,6 +79,7 @@ def has_got_worse(alert: ProbeAlert, context: EvaluationContext) -> bool:
 
 
 def _share(rows: Rows, *, among: Rows) -> ProbeShare:
+    """Return the failures in ``rows`` as a share of all attempts in ``among``."""
     return ProbeShare(failures=int(rows["bad"].sum()), attempts=int(among["good"].sum() + among["bad"].sum()))
 
 

@@ -55,8 +55,10 @@ def preceding_explanations(
 
     Failures that they explain must not make this alert page or keep it open.
     """
-    own = (i for i, e in enumerate(explanations) if matches.get(e.node) is alert)
-    return explanations[: next(own, len(explanations))]
+    for rank, e in enumerate(explanations):
+        if matches.get(e.node) is alert:
+            return explanations[:rank]
+    return explanations  # the scan no longer blames this alert's scope
 
 
 def _overlaps(in_explanation: NDArray[np.bool_], alert: ProbeAlert, rows: Rows, context: EvaluationContext) -> bool:

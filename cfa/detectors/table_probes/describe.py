@@ -55,7 +55,10 @@ def operations_of(alert: ProbeAlert, context: EvaluationContext) -> tuple[str, .
     old, scope = alert.incident, scope_of(context.cube.nodes[alert.node])
     reported = old.operations if old is not None and old.scope == scope else ()
     min_failures = MIN_SIDE_RATIO * max((1, *alert.tally.sides.values()))
-    return tuple(s for i, s in enumerate(SIDES) if s in reported or alert.tally.sides[i] >= min_failures) or SIDES
+    affected = tuple(
+        side for index, side in enumerate(SIDES) if side in reported or alert.tally.sides[index] >= min_failures
+    )
+    return affected or SIDES
 
 
 def evidence_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentEvidence:
@@ -175,9 +178,12 @@ def _assess_servers(alert: ProbeAlert, scope: Mapping[str, str], context: Evalua
     """Return the status of the servers in scope."""
     # Every router serves these scopes. If the requests got no response, the errors of a router that has its own
     # incident are unrelated to them, so that router's counts are left out.
-    exclude_others = alert.kind in ("endpoint", "table", "partition") and is_unanswered(alert.tally.phases)
-    others = [context.cube.nodes[node] for node in context.blamed] if exclude_others else []
-    excluded_scopes = [scope_of(node) for node in others if node[0] in ("router", "zone", "version")]
+    excluded_scopes = []
+    if alert.kind in ("endpoint", "table", "partition") and is_unanswered(alert.tally.phases):
+        for node in context.blamed:
+            kind, _ = context.cube.nodes[node]
+            if kind in ("router", "zone", "version"):
+                excluded_scopes.append(scope_of(context.cube.nodes[node]))
     failures = failures_reaching_servers(_count_recent_failures(alert, context), alert.tally.phases)
     return context.servers.assess(scope, alert.tally.first_failure_at, failures, excluded_scopes)
 

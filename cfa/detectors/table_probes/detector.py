@@ -154,16 +154,19 @@ class CanaryDetector:
     ) -> list[IncidentEvent]:
         """Apply a scan's result to the alerts, and return the resulting incident events in order."""
         events: list[IncidentEvent] = []
-        matches, unexplained = match_alerts(explanations, self.open, context), self._unexplained_rows(context)
+        matches = match_alerts(explanations, self.open, context)
+        unexplained = self._unexplained_rows(context)
         for alert in self.open:
             alert.count_new_rows(
                 context.cube, context.rows, context.failures, preceding_explanations(alert, explanations, matches)
             )
-        for i, e in enumerate(explanations):
+        # An explanation that matches an open alert may change that alert's scope. Any other may open a new alert,
+        # judged by the rows that no higher-ranked explanation covers.
+        for rank, e in enumerate(explanations):
             if e.node in matches:
                 events += self._rescope(matches[e.node], e, scan, context)
                 continue
-            rows = unexplained[~explained_by(explanations[:i], unexplained, context.cube)]
+            rows = unexplained[~explained_by(explanations[:rank], unexplained, context.cube)]
             if not self._is_aftermath(e, rows, context):
                 events += self._maybe_open(e, rows, context)
         events += self._fold(explanations, context)
@@ -284,16 +287,17 @@ class CanaryDetector:
         if burning is None:
             return []
         node, side = burning
-        at, bad, good = context.change_point(node, SIDES.index(side))
-        if has_explanations and context.at - at <= SCAN_WINDOW_SECONDS:
+        began_at, bad, good = context.change_point(node, SIDES.index(side))
+        if has_explanations and context.at - began_at <= SCAN_WINDOW_SECONDS:
             return []
         alert = ProbeAlert(
             node=node, kind=context.cube.nodes[node][0], connection=None, side=side, scoped_at=context.at
         )
-        alert.recount(context.cube, context.rows.compress(~self.closed_alert_mask(context)), context.failures, since=at)
+        rows = context.rows.compress(~self.closed_alert_mask(context))
+        alert.recount(context.cube, rows, context.failures, since=began_at)
         counts = alert.tally
         if bad:
-            counts.extend_back(at, bad, good)
+            counts.extend_back(began_at, bad, good)
         if not counts.last_failure_received or self._close_reason(alert, context) is not None:
             return []
         decision = self._decide(alert, context)
@@ -362,11 +366,11 @@ class CanaryDetector:
         This is for an alert whose failures all came from hosts that are no longer trusted. Such an alert must not close
         merely because no data arrives.
         """
-        rows, needed = context.rows, quiet_seconds_needed(alert.returns)
-        if (
-            not len(context.received_since(context.at - LATEST_SECONDS))
-            or context.at - float(rows["received"][0]) < needed
-        ):
+        rows = context.rows
+        if not len(context.received_since(context.at - LATEST_SECONDS)):  # no trusted host is reporting
+            return False
+        reported_seconds = context.at - float(rows["received"][0])
+        if reported_seconds < quiet_seconds_needed(alert.returns):
             return False
         inside = rows.compress(scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
         failure_ratio = alert.incident.evidence.share if alert.incident else 1.0
@@ -376,7 +380,7 @@ class CanaryDetector:
         """Return why an alert can close now, or None."""
         rows = context.received_since(context.at - STILL_PROBED_SECONDS)
         mask = scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)
-        elsewhere = context.received_since(context.at - LATEST_SECONDS)
+        latest_of_region = context.received_since(context.at - LATEST_SECONDS)
         return clear_reason(
             quiet=context.at - alert.tally.last_failure_received,
             successes=alert.tally.tail,
@@ -384,7 +388,7 @@ class CanaryDetector:
             returns=alert.returns,
             rate_multiplier=alert.tally.rate_multiplier,
             recent_attempts=int((rows["good"] + rows["bad"])[mask].sum()),
-            region_healthy=not elsewhere["bad"].any() and len(elsewhere) > 0,
+            region_healthy=not latest_of_region["bad"].any() and len(latest_of_region) > 0,
         )
 
     def resolve(self, incident_id: str, context: EvaluationContext, reason: str) -> list[IncidentEvent]:

@@ -171,13 +171,16 @@ class ScopeScan:
         self._excluded_ranks = [RANK[kind] for kind in excluded_kinds]
         self.path_indices, self._failures, self._attempts = path_indices, failures, attempts
         self._attempts_while_failing = attempts if attempts_while_failing is None else attempts_while_failing
+        # This has a row for each path, with the scopes that the path belongs to. Unused entries hold ``NO_NODE``.
         scopes_of_path = cube.membership[path_indices].astype(np.int64)
+        # For each scope, this is its kind's position in ``KINDS``, or -1 for a kind that is never blamed.
         self._kind_ranks = np.array([RANK.get(kind, -1) for kind, _ in cube.nodes], np.int64)
         # Take the attempts at lone endpoints out of the scopes that blame canaries ("observers").
         lone_nodes = (cube.node_index(("endpoint", (name,))) for name in lone_endpoints)
         if lone := [node for node in lone_nodes if node != NO_NODE]:
             is_observer = np.isin(self._kind_ranks[scopes_of_path], (RANK["observer"], RANK["observer_zone"]))
-            scopes_of_path[is_observer & np.isin(scopes_of_path, lone).any(axis=1, keepdims=True)] = NO_NODE
+            is_at_lone_endpoint = np.isin(scopes_of_path, lone).any(axis=1, keepdims=True)
+            scopes_of_path[is_observer & is_at_lone_endpoint] = NO_NODE
         self._scope_count = len(cube.nodes)
         # Each path gets a bin in each of its scopes, so that one ``bincount`` sums all scopes. Entries with ``NO_NODE``
         # go to an extra scope at the end, which ``_count`` drops.
@@ -309,14 +312,14 @@ class ScopeScan:
         )
         if not self._failures[inside].any():
             return e
-        # Find the partition scope of each path, or ``NO_NODE``. ``worst`` is that of the path with the most failures.
+        # Find the partition scope of each path, or ``NO_NODE``. A path has at most one, so ``max`` only picks it out.
         members = self.cube.membership[self.path_indices[inside]]
         of_partition = (members != NO_NODE) & (self._kind_ranks[members] == RANK["partition"])
         partitions = np.where(
             of_partition.any(axis=1), members.max(axis=1, where=of_partition, initial=NO_NODE), NO_NODE
         )
         f, n = self._failures[inside], self._attempts_while_failing[inside]
-        worst = int(partitions[int(np.argmax(f))])
+        worst = int(partitions[int(np.argmax(f))])  # the partition of the path with the most failures
         others = partitions != worst
         if (
             worst == NO_NODE
@@ -328,9 +331,8 @@ class ScopeScan:
         gain, failures, attempts = self._score(rows, worst, e.connection, e.side)
         if gain < MIN_GAIN:
             return e
-        return replace(
-            e, node=worst, kind="partition", failures=failures, attempts=attempts, gain=min(gain, e.gain)
-        )  # only a more precise name, so the gain must not increase
+        # The partition is only a more precise name for the same failures, so the gain must not increase.
+        return replace(e, node=worst, kind="partition", failures=failures, attempts=attempts, gain=min(gain, e.gain))
 
     def _score(self, inside: Mask, node: int, connection: str | None, side: str | None) -> tuple[float, int, int]:
         """Return the gain, failures and attempts of an explanation, counting only the paths in the mask ``inside``."""
@@ -350,7 +352,7 @@ class ScopeScan:
     def _count(self, rows: Mask) -> _ScopeCounts:
         """Sum the failures and the attempts of the selected paths."""
         bins, length = self._count_bins[rows].ravel(), BINS_PER_SCOPE * (self._scope_count + 1)
-        width = self._count_bins.shape[1]
+        width = self._count_bins.shape[1]  # a path has this many bins, and its count is repeated for each
         tables = []
         for counts in (self._failures, self._attempts):
             flat = np.bincount(bins, np.repeat(counts[rows], width), length).astype(np.float64, copy=False)
@@ -366,15 +368,15 @@ class ScopeScan:
         It is ln(scopes of the same kind) + ln(kinds + 1), plus a charge for each qualifier such as "only writes". It is
         infinite for a scope that must not be picked.
         """
-        scopes_per_kind = np.bincount(
-            self._kind_ranks[(self._totals.attempts[:, BOTH, BOTH] > 0) & (self._kind_ranks >= 0)], minlength=len(KINDS)
-        )
+        is_probed = (self._totals.attempts[:, BOTH, BOTH] > 0) & (self._kind_ranks >= 0)
+        scopes_per_kind = np.bincount(self._kind_ranks[is_probed], minlength=len(KINDS))
         base = np.log(np.maximum(scopes_per_kind, 1))[np.maximum(self._kind_ranks, 0)] + log(len(KINDS) + 1)
         base[self._kind_ranks == RANK[OPERATION_KIND]] += OPERATION_PENALTY_NATS
         base[self._favoured] -= FAVOUR_NATS
         base[(self._kind_ranks < 0) | np.isin(self._kind_ranks, self._excluded_ranks)] = np.inf
-        steps = np.array([0.0, REFINEMENT_NATS, REFINEMENT_NATS])
-        return np.asarray(base[:, None, None] + steps[None, :, None] + steps[None, None, :])
+        # On the connection axis and on the side axis alike, ``BOTH`` is free and the other two choices are charged.
+        charges = np.array([0.0, REFINEMENT_NATS, REFINEMENT_NATS])
+        return np.asarray(base[:, None, None] + charges[None, :, None] + charges[None, None, :])
 
     def _best_explanation(
         self, remaining: Mask, *, contrast: bool = False, without: Collection[int] = ()

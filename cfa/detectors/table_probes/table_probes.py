@@ -86,13 +86,14 @@ class TableProbeDetector:
 
     def follow_episode(self, entry: FeedEntry) -> None:
         """Start or extend the episode. Call this after the statistics have ingested the canary's entry."""
-        failed = self.statistics.last_bad_at
-        if failed is not None and failed != self.failed_at:
-            if self.failed_at is None or failed - self.failed_at > EPISODE_GAP_SECONDS or self.episode_at is None:
-                self.episode_at = min(
-                    (f.at for r in entry.readings for f in r.failures if not is_check(f.operation)), default=failed
-                )
-            self.failed_at = failed
+        last_bad_at = self.statistics.last_bad_at
+        if last_bad_at is None or last_bad_at == self.failed_at:
+            return
+        is_after_pause = self.failed_at is None or last_bad_at - self.failed_at > EPISODE_GAP_SECONDS
+        if is_after_pause or self.episode_at is None:
+            failures = (failure for reading in entry.readings for failure in reading.failures)
+            self.episode_at = min((each.at for each in failures if not is_check(each.operation)), default=last_bad_at)
+        self.failed_at = last_bad_at
 
     def evaluate(self, at: float) -> list[IncidentEvent]:
         """Find the scopes that explain recent probe failures, and open, update or close their incidents."""
