@@ -57,16 +57,18 @@ def count_batch(
     writer.is_instance = sender.is_instance
     writer.process = sender.process
     own_times = [covered_by(parts, at) for parts in batch]
-    times = _date_batch(writer, sender, own_times, at)
+    times = _date_batch(writer, sender, own_times, at)  # None stands for a late count
     _note_backlog(source.writers, writer, own_times, at, is_backlog=not any(times))
     if any(times) and sender.way == "log":
         # A log is reported as unreadable as soon as one file is. Fresh counts show that the others are still read.
         source.writers.record_reading(at)
 
-    moved_seconds = []
+    moved_seconds = []  # how far each count with failures was moved from its own time
     for parts, own_time, time in zip(batch, own_times, times, strict=True):
         own_since, own_until = own_time
-        counts = _real_counts(traffic, sender, parts, time or (own_since + writer.shift, own_until + writer.shift))
+        # A late count is not moved to the present, but is still corrected for its writer's clock.
+        covered = time or (own_since + writer.shift, own_until + writer.shift)
+        counts = _real_counts(traffic, sender, parts, covered)
         if not counts.requests and not counts.refusals:
             continue
         origin = _origin_of(sender, parts, counts)
@@ -118,7 +120,10 @@ def _date_batch(writer: Writer, sender: CountingWriter, own_times: list[Span], a
 def _with_timeouts_apart(
     counts: SampleCounts, writer: Writer, own_time: Span, timeout_seconds: float
 ) -> list[SampleCounts]:
-    """Divide a sample whose failures were logged long after its successes, because both are dated by their start."""
+    """Return a sample as it is, or with its failures split off and dated by when they were logged.
+
+    Some logs date a request by its start. A timeout then shares a sample with successes that were logged much earlier.
+    """
     logged = writer.clock.date_timeouts(own_time, timeout_seconds) if writer.clock and counts.failures else None
     if logged is None:
         return [counts]

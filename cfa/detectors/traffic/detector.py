@@ -2,6 +2,9 @@
 
 Each service has its own counts, and the *fault barrier* catches exceptions for each service separately. So an error in
 judging one service does not cost another its page.
+
+Counts come in through ``ingest``. When ``begin_tick`` says that a tick is due, the engine calls ``judge`` for each
+service, ``mark_reported`` once its alert has the report, and finally ``tidy_up``.
 """
 
 from collections import defaultdict
@@ -93,7 +96,7 @@ class TrafficDetector:
             elif service := service_of(reading.series.table, reading.series.operation):
                 by_part.append(_as_single_part(service, reading))
         batches: dict[CountingWriter, list[PartReadings]] = defaultdict(list)
-        for parts in entry.only_for_alerts:  # the ledger lacks these counts, so their time has not been read
+        for parts in entry.only_for_alerts:  # the ledger lacks these counts, so they add nothing to ``read_times`` here
             if self._inventory.has_traffic_alert(parts.series.table):
                 batches[self._sender_of(parts, entry)].append(parts)
         for parts in by_part:
@@ -107,6 +110,7 @@ class TrafficDetector:
         return read_times
 
     def _record_past(self, times: TrafficTimes, at: float) -> None:
+        """Take in what the collector has read of the past, from a log or from the history in Prometheus."""
         traffic = self._state.services.get(times.service)
         if traffic and (flow := traffic.stops.flows.get(times.source)):
             flow.volume.note_read_back(times.read_back, at)
@@ -114,19 +118,22 @@ class TrafficDetector:
             self._faults.run(f"service {times.service}", count_missed, traffic.source(times.source), times.missed, at)
 
     def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> CountingWriter:
+        """Return the writer of some counts, which were pushed, read from a log, or scraped."""
         service = parts.series.table
+        source = _source_of(parts)
         name = self._host_name(parts.series.host, service)
         if entry.host != COLLECTOR:
             return CountingWriter(
-                service, _source_of(parts), parts.writer or name, "push", name, process=parts.instance
+                service, source, writer=parts.writer or name, way="push", client=name, process=parts.instance
             )
         if parts.writer:
-            return CountingWriter(service, _source_of(parts), parts.writer, "log", client=parts.writer)
-        if parts.instance:
-            return CountingWriter(service, _source_of(parts), parts.instance, "scrape", client=name, is_instance=True)
-        return CountingWriter(service, _source_of(parts), name, "scrape", client=name)
+            return CountingWriter(service, source, writer=parts.writer, way="log", client=parts.writer)
+        if parts.instance:  # one of the processes behind a Prometheus
+            return CountingWriter(service, source, writer=parts.instance, way="scrape", client=name, is_instance=True)
+        return CountingWriter(service, source, writer=name, way="scrape", client=name)
 
     def _has_late_failures(self, service: str, parts: PartReadings) -> bool:
+        """Return whether a count has failures and spans missed samples, so that they were counted only at its end."""
         if parts.covered_seconds <= GAP_SECONDS or not any(outcome.is_bad for outcome in parts.counts):
             return False
         # A source that is always sampled so rarely is not late.
@@ -134,7 +141,10 @@ class TrafficDetector:
         return parts.covered_seconds > usual_seconds + TICK_SECONDS
 
     def _repeats_attempts(self, service: str, parts: PartReadings, at: float) -> bool:
-        """Return whether these are whole calls of a client that counts its single attempts too."""
+        """Return whether these are whole calls of a client that counts its single attempts too.
+
+        If they are single attempts, this notes that their client counts those.
+        """
         if _source_of(parts) != "clients":
             return False
         attempts_at = self._traffic(service).source("clients").writers.attempts_at
@@ -200,7 +210,10 @@ class TrafficDetector:
         return ReadTime(service, float(int(at)), float(int(at) + 1)) if target.up and not target.is_log else None
 
     def _record_state(self, writers: Writers, target: ScrapeState, at: float) -> None:
+        """Note which writers of a scraped target or a log are readable, unreadable, down or gone."""
         service = target.service
+        # The collector reports a log as not ``up`` if its lines are old or from the future. Without a recent backlog
+        # that is only a wrong clock, which ``WriterClock`` corrects, so the log counts as readable.
         has_wrong_clock = target.is_only_late and at - writers.backlog_at > MAX_RHYTHM_SECONDS
         is_read = {self._host_name(name, service): each for name, each in target.is_read_by_host.items()}
         readable = {name for name in is_read if is_read[name] or has_wrong_clock}

@@ -26,6 +26,7 @@ def upgrade_service(service: Stored) -> None:
 
 
 def _writers(hosts: Stored) -> Stored:
+    """Turn the old dictionaries, one for each property of the hosts, into one entry for each writer."""
     by_name = {}
     for name, at in (hosts["unread_since"] | hosts["reported_at"]).items():
         by_name[name] = {
@@ -60,7 +61,8 @@ def _upgrade_lone_client(lone: Stored, clients: Stored) -> None:
 def as_version_15(service: Stored, main: Collection[tuple[str, str]], allowed: float) -> Stored:
     """Convert one service of version 14, which had a sequential test for each part.
 
-    The ``main`` failures, which its alert was about, go on. Those with a ticket become standing errors.
+    ``main`` has the (source, subject) pairs that its alert was about. Only their failures go on, and those with a
+    ticket become standing errors. ``allowed`` is the failed share that the service's objective allows.
     """
     limit = float(serious_share(allowed, WINDOWS[SHORTEST].seconds))
     for name, source in service["sources"].items():
@@ -69,7 +71,7 @@ def as_version_15(service: Stored, main: Collection[tuple[str, str]], allowed: f
         for subject, row in source["parts"].items():
             if (name, subject) not in main or row[_FAILURE] is None:
                 continue
-            # The whole may have paged for a part.
+            # The whole may have paged in place of a part, so the severities of both count.
             rows = filter(None, (row, source["parts"].get(WHOLE)))
             severities = {each[_FAILURE]["severity"] for each in rows if each[_FAILURE]} - {"watch"}
             # A single failing client only ever gets a ticket, so that ticket is not about standing errors.

@@ -1,4 +1,8 @@
-"""Judge one service's traffic at each tick (pure)."""
+"""Judge one service's traffic at each tick (pure).
+
+A tick first judges each source by itself. It then looks across the sources for a lone client and for a stop, and puts
+all failures into one report. :mod:`cfa.detectors.traffic` explains *whole*, *suspect*, *due* and *settled*.
+"""
 
 from math import inf
 
@@ -90,6 +94,7 @@ class ServiceTraffic(msgspec.Struct):
                 late += self._late_outages(name, tick)
         lone_tick = self.lone_client.follow(self.sources, ticks.get("clients"))
         self.stops.tick(service, self.sources, known, now)
+        # An echo ends with the failure that it explains.
         self.echoes = {name: echo for name, echo in self.echoes.items() if WHOLE in self.sources[name].failures}
         are_checks_down = any(until >= now - TICK_SECONDS for _, until in known.totally_down)
         if are_checks_down and all(now - each.succeeded_at > each.sample_seconds for each in self.sources.values()):

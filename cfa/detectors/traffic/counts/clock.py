@@ -5,6 +5,9 @@ times. A scrape needs none of this, because the collector dates it.
 
 Counts arrive in *batches*. A batch's *lag* is the age of its newest count. A *delivery* is the batches that arrive
 within one tick. Lag that two deliveries in a row have is the writer's *offset*, which is added to all of its times.
+
+For example, a server whose clock is two minutes slow always lags by 120 seconds, so its counts are moved by that much.
+A shipper that catches up after a stall lags less with each delivery. That is a *backlog*, which gives no offset.
 """
 
 from collections.abc import Sequence
@@ -23,6 +26,7 @@ class _Delivery(msgspec.Struct):
     first_lag: float = 0.0
     least_lag: float = 0.0
     covers_from: Timestamp = NEVER
+    """The start of its earliest count by the collector's clock, without backlogs and lines that were logged late."""
 
 
 class WriterClock(msgspec.Struct):
@@ -30,14 +34,15 @@ class WriterClock(msgspec.Struct):
 
     offset: float = 0.0
     arrived_at: Timestamp = NEVER
+    """The arrival of its latest batch."""
     dated_until: Timestamp = NEVER
-    """The arrival of its latest batch, and the end of its newest count by the collector's clock."""
+    """The end of its newest count, by the collector's clock."""
     is_in_backlog: bool = False
     delivery: _Delivery = msgspec.field(default_factory=_Delivery)
 
     @property
     def shift(self) -> float:
-        """The seconds to add to its times. Reading a file takes a few seconds, which must not move a punctual writer's."""
+        """The seconds to add to its times. A small offset is ignored, because reading a file takes a few seconds."""
         return self.offset if self.offset > TICK_SECONDS else 0.0
 
     @property
@@ -75,7 +80,8 @@ class WriterClock(msgspec.Struct):
     def date_timeouts(self, own_time: Span, timeout_seconds: float) -> Span | None:
         """Return when some failures of its latest batch were logged, if the order of its lines shows that.
 
-        Without this, a minute's delivery would not say when its timeouts began or ended.
+        A log that dates requests by their start writes a timeout ``timeout_seconds`` after the ``own_time`` that it
+        gives. Without this, a minute's delivery would not say when its timeouts began or ended.
         """
         since, until = (at + self.shift + timeout_seconds for at in own_time)
         is_in_delivery = self.delivery.covers_from < until and since < self.arrived_at
@@ -89,9 +95,10 @@ class WriterClock(msgspec.Struct):
         return min(since, until - 1), until
 
     def _follow_lag(self, lag: float, now: float) -> None:
+        """Update the offset from a batch's lag. It falls at once, but rises only when a new delivery confirms it."""
         previous = self.delivery
         seconds = now - previous.began_at
-        if seconds >= TICK_SECONDS:
+        if seconds >= TICK_SECONDS:  # this batch begins a new delivery
             is_catching_up = previous.first_lag - lag > (CATCHING_UP_SPEED - 1) * seconds
             # A backlog's times jump back when it reaches timeouts that are dated by their start.
             has_jumped_back = self.is_in_backlog and lag - previous.first_lag > seconds

@@ -1,7 +1,10 @@
 """Keep a day of one source's counts by part, ever more coarsely as they age (pure).
 
-With samples every ten seconds that is about thirty counts for each writer and as many older ones. For most parts, each
-takes one or two bytes.
+A *count* holds one writer's requests of some time, with a *column* for each part. New counts wait in ``arriving`` until
+the next tick. As they age, ``condense`` joins those of the same period into one.
+
+With samples every ten seconds, that leaves about thirty counts for each writer, and as many older ones that no longer
+name a writer. In each count, a part's number mostly takes one or two bytes.
 """
 
 from bisect import bisect_left, bisect_right
@@ -118,7 +121,7 @@ class CountHistory(msgspec.Struct):
     # --- Adding ---
 
     def add(self, sample: SampleCounts, origin: Origin, *, is_late: bool = False) -> None:
-        """Add a sample to those that are arriving. A late one is no news for the next tick, and joins the others."""
+        """Add a sample to ``arriving``. A late one is no news for the next tick, and goes straight into ``counts``."""
         count = Count(
             *sample.covered,
             requests=self._packed(sample.requests),
@@ -148,7 +151,7 @@ class CountHistory(msgspec.Struct):
         return _Packed.of(np.bincount(columns, weights=np.fromiter(by_part.values(), float)))
 
     def take_arriving(self) -> CountTable:
-        """Move the counts that have arrived to the others, and return their table."""
+        """Move the ``arriving`` counts into ``counts``, and return a table of only those."""
         arrived = self.arriving
         self.arriving = []
         self.counts = sorted([*self.counts, *arrived], key=_end)
@@ -234,8 +237,10 @@ class CountHistory(msgspec.Struct):
     def condense(self, apart: Sequence[Span], lone_clients: Collection[str], unjudged: Span) -> None:
         """Join the counts whose exact times no longer matter, and forget those older than a day.
 
-        Counts are kept for as long as they lie in one of the times ``apart``, and are not joined across their edges.
-        The counts of ``lone_clients`` keep their origin, and those in the ``unjudged`` time stay as they are.
+        * ``apart`` are the times of outages. No counts are joined across the start or the end of one, and all counts
+          since the earliest are kept, however old they are.
+        * ``lone_clients`` are small clients that fail alone. Their old counts still name the client.
+        * ``unjudged`` is a time whose counts came late, and have yet to be judged. Those keep their exact times.
         """
         latest = self.until
         if latest - self.condensed_at < CONDENSE_SECONDS:
@@ -250,7 +255,7 @@ class CountHistory(msgspec.Struct):
                 is_lone = count.origin.client in lone_clients and not count.origin.was_answered
                 count.origin = Origin(client=count.origin.client) if is_lone else Origin()
                 count.statuses = {}
-            # Two counts have the same number only if no start or end of such a time lies between them.
+            # Two counts have the same ``edges_before`` only if no outage starts or ends between them.
             edges_before = bisect_left(starts, count.until) + bisect_right(ends, count.since)
             period = (
                 (count.since, count.until)

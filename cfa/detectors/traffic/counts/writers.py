@@ -20,13 +20,13 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 KEPT_SECONDS = 3_600.0
-"""A quiet writer's offset shows only if it is remembered from one line to the next."""
+"""A writer is remembered for this long, because a quiet log's wrong clock shows only over several of its lines."""
 RATE_SECONDS = 120.0
-"""Rates before and after a silence are those of so long."""
+"""The rates of requests before and after a writer fell silent are each measured over this time."""
 
 
 class _Silence(msgspec.Struct):
-    """A silent writer's former requests a second, and their ``share`` of its source's."""
+    """A silent writer's former requests a second, and their ``share`` of its source's. An idle writer has zeros."""
 
     per_second: float = 0.0
     share: float = 0.0
@@ -41,17 +41,19 @@ class Writer(msgspec.Struct, omit_defaults=True):
     heard_at: Timestamp = NEVER
     """When it was last read, or last delivered anything."""
     counted_until: Timestamp = NEVER
+    """The end of its latest count that was no backlog."""
     sample_seconds: float = 0.0
-    """The end of its latest count that was no backlog, and that count's length."""
+    """The length of that count."""
     backlog_until: Timestamp | None = None
-    """How far it has come, if its latest batch had nothing about the present."""
+    """The end of its latest batch if that was a *backlog*, in which every count is too old to page."""
     clock: WriterClock | None = None
     """None if the collector dates its counts."""
     moved_seconds: float = 0.0
     """How much later than by its own times its latest failed requests were dated."""
     client: str = ""
+    """The caller of which it is a replica."""
     ledger_name: str = ""
-    """The caller of which it is a replica, and the name under which the ledger has that caller's counts."""
+    """The name under which the ledger has that caller's counts."""
     process: str = ""
     """The pod or host of a replica that pushes metrics. Its own name is only a number."""
     target: str = ""
@@ -117,7 +119,7 @@ class Writers(msgspec.Struct, kw_only=True):
     """When a batch last had nothing about the present."""
     ticked_at: Timestamp = NEVER
     resumed_at: Timestamp = NEVER
-    """The latest tick, and the first after fivenines itself was last away."""
+    """The first tick after fivenines itself was last away."""
     doubtful_since: Timestamp | None = None
     """Since when the failures of their log may be among lines that are not understood."""
     attempts_at: dict[str, Timestamp] = {}
@@ -140,8 +142,12 @@ class Writers(msgspec.Struct, kw_only=True):
     def record_target(
         self, target: str, readable: Collection[str], unreadable: Collection[str], down: Collection[str], at: float
     ) -> None:
-        """Note all writers that a scraped target has now. One that it no longer lists has left."""
+        """Note all writers that a scraped target has now. One that it no longer lists has left.
+
+        ``down`` are those of the ``unreadable`` ones whose process is gone.
+        """
         self.are_scraped = True
+        # Add the new writers. Of the known ones, only the unreadable are kept for another hour.
         for name in (*unreadable, *(name for name in readable if name not in self.by_name)):
             self.named(name, at)
         for name, writer in self.by_name.items():
@@ -191,20 +197,24 @@ class Writers(msgspec.Struct, kw_only=True):
         since, until = _time_before(writer, totals)
         is_silent = totals.of_origins(lambda origin: origin.writer in silent)
         others = totals.rows(~is_silent)
-        before = others.between(since, until).requests
-        after = others.aligned(end, self.awaited(end)).between(end - seconds_after, end).requests
-        of_silent = totals.rows(is_silent).between(since, until).requests
-        if not after or of_silent < thresholds.LEAST_WRITER_SHARE * (before + of_silent):
+        # These are numbers of requests, before and after this writer fell silent.
+        others_before = others.between(since, until).requests
+        others_after = others.aligned(end, self.awaited(end)).between(end - seconds_after, end).requests
+        silent_before = totals.rows(is_silent).between(since, until).requests
+        if not others_after or silent_before < thresholds.LEAST_WRITER_SHARE * (others_before + silent_before):
             return False
-        rise = after * (until - since) / seconds_after - before  # in requests, over a time as long as that before
+        # The two times may differ in length, so the later requests are scaled to the length of the earlier time.
+        rise = others_after * (until - since) / seconds_after - others_before
         least, most = thresholds.TAKEN_OVER_FRACTIONS
-        # Without a rise, the requests would be divided between the two times by their lengths.
-        by_length = seconds_after / (seconds_after + until - since)
-        evidence = evidence_against(by_length, after / (before + after), before + after)
-        return least * of_silent <= rise <= most * of_silent and bool(evidence >= thresholds.TAKEN_OVER_EVIDENCE)
+        does_rise_match = least * silent_before <= rise <= most * silent_before
+        # The rise must also be beyond chance. Without one, the requests would be divided by the lengths of the times.
+        expected_fraction_after = seconds_after / (seconds_after + until - since)
+        of_both_times = others_before + others_after
+        evidence = evidence_against(expected_fraction_after, others_after / of_both_times, of_both_times)
+        return does_rise_match and bool(evidence >= thresholds.TAKEN_OVER_EVIDENCE)
 
     def awaited(self, end: float) -> dict[str, float]:
-        """Return how far those writers have counted whose counts up to ``end`` are still to come, but not overdue."""
+        """Return the ``counted_until`` of each writer that is behind ``end``, but whose next count is not overdue."""
         return {
             name: writer.counted_until
             for name, writer in self.by_name.items()
@@ -251,7 +261,9 @@ def _time_before(writer: Writer, totals: CountTable) -> Span:
 
 
 def _silence_of(name: str, writer: Writer, totals: CountTable) -> _Silence:
-    # For how long it was still read without showing a request. This is negative for one that is only overdue.
+    """Measure the requests that a writer had before it fell silent."""
+    # This is for how long it was still read without showing a request, before it became unreadable. A writer that is
+    # only overdue has no ``unread_since``. ``NEVER`` is zero, so that gives a negative time, and it is not idle.
     idle_seconds = (writer.unread_since or NEVER) - writer.counted_until - writer.pause_seconds + TICK_SECONDS
     if idle_seconds >= thresholds.IDLE_SECONDS:
         return _Silence()

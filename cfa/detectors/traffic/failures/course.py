@@ -2,6 +2,9 @@
 
 The *quiet* time is that since its latest failing count, as far as every writer that had the failure has delivered. The
 good requests of other writers say nothing about those of one that is behind.
+
+A failure ends in two steps. It ``seems_well`` once a few of the failed requests that were to be expected have not come,
+and ``shows_recovery`` once the quiet time rules out that it goes on. *Strays* are the few usual errors in that time.
 """
 
 from math import inf, log
@@ -28,6 +31,7 @@ def follow(failure: OpenFailure, counts: CountTable, tick: Tick) -> None:
     during = counts.rows(counts.until <= failure.failed_by)
     # An upgrade or a new ``part`` setting may have left it without its counts.
     if during.failed.any():
+        # For the same reason, the sums that it has are kept if the remaining counts show fewer failed requests.
         failure.counted = max(failure.counted, during.total(), key=lambda sums: sums.failed)
         latest = during.rows(slice(_first_of_latest(during, thresholds.RECENT_FAILURES), None))
         failure.recent_share = float(latest.total().share)
@@ -39,7 +43,7 @@ def follow(failure: OpenFailure, counts: CountTable, tick: Tick) -> None:
 
 
 def _first_of_latest(counts: CountTable, failures: int) -> int:
-    """Return the first row of the latest counts that have so many failed requests."""
+    """Go back from the latest count until ``failures`` failed requests are covered, and return the row reached."""
     rows_back = int(np.searchsorted(counts.failed[::-1].cumsum(), failures))
     row = max(0, len(counts.until) - 1 - rows_back)
     # The other writers' counts of the same time belong to them.
@@ -76,14 +80,16 @@ def _expected_failures(failure: OpenFailure, good: float) -> float:
 
 
 def _failing_writers(failure: OpenFailure, during: CountTable, tick: Tick) -> dict[str, float]:
-    """Return the writers that failed in their own latest minute of the failure, or in its last ten failed requests.
+    """Return the writers that still took part in the failure at its end. ``during`` has the failure's counts.
 
-    Each comes with the start of its latest count that failed at half of the writer's share or more.
+    Each writer is judged by its own latest minute, or by as long as the failure's last ten failed requests took.
+    It comes with the start of its latest count that failed at half of the writer's share or more.
     """
     first = _first_of_latest(during, thresholds.TELLING_FAILURES)
     seconds = max(thresholds.MAX_SAMPLE_SECONDS, failure.failed_by - float(during.since[first]))
-    known = {name: min(writer.counted_until, failure.failed_by) for name, writer in tick.writers.by_name.items()}
-    writer_end = during.of_origins(lambda origin: known.get(origin.writer, failure.failed_by))
+    ends = {name: min(writer.counted_until, failure.failed_by) for name, writer in tick.writers.by_name.items()}
+    # For each row, this is how far into the failure its writer has counted.
+    writer_end = during.of_origins(lambda origin: ends.get(origin.writer, failure.failed_by))
     is_in_service = writer_end > failure.failed_by - thresholds.GIVEN_UP_SECONDS
     latest = during.rows(is_in_service & (during.until > writer_end - seconds))
     by_writer = latest.sums_by(writer_of)
@@ -100,7 +106,7 @@ def _failing_writers(failure: OpenFailure, during: CountTable, tick: Tick) -> di
 
 
 def _healthy_share_of_writer(failure: OpenFailure) -> float:
-    """Return the share up to which a writer has no part in a failure. One with half of its latest share always has."""
+    """Return the share up to which a writer has no part in a failure. It is at most half the failure's recent share."""
     healthy_share = min(failure.healthy_share, failure.recent_share / 2)
     return max(healthy_share, thresholds.STRAY_FRACTION * failure.recent_share)
 
@@ -108,7 +114,9 @@ def _healthy_share_of_writer(failure: OpenFailure) -> float:
 def _shown_until(name: str, writer: Writer, failure: OpenFailure, counts: CountTable) -> float:
     """Return up to when a writer's counts can be judged together with the others'.
 
-    A late writer that still fails may show a time in which all failed. The others' later successes must not dilute it.
+    A late writer's counts are dated ``shift`` seconds later than by its own clock. While they still fail, they may
+    really be from a time in which all writers failed. The shift is then taken off again, so that the others' later
+    successes do not dilute them.
     """
     if not writer.shift:
         return writer.known_until
@@ -119,7 +127,10 @@ def _shown_until(name: str, writer: Writer, failure: OpenFailure, counts: CountT
 
 
 class Quiet:
-    """A failure's quiet time. ``sums`` has its failed and its good requests. One with a 4xx is neither."""
+    """A failure's quiet time, which has lasted for ``seconds`` and is known ``until`` a time.
+
+    ``sums`` has its requests and the failed ones among them. Requests that got a 4xx are left out.
+    """
 
     def __init__(self, failure: OpenFailure, counts: CountTable, tick: Tick) -> None:
         self._failure = failure
@@ -128,6 +139,8 @@ class Quiet:
         # The end need not wait for a healthy writer that pushes rarely.
         own_sample_seconds = max((writer.sample_seconds for writer in awaited.values()), default=inf)
         self._sample_seconds = min(tick.sample_seconds, own_sample_seconds)
+        # It ends with the latest request that was not refused. It ends sooner if a failing writer is behind, or if a
+        # log has since had lines that are not understood, and may hide failures.
         latest_at = counts.until[counts.requests > counts.refused].max(initial=failure.failed_by)
         shown_until = (_shown_until(name, writer, failure, counts) for name, writer in awaited.items())
         self.until = min(float(latest_at), tick.writers.doubtful_since or inf, *shown_until)
@@ -152,6 +165,7 @@ class Quiet:
         # A failure that has faded is still taken to be at its limit, or at its mean share if that is lower.
         share = max(failure.recent_share, min(failure.limit, failure.counted.share))
         requests, failed = map(round, self.sums)
+        # After a long quiet time, less evidence is enough, or a subject with few requests would fail for hours.
         if self.seconds >= MAX_QUIET_SECONDS:
             # A failure is found at its worst moment, so a few failed requests overstate its share.
             least_share, _ = jeffreys_interval(round(failure.counted.failed), round(failure.counted.requests))

@@ -1,6 +1,7 @@
 """Find out when a failure began, for how long it has lasted, and since when its subject has not been seen to work (pure).
 
-This is asked of the writers that fail. The counts of a healthy replica in between would look like pauses.
+Mostly, only the counts of the writers that fail are used, because those of a healthy replica in between would look like
+pauses. :mod:`cfa.detectors.traffic.failures.failure` has a diagram of the times that are set here.
 """
 
 import numpy as np
@@ -67,14 +68,15 @@ def _first_row(counts: CountTable, background: float, of_others: float) -> int:
     """Return the index of the count in which the failure began. A share up to ``background`` counts as normal."""
     first = change_point(list(zip(counts.requests - counts.failed, counts.failed, strict=True)), background)
     # The count in which a failure begins is partly healthy, so its share may be nearer to those before it.
+    # So move the start back while the previous count is clearly worse than all earlier ones.
     while first > 0:
-        before = counts.rows(slice(first - 1, first)).total()
+        previous = counts.rows(slice(first - 1, first)).total()
         earlier = counts.rows(slice(first - 1)).total()
         usual = min(background, max(earlier.share, of_others)) if earlier.requests else background
-        if before.failed < MIN_FAILURES_FOR_SHARE or not is_clearly_worse(before.share, usual):
+        if previous.failed < MIN_FAILURES_FOR_SHARE or not is_clearly_worse(previous.share, usual):
             break
-        evidence = evidence_of_difference(before.share, before.requests, earlier.share, earlier.requests)
-        if before.share <= background and evidence < thresholds.MILD_START_EVIDENCE:
+        evidence = evidence_of_difference(previous.share, previous.requests, earlier.share, earlier.requests)
+        if previous.share <= background and evidence < thresholds.MILD_START_EVIDENCE:
             break
         first -= 1
     return first
@@ -115,18 +117,20 @@ def trace_back(failure: OpenFailure, counts: CountTable) -> None:
 def lasted_seconds(failure: OpenFailure, counts: CountTable, tick: Tick) -> float:
     """Return the time from a failure's first failed request to its latest.
 
-    A late writer shows a blip again, so only writers with the same delay can prove a duration together.
+    A late writer's counts are moved to the present by its ``shift``. If one writer is punctual and another a minute
+    late, a blip therefore shows twice, a minute apart. That must not pass for a failure of a minute.
     """
     shifts = {name: writer.shift for name, writer in tick.writers.by_name.items()}
     shift_of_rows = counts.of_origins(lambda origin: shifts.get(origin.writer, 0.0))
     failing_shifts = np.unique(shift_of_rows[failure.covers(counts) & (counts.failed > 0)]).tolist() or [0.0]
-    # All writers together prove their time less the spread of their delays. Those with one delay may prove more.
+    # So the duration by all writers is reduced by the spread of their shifts. The writers that share a shift are also
+    # dated by themselves, and the longest of these durations counts.
     spread = failing_shifts[-1] - failing_shifts[0]
     seconds = [_by_one_clock(failure, counts) - spread]
     if len(failing_shifts) > 1:
         for shift in failing_shifts:
             own_counts = counts.rows(shift_of_rows == shift)
-            own = replace(failure)
+            own = replace(failure)  # a copy, because ``date`` changes it
             if date(own, own_counts, failure.began_after - tick.sample_seconds):
                 seconds.append(_by_one_clock(own, own_counts))
     return float(max(seconds))

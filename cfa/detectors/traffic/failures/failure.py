@@ -42,8 +42,9 @@ class OpenFailure(msgspec.Struct, kw_only=True):
     down_by: Timestamp | None = None
     """The end of the earliest count that mostly failed before it met the paging rule, as a quiet tenant's may."""
     good_before: float = 0.0
+    """The source's good requests a second just before it."""
     good_of_others_before: float = 0.0
-    """The source's good requests a second just before it, and those of the parts that it is not about."""
+    """The same, without the requests of its own subject."""
     waiting_since: Timestamp | None = None
     """The tick since which only missing good requests keep it open."""
     is_due: bool = False
@@ -92,8 +93,8 @@ class OpenFailure(msgspec.Struct, kw_only=True):
 
     @property
     def padded_span(self) -> Span:
-        """Its time, reaching into the counts next to it. Those may have its first or its last few failed requests."""
-        # If it is resolved by hand while it goes on, the next count begins a new failure.
+        """Its time, widened by a second to touch the counts next to it, which may have its first or last few errors."""
+        # The end is not widened while it goes on, as when it is resolved by hand. The next count then begins a new one.
         until = self.failed_by + 1 if self.have_errors_ceased else self.failed_by
         return min(self.traced_to, self.began_after) - 1, until
 

@@ -1,7 +1,7 @@
 """Find the outages that were over before their counts arrived, and would have paged (pure).
 
 The paging rule looks only at windows that end now. So it is applied again at each time where the late counts stop
-failing, as if that were the present.
+failing, as if that were the present. An outage that is found is *settled*: its counts are left out from then on.
 """
 
 from collections.abc import Iterator
@@ -37,6 +37,7 @@ def late_outages(subjects: Subjects, late_since: float, tick: Tick) -> list[Outa
     tick = tick.up_to(backlog_until)
     is_all_judged = backlog_until == inf
     outages: list[Outage] = []
+    # The search goes back in time. This is the start of the outage that it has found last.
     later_outage_at = tick.end
     search_count = 0
     has_settled = False
@@ -44,7 +45,9 @@ def late_outages(subjects: Subjects, late_since: float, tick: Tick) -> list[Outa
         if end > later_outage_at:  # it belongs to the outage that was just found
             continue
         if search_count >= MAX_SEARCHES:
-            if has_settled:  # the next tick need not search those times again, and so gets further
+            # The next tick skips the settled outages, and so gets further. Without any it would only repeat these
+            # searches, so the earlier times are given up.
+            if has_settled:
                 is_all_judged = False
             break
         search_count += 1

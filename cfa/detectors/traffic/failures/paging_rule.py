@@ -1,7 +1,11 @@
 """The paging rule: in which windows of time a subject has enough failed requests, and a large enough share (pure).
 
+A subject has several *limits* in each window, and meets the rule if it reaches any of them beyond chance. Each third of
+the window must show the failure, so that a single burst does not page. A *serious* share spends the error budget fast
+enough to page, and an *unusual* share is several times the usual one.
+:mod:`cfa.statistics.paging_limits` has the numbers.
+
 Every array here has one row for each of the ``WINDOWS``, and one column for each subject.
-Each third of a window must show the failure, so that a single burst does not page.
 """
 
 from typing import NamedTuple
@@ -65,11 +69,14 @@ class Verdicts(NamedTuple):
     limit: Array
     """The lowest share at which each subject can fail."""
     is_suspected: Array
-    """By subject only."""
+    """Whether each subject comes near the rule in the shortest window. This has no row for each window."""
 
 
 class PagingRule:
-    """The rule for the windows that end at ``end``. A usual share is NaN while it is unknown."""
+    """The rule for the windows that end at ``end``. A usual share is NaN while it is unknown.
+
+    ``everything`` has the requests of all parts together. The tables to be judged must have the same rows.
+    """
 
     def __init__(self, policy: Policy, everything: CountTable, usual_of_service: float, end: float) -> None:
         self._policy = policy
@@ -80,8 +87,10 @@ class PagingRule:
         self._all_requests = self._thirds(everything.as_column()).requests.sum(axis=1)
 
     def judge_whole(self, whole: CountTable) -> Verdicts:
-        """Judge the service as a whole. A fault that hits everybody must not need more while a large part is left out."""
+        """Judge the service as a whole, which lacks the parts that fail by themselves or are otherwise left out."""
         thirds = self._thirds(whole.as_column())
+        # Unlike for a part, this is not scaled by ``_factor``. A fault that hits everybody must not need a higher share
+        # only because a large part is left out.
         serious = self._serious_shares(self._usual_of_service)
         return self._judge(thirds, self._limits_of_service(thirds, serious))
 
@@ -93,6 +102,7 @@ class PagingRule:
         # So its limit is capped at ``DEAD_SHARE``, unless half of it usually fails.
         capped = np.where(usual >= DOWN_SHARE, unusual, np.minimum(unusual, DEAD_SHARE))
         lower = np.maximum(self._serious_shares(usual), _LEAST_PART_SHARE)
+        # A part fails if it is down, or at the lower share if it has many more failed requests.
         limits = [
             _Limit(_FAILURES, np.maximum(np.full(_SECONDS.shape, DOWN_SHARE), unusual)),
             _Limit(LOWER_LIMIT_FACTOR * _FAILURES, np.maximum(lower, capped)),
@@ -107,15 +117,23 @@ class PagingRule:
         factor = self._factor(thirds)
         unusual = min(UNUSUAL_FACTOR * np.nan_to_num(self._usual_of_service), NEVER_USUAL_SHARE)
         dead_share = np.where(_IS_HOUR, DEAD_SHARE, _OUT_OF_REACH)
-        return [_Limit(_FAILURES, np.maximum(serious, factor * unusual)), _Limit(DEAD_FAILURES, factor * dead_share)]
+        return [
+            _Limit(_FAILURES, np.maximum(serious, factor * unusual)),
+            # In the hour's window, a few failed requests are enough if nearly all fail, so a quiet service pages too.
+            _Limit(DEAD_FAILURES, factor * dead_share),
+        ]
 
     def _factor(self, thirds: RequestSums) -> Array:
-        """Return what converts a share of all requests. 1.6 % of them are 8 % of a subject that makes a fifth."""
+        """Return the factor that turns a share of all requests into a share of a subject's own.
+
+        For a subject that makes a fifth of the requests it is 5, so 1.6 % of all requests are 8 % of its own.
+        """
         factor: Array = np.maximum(1.0, share_of(self._all_requests, thirds.requests.sum(axis=1)))
         return factor
 
     def _serious_shares(self, usual: Numbers) -> Array:
-        # The hour's share is so low that many services always have it. They would page soon after the installation.
+        # The hour's share is so low that many services always have it, and would page soon after the installation.
+        # So while the usual share is unknown, the hour takes the higher share of the window before it.
         seconds = np.where(_IS_HOUR & np.isnan(usual), WINDOWS[HOUR - 1].seconds, _SECONDS)
         shares: Array = serious_share(self._policy.allowed, seconds)
         return shares

@@ -31,7 +31,7 @@ def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, subjec
         return
 
     def limit_met(span: Span, further_failures: float = 0.0) -> float | None:
-        """Return the highest limit by which the subject would page if it went on as in a time."""
+        """Return the highest limit at which the subject would page after an hour like ``span``, or None if none."""
         everything = _kept_up(tick.table.together(), span)
         rule = PagingRule(tick.policy, everything, subjects.usual_share(WHOLE), end=_HOUR_SECONDS)
         hour = _kept_up(counts, span, further_failures)
@@ -41,7 +41,7 @@ def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, subjec
             verdicts = rule.judge_parts(hour.as_column(), np.array([subjects.usual_share(part)]))
         return float(verdicts.limit[verdicts.is_met].max()) if verdicts.is_met.any() else None
 
-    # Just after a repair, the failed requests may be too few for a page only by chance.
+    # A repair has brought the share down to a tenth. Just after it, the failed requests may be too few only by chance.
     # So they are judged as if they were one standard deviation more, which is their square root.
     repaired_share = thresholds.STRAY_FRACTION * failure.counted.share
     repaired_at = _last_above(repaired_share, counts, failure) + tick.sample_seconds
@@ -50,7 +50,9 @@ def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, subjec
     if is_in_doubt and failed > thresholds.MAX_STRAY_FAILURES and limit_met((repaired_at, quiet.until), sqrt(failed)):
         failure.have_errors_ceased = False
 
-    span = (failure.failed_by + tick.sample_seconds, quiet.until)  # the next count may have the failure's last moments
+    # The remainder is what has failed since the latest failing count. The count after that one is skipped, because it
+    # may have the failure's last moments.
+    span = (failure.failed_by + tick.sample_seconds, quiet.until)
     remainder = counts.between(*span)
     limit = limit_met(span) if remainder.failed > thresholds.MAX_STRAY_FAILURES else None
     if limit is None:

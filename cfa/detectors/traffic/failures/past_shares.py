@@ -59,6 +59,8 @@ class PastCounts:
         }
 
     def _by_source(self, totals: Totals) -> dict[tuple[str, TrafficSource], _ByPart]:
+        """Return each part's requests and failures, by service and source."""
+        # Sum the rows of each key, so that ``good`` and ``bad`` have one number for each of ``totals.keys``.
         good, bad = (np.bincount(totals.key, counts, len(totals.keys)).tolist() for counts in good_and_bad(totals))
         attempts: dict[tuple[str, TrafficSource], _ByPart] = defaultdict(dict)
         calls: dict[tuple[str, TrafficSource], _ByPart] = defaultdict(dict)

@@ -1,6 +1,10 @@
 """Apply the paging rule to one source's counts, and give each new failure to the right subject (pure).
 
-Tables and masks have one column for each part.
+A subject is a part, or the *whole*: the service without the parts that fail by themselves. ``Search.run`` decides which
+of them gets a failure. A subject that fails, but not yet often or long enough, is only a *suspect*.
+
+The rule is applied to several *windows*, from the last 30 seconds to the last hour. ``WINDOWS`` has the shortest first,
+so ``is_met.argmax()`` is the shortest in which a subject meets the rule. Tables and masks have a column for each part.
 """
 
 from math import inf
@@ -53,13 +57,15 @@ class Search:
         self._tick = tick
         self._is_over = is_over
         self._end = tick.end
-        self._windows = tick.aligned(tick.table, self._end)
-        self._rule = PagingRule(tick.policy, self._windows.together(), subjects.usual_share(WHOLE), self._end)
+        self._aligned = tick.aligned(tick.table, self._end)
+        """The counts that the rule judges. Those of a writer that is a little behind are moved up to the end."""
+        self._rule = PagingRule(tick.policy, self._aligned.together(), subjects.usual_share(WHOLE), self._end)
         self._in_whole = subjects.in_whole(tick.table)
 
     def run(self) -> None:
         """Judge the parts that stand out, then the whole without them, and then the other parts."""
         failures = self._subjects.failures
+        # These subjects are not in the whole's failure. A part that gets a failure later on must be taken out of that.
         outside_whole = set(failures)
         candidates = self._failing_parts()
 
@@ -70,7 +76,7 @@ class Search:
         self._in_whole = self._subjects.in_whole(self._tick.table)
 
         # 2. What is left of the service may fail too. A new failure of the whole has never included those parts.
-        of_whole = self._windows.together(self._in_whole)
+        of_whole = self._aligned.together(self._in_whole)
         if WHOLE not in failures:
             verdicts = self._rule.judge_whole(of_whole)
             self._open(_candidate(WHOLE, verdicts, index=0))
@@ -92,7 +98,7 @@ class Search:
     # --- The rule ---
 
     def _failing_parts(self) -> list[_FailingCandidate]:
-        table = self._windows
+        table = self._aligned
         has_enough = table.between(self._end - WINDOWS[HOUR].seconds, inf).failed >= LEAST_FAILURES
         has_just_failed = table.between(self._end - WINDOWS[SHORTEST].seconds, inf).failed > 0
         # ``UNSPLIT`` is the only part of a service that is not divided, and is judged as the whole.
@@ -111,7 +117,7 @@ class Search:
             return []
         columns = np.array([self._history.columns[each.part] for each in candidates])
         since = np.array([self._end - WINDOWS[each.is_met.argmax()].seconds for each in candidates])
-        compared = Candidates(self._windows, columns, self._in_whole)
+        compared = Candidates(self._aligned, columns, self._in_whole)
         stands_out, of_others = compared.compare(since, self._end)
         of_others[~stands_out] = 0.0
         # A muted part always gets its own failure, so that its mute can apply to it.
@@ -129,19 +135,21 @@ class Search:
     def _or_whole(self, candidate: _FailingCandidate, whole: CountTable) -> _FailingCandidate:
         """Return the whole in place of a part that is only the first to meet the rule, and otherwise the part.
 
-        It is only the first if, in the last third of its window, the others fail enough to page in some window, and
-        not clearly less than the part had to. The whole then gets the highest limit that their share reaches.
+        That is judged by the other parts' share in the last third of the part's window. The share must reach one of
+        the whole's limits, and must not be clearly below the part's limit. The whole then gets the highest limit that
+        it reaches.
         """
         window = candidate.is_met.argmax()
         span = (self._end - WINDOWS[window].seconds / 3, self._end)
         column = self._history.columns[candidate.part]
-        own = self._windows.select(column).between(*span) if self._in_whole[column] else RequestSums()
+        own = self._aligned.select(column).between(*span) if self._in_whole[column] else RequestSums()
         of_whole = whole.between(*span)
-        share = RequestSums(of_whole.requests - own.requests, of_whole.failed - own.failed).share
+        share_of_others = RequestSums(of_whole.requests - own.requests, of_whole.failed - own.failed).share
         limits = self._rule.judge_whole(whole).limit[:, 0]
-        if share < limits.min() or is_clearly_worse(candidate.limits[window], share):
+        if share_of_others < limits.min() or is_clearly_worse(candidate.limits[window], share_of_others):
             return candidate
-        return candidate._replace(part=WHOLE, limits=np.full_like(limits, limits[limits <= share].max()))
+        highest_reached = limits[limits <= share_of_others].max()
+        return candidate._replace(part=WHOLE, limits=np.full_like(limits, highest_reached))
 
     def _open(self, candidate: _FailingCandidate) -> None:
         """Open a failure if the counts of a window prove that it has lasted, and goes on. Otherwise it is a suspect."""
@@ -159,7 +167,8 @@ class Search:
         seconds = lasted_seconds(failure, counts, self._tick)
         if self._is_over:  # even a count that spans missed samples shows how long it was down
             return max(seconds, lost_seconds(failure, counts)) >= self._tick.policy.wait_seconds
-        if failure.failed_at != self._tick.at or seconds < TRAFFIC_WAIT_SECONDS:
+        has_failed_in_tick = failure.failed_at == self._tick.at
+        if not has_failed_in_tick or seconds < TRAFFIC_WAIT_SECONDS:
             return False
         # A backlog may bring an outage together with its end. That pages nobody, and is left to ``late_outages``.
         course.follow(failure, counts, self._tick)
@@ -201,6 +210,7 @@ class Search:
     # --- Parts that leave a failure of the whole ---
 
     def _split_off(self, part: str, whole: OpenFailure) -> None:
+        """Give a part a failure of its own, which takes over the state of the whole's."""
         counts = self._counts_of(part)
         usual_share = self._subjects.usual_share(part)
         limits = self._rule.judge_parts(counts.as_column(), np.array([usual_share])).limit
@@ -219,7 +229,8 @@ class Search:
         rest = counts.rows(whole.covers(counts)).total()
         does_rest_fail = rest.failed >= TELLING_FAILURES and rest.share > whole.healthy_share
         if does_rest_fail:
-            # A part that has become worse since is a new failure, with a wait of its own.
+            # Only the parts that have shared the whole's failure from its start inherit it. One that has done clearly
+            # better since then has a new failure, with a wait of its own.
             heirs = {part for part in departed & whole.parts if failures[part].worked_at < whole.traced_to}
             whole.parts -= departed
             whole.counted = rest

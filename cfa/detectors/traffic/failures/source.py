@@ -1,6 +1,10 @@
 """Follow one service's requests as its servers, or its clients, count them (pure).
 
-A *standing* failure has gone unfixed for so long that it is only a ticket.
+At each tick, ``take_counts`` takes in the new counts, and ``judge`` follows the open failures and looks for new ones.
+Once a failure's end has been reported, ``end_failures`` *settles* it, so that its failed requests do not page again.
+
+A *suspect* is a failure that has not yet met the paging rule. A *standing* failure has gone unfixed for so long that it
+is only a ticket.
 """
 
 from collections.abc import Mapping
@@ -44,14 +48,16 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     sample_lengths: list[float] = []
     """For each of the latest ticks, the seconds that its longest count covers."""
     requested_at: Timestamp = NEVER
+    """The latest tick with any request."""
     succeeded_at: Timestamp = NEVER
-    """The latest ticks with any request, and with a good one."""
+    """The latest tick with a good request."""
     versions: dict[str, Timestamp] = {}
     """When each software version of the last minutes first had requests."""
     part_label: str | None = None
     part_pattern: str | None = None
+    """The settings ``part`` and ``part_pattern``. They are None if the source only pushes, and was never configured."""
     split_at: Timestamp = NEVER
-    """The settings ``part`` and ``part_pattern``, and when they last changed. Counts may be pushed without any."""
+    """When those settings last changed."""
     overflowed_at: Timestamp = NEVER
     """The time of the latest count from a collector that has reached ``parts_max``."""
 
@@ -112,6 +118,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             self.split_at = now
         self.part_label = label
         self.part_pattern = pattern
+        # Counts by the old setting may still arrive, so the parts are discarded at every tick for a short while.
         if now - self.split_at > RELABEL_SECONDS:
             return
         subjects = self.subjects

@@ -32,6 +32,7 @@ class Candidates:
         self._is_bystander = in_whole.copy()
         self._is_bystander[columns] = False
         whole = table.together(in_whole).as_column()
+        # This has a column for each candidate: the whole, less that candidate's own requests if they are in it.
         self._all_others = whole._replace(
             requests=whole.requests - self._own.requests * in_whole[columns],
             failed=whole.failed - self._own.failed * in_whole[columns],
@@ -62,7 +63,10 @@ class Candidates:
         return bool(self._own.requests.shape[1] <= max(FEW_PARTS, is_working.sum()))
 
     def _sums(self, others: CountTable, fractions: Array) -> tuple[RequestSums, RequestSums]:
-        """Return the candidates' sums, and the others' at the moments of each candidate's requests.
+        """Return each candidate's sums, and those of the other parts with which it is compared.
+
+        ``fractions`` says for each count (row) and candidate (column) how much of the count lies in the compared time.
+        The others' share is the mean of their counts' shares, weighted by the candidate's requests in each count.
 
         A tenant that is active only during an outage would otherwise seem to be hit harder than the others.
         """

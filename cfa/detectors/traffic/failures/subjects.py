@@ -1,6 +1,8 @@
 """Hold the counts, the usual shares and the failures of one source's subjects (pure).
 
-A subject's *usual share* is the median fraction of its requests that fail in a half hour.
+A subject is a part, or the *whole*: the service without the parts that fail by themselves. Its *usual share* is the
+median fraction of its requests that fail in a half hour. Outages must not become usual, so the half hours in which it
+has a failure are held back in a *spell*. They are learnt only if it turns out to fail habitually (``_follow_spells``).
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -90,6 +92,7 @@ class Subjects(msgspec.Struct, kw_only=True):
         return ~self.history.mask(left_out)
 
     def _fail_a_tenth(self, parts: Collection[str], table: CountTable) -> bool:
+        """Return whether these parts' failed requests are a tenth of all requests, in the last five minutes or hour."""
         is_included = self.history.mask(parts)
         for seconds in BROKEN_WINDOWS_SECONDS:
             sums = table.between(self.history.until - seconds, inf)
@@ -135,6 +138,7 @@ class Subjects(msgspec.Struct, kw_only=True):
         """Note that the failed requests of some failures have been dealt with, so that they do not count again."""
         if whole := failures.get(WHOLE):
             # A small tenant that has died during a mild failure of the whole keeps its evidence.
+            # ``share ** count`` is the chance that the whole's failure alone would fail so many requests in a row.
             dead = {part for part, run in self.runs.by_part.items() if whole.counted.share**run.count < OWN_RUN_CHANCE}
             spared = dead - whole.parts
             self.settled.times.append(Settled(*whole.padded_span, spared=spared))
@@ -202,6 +206,7 @@ class Subjects(msgspec.Struct, kw_only=True):
                 spell.shares = []
 
     def _learn(self, table: CountTable) -> None:
+        """Learn the half hour's share of each subject that has had requests, and is neither muted nor in a spell."""
         sums = table.between(self.half_hour_since, inf)
         is_learnt = (sums.requests.round() > 0) & ~self.history.mask(self.spells.keys() | self.muted)
         for part, share in zip(self.history.parts_in(is_learnt), sums.share[is_learnt].tolist(), strict=True):

@@ -52,7 +52,7 @@ def describe(failures: Sequence[TrafficFailure], sources: Sources, judged: Judge
         share = _share_at(sources[name], main)
         if share:
             shares[name] = share
-        elif share is not None and not lost[name]:
+        elif share is not None and not lost[name]:  # zero means that it sees nothing, and None that it cannot tell
             healthy.append(name)
 
     # Name the parts that fail by themselves. If only an echo is shown, name the parts whose failures it repeats.
@@ -102,6 +102,7 @@ def _lost_writers(source: SourceTraffic, failure: TrafficFailure, now: float) ->
 
 
 def _places_at(servers: Judged, failures: Sequence[TrafficFailure]) -> Places | None:
+    """Return the requests of the servers' largest failure, so that they can be compared by zone or version."""
     own = most_relevant([failure for failure in failures if failure.source == servers.name])
     if not own:
         return None
@@ -176,8 +177,8 @@ def _commonest_status(failures: Sequence[TrafficFailure], judged: JudgedSources)
     # A client may count as ``HTTP 5xx`` or ``outcome=failed`` what the servers know to be ``HTTP 503``. The exact
     # status is preferred if it was counted more than half as often.
     commonest, *others = commonest_first
-    kind = "HTTP" if "=" in commonest else commonest.removesuffix("xx")
-    exact = (status for status in others if status.startswith(kind))
+    prefix_of_exact = "HTTP" if "=" in commonest else commonest.removesuffix("xx")
+    exact = (status for status in others if status.startswith(prefix_of_exact))
     return next((status for status in exact if statuses[status] > statuses[commonest] / 2), commonest)
 
 

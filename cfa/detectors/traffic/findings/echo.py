@@ -1,7 +1,7 @@
 """Recognise a failure of the whole that is only the *echo* of parts which the other source knows (pure).
 
 To a balancer that knows no tenants, one tenant's failure looks like a general one. It stops being an echo once the
-balancer has counted more failures than the servers for half a minute. It is then as new as that surplus.
+balancer has counted more failures than the servers for half a minute. Its start is then set to that of this *surplus*.
 """
 
 from math import sqrt
@@ -20,6 +20,7 @@ TOLERANCE = 0.08
 UNREAD_TOLERANCE = 0.4
 """While the other source cannot be read, nobody sees the failing parts make more requests than before."""
 LAST_KNOWN_SECONDS = 120.0
+"""The last known share of an unreadable source is measured over at most this time."""
 STANDARD_ERRORS = 3
 
 
@@ -33,12 +34,13 @@ class Echo(msgspec.Struct, frozen=True):
 def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: SourceTraffic) -> Echo | None:
     """Return what explains a source's failure of the whole, which has this ``level``, or None if nothing does.
 
-    A failure that stops being an echo is dated anew, so that the page for the parts does not seem to cover it.
+    ``echo`` is the previous tick's result, and ``level`` has the time of the failure's latest requests. A failure that
+    stops being an echo is dated anew, so that the page for the parts does not seem to cover it.
     """
     whole = source.failures[WHOLE]
-    if source.part_label == other.part_label:
+    if source.part_label == other.part_label:  # it would see those parts fail itself
         return None
-    if general := other.subjects.failures.get(WHOLE):
+    if general := other.subjects.failures.get(WHOLE):  # both sources see the whole service fail
         if echo:
             _reset_start(whole, min(echo.until, general.traced_to))
         return None
@@ -49,10 +51,12 @@ def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: S
 
     # A slower source still shows a failure that the other has seen end.
     parts = tuple(other.subjects.failures) or echo.parts
-    # ``echo.until`` moves on while the later half of the time since then is explained. Otherwise that time grows.
+    # The time since ``echo.until`` is undecided. If its later half has no surplus, the echo moves on to its middle.
+    # Otherwise the echo stays where it is, and that time grows until the surplus has lasted and is beyond chance.
     seconds = level.until - echo.until
-    if not _has_surplus(source, other, level.until - seconds / 2, level.until, standard_errors=0):
-        return Echo(parts, max(echo.until, level.until - seconds / 2))
+    middle = level.until - seconds / 2
+    if not _has_surplus(source, other, middle, level.until, standard_errors=0):
+        return Echo(parts, max(echo.until, middle))
     # If samples are far apart, the two sources date the parts' start and end differently.
     has_lasted = seconds >= TRAFFIC_WAIT_SECONDS + source.sample_seconds + other.sample_seconds
     goes_on = _has_surplus(source, other, level.until - seconds / 4, level.until, standard_errors=0)
@@ -68,13 +72,17 @@ def _reset_start(whole: OpenFailure, at: float) -> None:
 
 
 def _has_surplus(source: SourceTraffic, other: SourceTraffic, since: float, until: float, standard_errors: int) -> bool:
-    """Return whether a source has counted more failures in a time than the other explains."""
+    """Return whether a source's failed share in a time exceeds the ``explained`` share that the other has counted.
+
+    The difference must be more than a healthy share, more than the tolerance, and more than ``standard_errors``.
+    """
     requests, failures = source.subjects.history.totals().between(since, until)
     if not requests:
         return False
     other_until = other.subjects.history.until
     lag_seconds = max(0.0, until - min(other.writers.awaited(other_until).values(), default=other_until))
-    if lag_seconds > 2 * other.sample_seconds + TICK_SECONDS:
+    is_other_unread = lag_seconds > 2 * other.sample_seconds + TICK_SECONDS
+    if is_other_unread:
         explained = _last_known_share(other)
         tolerance = UNREAD_TOLERANCE
     else:

@@ -48,13 +48,15 @@ def shown_time(failure: OpenFailure, counts: CountTable, tick: Tick) -> Span:
     failed_after, failed_by = failure.last_count
     # Like the first count, the last may be partly healthy. It can show that the share has risen, but not that it fell.
     sure_until = failed_after if failed_after - failure.began_by >= tick.sample_seconds else failed_by
-    # If the failure at first only repeated another source's failing tenants, ``traced_to`` is when that ended.
+    # The start is as a rule ``began_after``. But if the failure at first only repeated another source's failing
+    # tenants, ``traced_to`` has been moved on to when that ended.
     seconds = max(thresholds.SHOWN_SECONDS, sure_until - max(failure.began_after, failure.traced_to))
     full_time = _with_enough_failures(failure, counts, seconds, sure_until)
     full_sums = counts.between(*full_time)
     if not full_sums.failed:
         return failure.began_after, failed_by
 
+    # Measure the recent share without the last count and with it, and take the higher.
     ends = (sure_until, failed_by)
     recent_times = [_with_enough_failures(failure, counts, thresholds.SHOWN_SECONDS, until) for until in ends]
     recent_time = max(recent_times, key=lambda span: counts.between(*span).share)

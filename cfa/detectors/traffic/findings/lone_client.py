@@ -1,7 +1,7 @@
 """Keep apart one small client that fails alone, which is a ticket and no downtime (pure).
 
-Once its failures are due, they move here, and its requests are settled for as long as they last. So everybody else is
-judged without them.
+A failure is *due* once it has lasted for long enough to page. When the lone client's failures are, they move here from
+the source ``clients``. For as long as they last, its requests are *settled*: everybody else is judged without them.
 """
 
 from math import inf
@@ -80,7 +80,7 @@ class LoneClient(msgspec.Struct):
         """Move the clients' failures here, once one is due that was not due before this client was suspected."""
         failures = clients.subjects.failures if clients else {}
         due = {part for part, failure in failures.items() if failure.is_due}
-        if self.name:
+        if self.name:  # while a client is suspected, no further part counts as earlier
             self.earlier_parts = self.earlier_parts & due
         else:
             self.earlier_parts = due - {WHOLE}
@@ -116,5 +116,5 @@ def _failing_alone(sources: Sources, tick: Tick) -> str | None:
     own = by_client.pop(client)
     others = sum_of(by_client.values())
     is_small = own.requests < LONE_CLIENT_SHARE * (own.requests + others.requests)
-    of_others = verdict(round(others.requests - others.failed), round(others.failed), places.healthy_share)
-    return client if is_small and of_others is not Verdict.BREACH else None
+    verdict_of_others = verdict(round(others.requests - others.failed), round(others.failed), places.healthy_share)
+    return client if is_small and verdict_of_others is not Verdict.BREACH else None

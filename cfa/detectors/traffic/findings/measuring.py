@@ -104,12 +104,15 @@ class _Lateness(NamedTuple):
 
 
 def _lateness(failure: OpenFailure, tick: Tick) -> _Lateness:
+    """Undo the move of late writers' counts to the present, and return what that does to a failure's times."""
     writers = tick.writers.by_name
-    late = {name: writers[name].moved_seconds for name in failure.writers if name in writers}
-    if not late:
+    moved_seconds = {name: writers[name].moved_seconds for name in failure.writers if name in writers}
+    if not moved_seconds:
         return _Lateness()
-    own_end = max(failure.writers[name] - seconds for name, seconds in late.items())
-    return _Lateness(of_end=max(failure.writers.values()) - own_end, of_start=max(late.values()))
+    # ``failure.writers`` has the start of each writer's latest failing count, after the move.
+    moved_end = max(failure.writers.values())
+    own_end = max(failure.writers[name] - seconds for name, seconds in moved_seconds.items())
+    return _Lateness(of_end=moved_end - own_end, of_start=max(moved_seconds.values()))
 
 
 def _onset_seconds(failure: OpenFailure, counts: CountTable, sample_seconds: float) -> float:

@@ -14,7 +14,10 @@ MAX_BACKGROUND_SHARE = 0.005
 
 
 class Places:
-    """The latest requests of a failure, of all parts that are neither muted nor expected to fail."""
+    """The latest requests of a failure, of all parts that are neither muted nor expected to fail.
+
+    A *place* is whatever ``name_of`` returns for a count's origin: its zone, its version or its client.
+    """
 
     def __init__(self, part: str, failure: OpenFailure, subjects: Subjects, tick: Tick) -> None:
         aside = (subjects.set_aside() | subjects.muted) - {part}
@@ -35,8 +38,9 @@ class Places:
             return None
         own = by_place.pop(place)
         others = sum_of(by_place.values())
+        # The other places would have this many failures if they failed alike. They must really have far fewer,
+        # beyond their usual errors (``background``).
         expected_elsewhere = others.requests * own.share
-        # The others have their usual errors, too.
         background = min(self.healthy_share * others.requests, STRAY_FRACTION * expected_elsewhere)
         negligible = STRAY_FRACTION * min(own.failed, expected_elsewhere)
         return place if expected_elsewhere >= TELLING_FAILURES and others.failed <= negligible + background else None

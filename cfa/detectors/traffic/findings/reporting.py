@@ -1,4 +1,8 @@
-"""Put the failures of all of a service's sources into one report for its alert (pure)."""
+"""Put the failures of all of a service's sources into one report for its alert (pure).
+
+A *lone client* is a small client that fails while the others work, which deserves only a ticket. An *echo* is one
+source's failure of the whole service that only repeats the failed requests of the other source's failing parts.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -40,7 +44,8 @@ class Reporter(NamedTuple):
     ) -> TrafficReport | None:
         """Describe the open failures, or return None if there are none. Ended ones have an ``end_reason``.
 
-        ``dark_at`` is the latest time at which the checks were down and no request succeeded.
+        ``lone_tick`` is the tick in which only the lone client's requests fail, if it has failures. ``dark_at`` is the
+        latest time at which the checks were down and no request succeeded.
         """
         sources = self.sources
         failing = {name: tick for name, tick in ticks.items() if sources[name].has_failures}
@@ -52,7 +57,8 @@ class Reporter(NamedTuple):
         tickets = list(self._failures_of(lone)) if lone else []
 
         stop = self.stops.paging
-        # What failed before the requests stopped is no longer the point. Requests that come back and fail are.
+        # The report lists all failures, but describes only one thing. That is a stop, unless requests still arrive and
+        # fail for the whole service. Next comes the lone client, unless another failure is due and not muted.
         if stop and not any(each.is_due and each.is_general and each.has_failed_in_tick for each in failures):
             description = stop.describe()
         elif lone and not any(failure.is_due and not failure.is_muted for failure in failures):

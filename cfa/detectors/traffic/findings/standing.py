@@ -85,13 +85,15 @@ class StandingErrors(msgspec.Struct):
         An outage, a new ``part`` setting or an upgrade discards counts, and the ticket may have rested on those.
         """
         dropped_at = max(source.subjects.whole_failed_at, source.split_at)
-        if now - dropped_at < HOUR_SECONDS or now == self.first_reviewed_at:
+        is_first_review = now == self.first_reviewed_at
+        if now - dropped_at < HOUR_SECONDS or is_first_review:
             return True
         is_first_hour = now - self.first_reviewed_at < HOUR_SECONDS
         return is_first_hour and bool(_overall(source.subjects, now).share > policy.allowed)
 
 
 def _wait_seconds(errors: _Errors, subjects: Subjects) -> float:
+    """Return for how long errors must have been found before the ticket lists them."""
     if errors.subject in subjects.standing:
         return 0.0
     has_just_died = errors.is_dead and subjects.usual.of(errors.subject) < NEVER_USUAL_SHARE
@@ -101,7 +103,10 @@ def _wait_seconds(errors: _Errors, subjects: Subjects) -> float:
 def _errors_of(
     name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
 ) -> Iterator[_Errors]:
-    """Yield the errors of a source's subjects. Of several for one subject, the last describes it best."""
+    """Yield the errors of a source's subjects: too many in a day, a dead run, and failures that have moved here.
+
+    Of several for one subject, the last describes it best. ``known`` says when earlier reviews found each subject.
+    """
     subjects = source.subjects
     left_out = source.failures.keys() | subjects.muted
     if subjects.history.failed_since(now - DAY_SECONDS) >= thresholds.STANDING_FAILURES / 2:
@@ -109,7 +114,7 @@ def _errors_of(
     for part, run in subjects.runs.by_part.items():
         if run.is_dead and now - run.at < DAY_SECONDS and part not in left_out:
             subject = WHOLE if part == UNSPLIT else part
-            yield _Errors(name, subject, run.count, 1.0, known.get(subject, run.at), is_dead=True)
+            yield _Errors(name, subject, failed=run.count, share=1.0, since=known.get(subject, run.at), is_dead=True)
     for subject, failure in subjects.standing.items():
         counted = failure.counted
         if now - failure.failed_by < DAY_SECONDS:
@@ -125,13 +130,17 @@ def _errors_of_day(
     table = subjects.unsettled()
     table.failed[:, subjects.history.mask(source.failures.keys() | subjects.muted)] = 0
     of_parts = table.between(now - DAY_SECONDS, inf)
+    # These have an entry for each part, and a last one for the whole.
     names = [*subjects.history.columns, WHOLE]
-    sums = RequestSums(*(np.append(by_part, by_part.sum()) for by_part in of_parts))
+    sums = RequestSums(
+        requests=np.append(of_parts.requests, of_parts.requests.sum()),
+        failed=np.append(of_parts.failed, of_parts.failed.sum()),
+    )
     shares = sums.share
 
     is_new = (sums.failed >= thresholds.STANDING_FAILURES) & (shares >= thresholds.STANDING_FACTOR * policy.allowed)
     in_bursts = RequestSums(sums.requests / thresholds.BURST_SIZE, sums.failed / thresholds.BURST_SIZE)
-    is_new &= policy.is_beyond_chance(in_bursts, SECONDS_PER_YEAR / HOUR_SECONDS)
+    is_new &= policy.is_beyond_chance(in_bursts, tests_per_year=SECONDS_PER_YEAR / HOUR_SECONDS)
     # With the same limits for its end, a subject that is near them would open and close the ticket all day.
     may_stay = (sums.failed >= thresholds.STANDING_FAILURES / 2) & (shares > policy.allowed)
     first_failing_row = table.failed.any(axis=1).argmax()
@@ -168,7 +177,8 @@ def _report(listed: list[_Errors], sources: Sources, now: float) -> StandingRepo
 def _stands_out(errors: _Errors, overall: RequestSums) -> bool:
     """Return whether a part fails more than the others. If all fail alike, the largest is only the first to show it."""
     failed_of_others = overall.failed - errors.failed
-    requests_of_others = max(1.0, overall.requests - errors.failed / errors.share)
+    own_requests = errors.failed / errors.share
+    requests_of_others = max(1.0, overall.requests - own_requests)
     return bool(errors.share >= STANDS_OUT_FACTOR * failed_of_others / requests_of_others)
 
 

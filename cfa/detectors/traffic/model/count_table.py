@@ -92,10 +92,10 @@ class CountTable(NamedTuple):
         return values
 
     def aligned(self, end: float, awaited: Mapping[str, float]) -> "CountTable":
-        """Return the table in which each writer's own latest count reaches to ``end``.
+        """Return the table with the counts of each ``awaited`` writer moved later, so that they reach to ``end``.
 
-        ``awaited`` says how far the writers have counted whose next delivery is still to come. A buffered log would
-        otherwise be missing from the latest minute.
+        ``awaited`` gives the end of the latest count of each writer whose next delivery is still to come. For example,
+        a buffered log that is 40 seconds behind is moved by 40 seconds, or it would be missing from that time.
         """
         if min(awaited.values(), default=inf) >= end:
             return self
@@ -107,7 +107,7 @@ class CountTable(NamedTuple):
         return float(self.since[row]), float(self.until[row])
 
     def fractions(self, start: Numbers, end: Numbers) -> Array:
-        """Return how much of each count lies in a time."""
+        """Return how much of each count lies in a time. Given columns of starts or ends, return a row for each time."""
         overlap = np.minimum(self.until, end) - np.maximum(self.since, start)
         fractions: Array = np.maximum(overlap, 0.0) / (self.until - self.since)
         return fractions

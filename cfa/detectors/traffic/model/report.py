@@ -22,7 +22,12 @@ SubjectKind = Literal["requests", "lone client", "stop"]
 
 
 class TrafficSubject(NamedTuple):
-    """What can fail: a part or the whole as one source counts it, the same at a lone client, or the flow of successes."""
+    """A part or the whole service, as one source counts it. ``kind`` says how it fails.
+
+    * ``requests``: too many of its requests fail.
+    * ``lone client``: they fail only at one small client, which deserves no more than a ticket.
+    * ``stop``: its good requests are missing.
+    """
 
     source: TrafficSource
     part: str = WHOLE
@@ -60,9 +65,9 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     requests: int = 0
     """Its subject's requests from the first of these counts to the latest."""
     traced_to: Timestamp
-    """Its subject has looked like this since then. That may be long before it met the paging rule."""
+    """The time since which its subject has done about this badly. That may be long before it met the paging rule."""
     onset_seconds: float = 0.0
-    """A quiet part's first failures may lie so long before that. They are too few to date it, but belong to it."""
+    """A quiet part's first failed requests may lie this long before ``traced_to``. They are too few to date it."""
     worked_at: Timestamp
     """The latest time from which its subject was seen to do clearly better."""
     down_by: Timestamp | None = None
@@ -72,9 +77,11 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """The lowest share at which its subject fails."""
     level: Level
     shown_time: tuple[Timestamp, Timestamp]
+    """The time whose share a message gives."""
     share: float = 0.0
+    """Its failed requests in the ``shown_time``, as a share of its subject's requests."""
     share_of_all: float = 0.0
-    """Its failed requests in the ``shown_time``, as a share of its subject's requests and of the service's."""
+    """The same failed requests, as a share of the service's requests."""
     missing_share: float | None = None
     """Set if its errors seem to be over, but this share of the good requests is missing."""
     echo_of: tuple[str, ...] = ()
@@ -82,8 +89,9 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     lone_host: str | None = None
     """The ledger's name for the small client that alone has this failure, if one does."""
     least_late_seconds: float = 0.0
+    """The counts of late writers are moved to the present. By the writers' own times, it ends this much earlier."""
     most_late_seconds: float = 0.0
-    """By its writers' own times, which the figures use, its end and its start are so many seconds earlier."""
+    """By those times, which the figures use, it may begin this much earlier."""
     is_muted: bool = False
     """True if a mute for its part covers it. Mutes for more than a part apply to the alert."""
     has_failed_in_tick: bool
@@ -211,10 +219,11 @@ class StandingReport(NamedTuple):
 
     description: FailingTraffic | None
     parts: tuple[str, ...] = ()
+    """The parts that have standing errors, the worst first."""
     dead_parts: tuple[FailedShare, ...] = ()
-    """The parts that have them, the worst first, and those of which every request fails."""
+    """The parts of which all or nearly all requests fail."""
     moved_count: int = 0
-    """How many of them were pages that nobody has fixed."""
+    """The number of failures that have paged, and then became standing errors because nobody fixed them."""
     has_successes: bool = True
     """False if the errors are gone only because there are no requests."""
     failed_after: float = NEVER

@@ -7,7 +7,7 @@ gives 7 less than once in a thousand tries. Run ``make bench NAME=traffic_noise`
 # --- Writers ---
 
 UNREAD_SECONDS = 30.0
-"""The collector repeats every ten seconds which targets it can read. After this long without one, it can read none."""
+"""The collector reports every ten seconds which targets it can read. Without a report for this long, none is read."""
 MAX_SAMPLE_SECONDS = 60.0
 """Prometheus scrapes at least once a minute, so a longer count follows a gap."""
 MAX_RHYTHM_SECONDS = 130.0
@@ -45,7 +45,7 @@ BROKEN_SHARE = 0.1
 MILD_START_EVIDENCE = 10.0
 """An earlier count whose share would be healthy needs so much to be the start, since usual errors come in bursts."""
 WORKED_EVIDENCE = 6.0
-"""So much shows that a subject did better before. It is low, because that makes a failure news."""
+"""This evidence shows that a subject did better before. It is low, because only then does a failure count as new."""
 MAX_PAUSE_SECONDS = 900.0
 """Failed requests that are further apart than the longest window for few requests are not one failure."""
 
@@ -71,7 +71,7 @@ OUTLASTING_EVIDENCE = 3.0
 REMAINDER_FRACTION = 0.75
 """What a partial repair leaves has better moments by chance, so it must fall to this fraction to be over."""
 DOUBT_SECONDS = 180.0
-"""For so long after a repair, the failed requests are too few to trust, and are taken to be a deviation more."""
+"""For this long after a repair, failed requests may be few by chance, so one standard deviation is added to them."""
 
 # --- What a page covers ---
 
@@ -105,12 +105,12 @@ KEPT_FRACTION = 1 / 2
 LEAST_REQUESTS = 30
 """A rate is judged from so many requests in five minutes. Fewer vanish by chance."""
 BUSY_REQUESTS = 300
-"""Without last week to compare with, a page takes so many in five minutes, and a ticket so many in a row.
+"""Without last week to compare with, missing traffic pages only if it had this many requests in five minutes.
 
-Fewer may be a single visitor's.
+For a ticket, it must have had this many without an idle minute between them. Fewer may be a single visitor's.
 """
 SAME_TIME_SECONDS = 5_400
-"""This time of another day is taken with this margin to both sides. That is enough for a change of the clocks."""
+"""The margin to both sides when this time of day is looked up on another day. It allows for daylight saving time."""
 MISSING_SECONDS = 300.0
 """An all-clear waits so long for missing successes. By then they are a stop or a refusal, if they are going to be."""
 SHUTDOWN_SECONDS = 1_800.0

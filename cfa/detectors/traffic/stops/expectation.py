@@ -67,7 +67,7 @@ def may_begin_day_off(volume: SourceVolume, now: float) -> bool:
 
 def busy_rate(volume: SourceVolume, probe_rate: float, now: float) -> float | None:
     """Return the lowest rate of a source that has been busy up to now, unless it had stopped a week ago too."""
-    unbroken = list(takewhile(bool, reversed(volume.minutes)))
+    unbroken = list(takewhile(bool, reversed(volume.minutes)))  # the minutes since the latest without a request
     if len(unbroken) < INTERVAL_MINUTES or sum(unbroken) < BUSY_REQUESTS:
         return None
     # Traffic that comes in bursts has a busy time now and then. An idle time before its first request says nothing.

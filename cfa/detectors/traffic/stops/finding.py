@@ -1,7 +1,8 @@
 """Decide whether a service's missing successes deserve a page or a ticket (pure).
 
 Each source has a ``flow``, which keeps a week of its ``volume``. From that, ``expectation`` says what should arrive.
-The ``rules`` compare it with the ``shortfall`` of the latest counts.
+The ``rules`` compare it with the ``shortfall`` of the latest counts. Whatever they find becomes a ``Stop``: a plain
+stop of the requests, a *refusal* in which they get a 4xx, a crash of the servers, or a lost writer.
 """
 
 from collections.abc import Iterator, Mapping
@@ -56,7 +57,11 @@ class Stops(msgspec.Struct):
         return self.stop if self.stop and not self.stop.pages else self.ticket
 
     def usual_good(self, name: TrafficSource, service: MonitoredService, known: KnownOfService, now: float) -> float:
-        """Return the most good requests a second that an all-clear may wait for."""
+        """Return a source's lowest rate of good requests in the last hour, and at this time a week ago.
+
+        An all-clear waits for good requests to come back, but never expects more than this. Zero means that it does
+        not wait, and infinity that neither rate is known.
+        """
         if service.when_traffic_stops != "page" or known.is_caller_away or name not in self.flows:
             return 0.0
         volume = self.flows[name].volume
@@ -69,7 +74,8 @@ class Stops(msgspec.Struct):
         if known.are_callers_muted:
             self.callers_muted_at = now
         shortfalls = self._shortfalls(service, sources, now)
-        # A page is still to come if requests are missing when the callers' mute ends, so that is no ordinary time.
+        # Only ordinary time teaches a flow its usual volume. While the callers are muted, even a serious stop is only
+        # a ticket. Its time must not be learnt, because it is to page if it outlasts the mute.
         may_page_after_mute = self.ticket is not None and known.are_callers_muted
         is_ordinary = self.stop is None and not known.is_down and not may_page_after_mute
         for each in shortfalls.values():
@@ -116,9 +122,12 @@ class Stops(msgspec.Struct):
             self.stop = None
 
     def _find(self, service: MonitoredService, shortfalls: Shortfalls, known: KnownOfService, now: float) -> None:
+        """Keep the first serious candidate as ``stop``. Another becomes the ``ticket``, except during an outage."""
         is_outage_known = known.is_down or any(WHOLE in each.source.subjects.failures for each in shortfalls.values())
         for stop in self._candidates(service, shortfalls, thresholds.STOP_SECONDS, now):
-            if stop.pages and now - self.callers_muted_at >= thresholds.STOP_SECONDS:
+            # So far, ``pages`` says only that the candidate is serious. The setting is applied below.
+            is_serious = stop.pages and now - self.callers_muted_at >= thresholds.STOP_SECONDS
+            if is_serious:
                 stop.pages = service.when_traffic_stops == "page"
                 self.stop = stop
                 return
@@ -132,17 +141,18 @@ class Stops(msgspec.Struct):
         """Yield what the rules find, the most telling first."""
         # Pushed counts may stop with their sender, so only a source that the collector reads can show a stop.
         polled = {name: each for name, each in shortfalls.items() if name in service.polled_sources}
-        # A check would show a crash sooner, or else that the service works.
+        # Only a service without checks is tested for a crash. A check would show that sooner, or show that it works.
         unchecked = {name: each for name, each in polled.items() if name == "servers" and not service.checks}
         for rule, judged in ((rules.refusal, shortfalls), (rules.crash, unchecked), (rules.stop, polled)):
-            found = {name: rule(each, seconds, now) for name, each in judged.items()}
-            new = {name: each for name, each in found.items() if each}
-            if new:
-                yield _new_stop(new, shortfalls, seconds, now)
+            results = {name: rule(each, seconds, now) for name, each in judged.items()}
+            found = {name: missing for name, missing in results.items() if missing}
+            if found:
+                yield _new_stop(found, shortfalls, seconds, now)
         for name, shortfall in shortfalls.items():
-            # A caller that ends is no fault of the service, and if no log file is left, the rule for stops decides.
+            # The writers of other sources are callers, and a caller that ends is no fault of the service.
             is_of_service = name == "servers" or name in service.logged_sources
             missing = rules.lost_writers(shortfall, now) if is_of_service else None
+            # If a source that the collector reads has no counts at all, that is left to the rule for stops.
             if missing and not (name in polled and shortfall.source.is_stale(now)):
                 yield _new_stop({name: missing}, {name: shortfall}, seconds, now)
 

@@ -27,7 +27,7 @@ class Flow(msgspec.Struct, kw_only=True):
     watched_since: Timestamp = NEVER
     """Since when it has been read, with no known reason to get no requests."""
     ordinary_since: Timestamp = NEVER
-    """Since when, besides, the service has had neither an outage nor a stop."""
+    """Since when it has been watched, and the service has had neither an outage nor a stop."""
     settled_until: Timestamp = NEVER
     """The end of its latest stop. What began before that has been dealt with."""
     baseline: Baseline | None = None
@@ -58,8 +58,10 @@ class Flow(msgspec.Struct, kw_only=True):
         if source.requested_at == now:
             self._note_delivery(history, now)
         self.volume.follow(history, self.ordinary_since, now)
+        # Renew the baseline whenever a further ordinary minute is old enough.
         until = now - SETTLE_SECONDS
-        if until - max(self.ordinary_since, self.baseline.until if self.baseline else NEVER) >= MINUTE_SECONDS:
+        measured_until = self.baseline.until if self.baseline else NEVER
+        if until - max(self.ordinary_since, measured_until) >= MINUTE_SECONDS:
             self.baseline = Baseline.measure(history, self.ordinary_since, until)
 
     def _note_shutdown(self, since: float, now: float) -> None:

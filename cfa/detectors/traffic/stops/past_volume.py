@@ -39,7 +39,7 @@ class PastVolumes:
         began_by = min(requests) + INTERVAL_SECONDS
         known = {}
         for since, until in ordinary:
-            _, first = whole_intervals(since, since)
+            _, first = whole_intervals(since, since)  # this rounds ``since`` up to the start of an interval
             for start in range(max(int(first), began_by), interval_of(until), INTERVAL_SECONDS):
                 known[start] = requests[start]
         return known

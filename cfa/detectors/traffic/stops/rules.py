@@ -31,16 +31,19 @@ def stop(shortfall: Shortfall, seconds: float, now: float) -> Missing | None:
     """Find that a fifth or less is left of the traffic. That is serious if last week says that it is to be expected."""
     flow = shortfall.flow
     expected = expectation.expected_rate(flow.volume, now)
+    # If last week gives no expectation, a source that has just been busy can still have a stop, but not a serious one.
     rate = expected or expectation.busy_rate(flow.volume, flow.probe_rate, now)
     if rate is None or not flow.can_trust_silence(shortfall.source, seconds, now):
         return None
-    # A server that cannot be read may still serve its share, unless the volume has long been without it.
+    # A server that cannot be read may still serve its share, so that share is not expected in the counts. If it has
+    # been unreadable for long, the usual volume lacks it already.
     lost = shortfall.source.writers.lost(now).values()
     unread = [each for each in lost if (each.unread_since or 0.0) >= flow.volume.until - INTERVAL_SECONDS]
     readable_share = 1 - share_of_lost(unread)
     rate *= readable_share
     if readable_share < thresholds.LEAST_WRITER_SHARE or rate < ABOVE_PROBES_FACTOR * flow.probe_rate:
         return None
+    # The traffic must be missing right now, and also over all of ``seconds``.
     if shortfall.latest_rate(thresholds.BACK_SECONDS) > thresholds.STOPPED_FRACTION * rate:
         return None
     left = shortfall.latest_rate(seconds)
@@ -53,7 +56,8 @@ def stop(shortfall: Shortfall, seconds: float, now: float) -> Missing | None:
     if since > now - seconds:
         return None
     is_serious = bool(expected) and not expectation.may_begin_day_off(flow.volume, now)
-    # The rule for refusals waits for the counts, so it may be a tick behind. Its words and its advice are the better.
+    # If the requests are being refused, that makes the more helpful message. The rule for refusals waits for the
+    # counts and may be a tick behind, so it is asked here with half the time.
     if refused := refusal(shortfall, seconds / 2, now):
         return refused._replace(is_serious=is_serious or refused.is_serious)
     return Missing("stop", since, rate, is_serious)

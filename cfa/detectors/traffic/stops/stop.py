@@ -21,7 +21,10 @@ from fivenines_core.wire.traffic import FailedShare, FailingTraffic, StopKind, T
 
 STEP_SECONDS = 30.0
 BACK_REQUESTS = 10
-"""Requests are back once they have come for ``BACK_SECONDS``, in each step, and there are so many."""
+"""Requests are back once they have come for ``BACK_SECONDS``, and there are at least this many.
+
+Their rate must be high enough in every step of ``STEP_SECONDS``.
+"""
 
 
 class Stop(msgspec.Struct, kw_only=True):
@@ -76,6 +79,7 @@ class Stop(msgspec.Struct, kw_only=True):
             # After a crash, however, being unreadable is what shows that the servers are still down.
             read_at = now if self.writers or not source.writers.are_scraped else source.writers.read_at
             known_until = read_at - source.delay_seconds
+            # If the source has recent counts, requests may be coming back. The stop then reaches only to their start.
             missing_until.append(min(known_until, back_at) if counted_until > known_until else known_until)
         self.until = max(self.until, *missing_until)
         if now - self.since >= DAY_SECONDS:
@@ -86,7 +90,8 @@ class Stop(msgspec.Struct, kw_only=True):
         rate = self.rates_to_end[name]
         counts = shortfall.history.totals(self.only_part) if self.only_part else shortfall.totals
         if self.kind == "refusal":
-            # It may last into a quiet night, so half of last week's rate is enough, if that outnumbers the further 4xx.
+            # A refusal may last into a quiet night, so half of the rate at this time last week is enough to end it.
+            # But the good requests must always outnumber the 4xx beyond the usual ones.
             latest = (shortfall.history.until - BACK_SECONDS, shortfall.history.until)
             rate = min(rate, thresholds.KEPT_FRACTION * expectation.rate_week_ago(shortfall.flow.volume, now))
             rate = max(rate, shortfall.refusal_rate(*latest) - self.usual_refusals[name])
@@ -107,7 +112,7 @@ class Stop(msgspec.Struct, kw_only=True):
         return max(start, float(counts.since[counts.until > start].min(initial=inf)))
 
     def describe(self) -> FailingTraffic:
-        """Return it as incidents have it."""
+        """Return its description for an incident."""
         return FailingTraffic(
             since=self.since,
             sources=tuple(FailedShare(name, 0.0) for name in self.rates_to_end),

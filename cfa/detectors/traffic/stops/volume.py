@@ -28,11 +28,11 @@ class SourceVolume(msgspec.Struct, kw_only=True):
     began_at: Timestamp
     until: Timestamp
     intervals: list[int | None] = []
-    """The latest ends at ``until``."""
+    """The good requests of each interval, the oldest first. The latest ends at ``until``."""
     next_interval: list[float | None] = []
-    """The minutes after ``until``."""
+    """Those of each minute after ``until``, which become an interval once there are five."""
     minutes: list[float] = []
-    """The latest ordinary minutes."""
+    """Those of each of the latest ordinary minutes."""
     past_changed_at: Timestamp = NEVER
     past_read_at: Timestamp = NEVER
     """When the ledger last got counts from the week before ``began_at``, and when they were last taken from it."""
@@ -78,6 +78,7 @@ class SourceVolume(msgspec.Struct, kw_only=True):
         """Take the ordinary intervals before ``began_at`` from the ledger, which gives them by their start."""
         own_count = round((self.until - self.began_at) / INTERVAL_SECONDS)
         end = round(self.began_at / INTERVAL_SECONDS) * INTERVAL_SECONDS
+        # The last ``own_count`` intervals were counted here, and stay. If some are gone already, the past is too old.
         if own_count <= len(self.intervals):
             earlier = [past.get(start) for start in range(min(past, default=end), end, INTERVAL_SECONDS)]
             self.intervals[: len(self.intervals) - own_count] = earlier
