@@ -17,7 +17,7 @@ from fivenines_core.wire.traffic import VANTAGE_OF, FailingTraffic
 ARRIVAL_SECONDS = 6
 """A count arrives within so long after its end."""
 SETTLED_FAILURES = 30
-"""From this many failures on, a failure's first count is left out. Its first requests were still healthy."""
+"""With this many failed requests after a failure's first count, that partly healthy count may be left out."""
 
 
 def with_leads(state: EvaluatorState, service: str, report: TrafficReport, at: float) -> TrafficReport:
@@ -65,7 +65,8 @@ def _of_one_source(
             return part not in other_parts
         return part in parts
 
-    # In the whole time of an older failure, a second one would have too few of the failed requests to be a lead.
+    # Only the newest failure's time is compared. Over the longer time of an older failure, the newest would have too
+    # few of the failed requests to be a lead.
     newest = max(failures, key=lambda each: each.shown_time)
     vantage = VANTAGE_OF[newest.source]
     shown_since, _ = newest.shown_time

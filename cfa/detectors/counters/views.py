@@ -88,10 +88,12 @@ def slow_to_detect_tables(counter_set: CounterSet) -> list[dict[str, object]]:
     delays = outage_detection_seconds(counter_set, np.arange(counter_set.tables.rows))
 
     def soonest(row: int) -> float:
+        """Return the shortest delay among the vantages that count this row's table and side."""
         subjects = (table_index.find_subject(vantage, table_index.name_of(row)) for vantage in VANTAGES)
         rows = [layout.row_of(subject, layout.side_of(row)) for subject in subjects if subject is not None]
         return float(np.nanmin(delays[rows]))
 
+    # A table is slow only if even its quickest vantage is, and that vantage's row stands for it.
     late = [row for row in np.flatnonzero(delays > SLOW_DETECTION_SECONDS).tolist() if delays[row] <= soonest(row)]
     return [
         {

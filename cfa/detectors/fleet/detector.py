@@ -99,17 +99,23 @@ class FleetDetector:
         found = self._find_problems(at)
         events = self._end_problems(found, at)
         for key, problem in found.items():
-            tracked = state.problems.setdefault(key, TrackedProblem(problem, problem.since))
+            tracked = state.problems.setdefault(key, TrackedProblem(problem, counted_from=problem.since))
+            # A known problem takes the latest detail, but keeps its start.
             tracked.problem = msgspec.structs.replace(problem, since=tracked.problem.since)
             tracked.absent_since = None
         return events + self._open_tickets(at)
 
     def _find_problems(self, at: float) -> dict[str, Problem]:
+        """Return the problems of the locations, and those of the checks that nobody probes, by their key.
+
+        Such a check is no problem of its own if a location's ticket names its service, or may soon do so.
+        """
         found = {problem.key: problem for problem in self.assessment.problems(at)}
         ticketed = {key: each for key, each in self._state.problems.items() if each.ticket and each.problem.location}
-        named = {service for tracked in ticketed.values() for service in tracked.named}
-        unsettled = {problem.location for key, problem in found.items() if key not in ticketed}
-        return found | {problem.key: problem for problem in self.assessment.unwatched_problems(at, named, unsettled)}
+        named_services = {service for tracked in ticketed.values() for service in tracked.named}
+        locations_awaiting_ticket = {problem.location for key, problem in found.items() if key not in ticketed}
+        unwatched = self.assessment.unwatched_problems(at, named_services, locations_awaiting_ticket)
+        return found | {problem.key: problem for problem in unwatched}
 
     def _open_tickets(self, at: float) -> list[IncidentEvent]:
         pending = [tracked for tracked in self._state.problems.values() if tracked.ticket is None]
@@ -158,7 +164,10 @@ class FleetDetector:
         return [event for ticket in changed.values() for event in self._update(ticket, at)]
 
     def _has_ended(self, tracked: TrackedProblem, at: float) -> bool:
-        """Follow the recovery of a problem that is no longer found, and return whether it has ended."""
+        """Follow the recovery of a problem that is no longer found, and return whether it has ended.
+
+        This sets its ``absent_since`` and ``end_reason``. A location must first report for ``RECOVERY_SECONDS``.
+        """
         reason = self.assessment.end_reason(tracked.problem, at)
         tracked.absent_since = (tracked.absent_since or at) if reason else None
         if reason == LOCATION_RECOVERED and (location := self.locations.get(tracked.problem.location)):
@@ -183,7 +192,8 @@ class FleetDetector:
         return self._record(events[-1])
 
     def _record(self, event: IncidentEvent) -> list[IncidentEvent]:
-        incident = self._state.open[event.incident.id].incident = event.incident
+        incident = event.incident
+        self._state.open[incident.id].incident = incident
         if incident.state == "closed":
             self._state.closed.append(self._state.open.pop(incident.id).incident)
         return [event]

@@ -20,12 +20,16 @@ def ticket_details(problems: Sequence[Problem], region: str, assessment: FleetAs
     The blast radius holds the services with a check that nobody probes because of these problems.
     """
     problems = sorted(problems, key=lambda problem: (problem.location, problem.check))
-    reason, since = problems[0].reason, min(problem.since for problem in problems)
+    reason = problems[0].reason
+    since = min(problem.since for problem in problems)
     # Each location's first problem is always shown. Further ones follow as far as there is room.
-    by_location = {problem.location: problem for problem in reversed(problems)}
-    others = [problem for problem in problems if problem is not by_location[problem.location]]
-    shown = [*reversed(by_location.values()), *others][: max(MAX_EXAMPLES, len(by_location))]
-    locations, checks = sorted(filter(None, by_location)), sorted({problem.check for problem in problems} - {""})
+    first_by_location: dict[str, Problem] = {}
+    for problem in problems:
+        first_by_location.setdefault(problem.location, problem)
+    others = [problem for problem in problems if problem is not first_by_location[problem.location]]
+    shown = [*first_by_location.values(), *others][: max(MAX_EXAMPLES, len(first_by_location))]
+    locations = sorted(first_by_location.keys() - {""})
+    checks = sorted({problem.check for problem in problems} - {""})
     if reason in _STOPS_ALL_PROBES:
         services = {service for name in locations for service in assessment.unwatched(at, name).values()}
     else:

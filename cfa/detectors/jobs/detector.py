@@ -124,6 +124,7 @@ class JobDetector:
             # ``recovery`` is set if the job has succeeded in between. This failure then begins a further return.
             since = failure.at if incident.recovery else returns.since
             returns = returns.after(since, at - since)
+        # A job's incident has a single example, which is its latest failure.
         is_same_failure = incident.examples[0].at == failure.at and incident.job.since == failure.since
         if is_same_failure and returns == incident.job.returns:
             return []
@@ -142,9 +143,10 @@ class JobDetector:
     def _recover(self, service: str, incident: Incident, at: float) -> list[IncidentEvent]:
         """Follow the recovery from a return, and close the incident only once that recovery has lasted."""
         recovery = incident.recovery or RecoveryEvidence.reported_end(at, quiet_seconds=RETURN_RECOVERY_SECONDS)
-        faults = tuple(replace(each, until=each.until or recovery.last_failure_at) for each in incident.faults)
+        recovered_at = recovery.last_failure_at  # for a reported end, this field holds the time of that end
+        faults = tuple(replace(each, until=each.until or recovered_at) for each in incident.faults)
         self.open[service] = replace(incident, recovery=recovery, faults=faults)
-        if at - recovery.last_failure_at >= RETURN_RECOVERY_SECONDS:
+        if at - recovered_at >= RETURN_RECOVERY_SECONDS:
             return [self._close(service, RECOVERED, at)]
         if incident.recovery:  # the recovery has been recorded already
             return []
@@ -259,14 +261,21 @@ class JobDetector:
 
 
 def _with_further_fault(old: Incident, recovered_at: float, new: IncidentDetails, at: float) -> tuple[Fault, ...]:
-    """Return the faults of a job that has failed again while its recovery was watched."""
+    """Return the faults of a job that has failed again while its recovery was watched.
+
+    A fault is one time of failing within the incident. An incident that has had only one lists none, so that first
+    fault is built here from the incident itself.
+    """
     (service,) = old.services
 
     def fault(since: float, until: float | None, found_at: float, summary: str) -> Fault:
         summary = summary.removeprefix(f"{service}: ")
         return Fault(service=service, since=since, until=until, found_at=found_at, summary=summary)
 
-    if len(old.faults) >= MAX_FAULTS:
+    if len(old.faults) >= MAX_FAULTS:  # there is no room for another, so the last one goes on
         return (*old.faults[:-1], replace(old.faults[-1], until=None))
-    earlier = old.faults or (fault(old.first_failure_at, recovered_at, old.opened_at, old.summary),)
-    return (*earlier, fault(max(recovered_at, new["job"].since), None, at, new["summary"]))
+    earlier = old.faults or (
+        fault(since=old.first_failure_at, until=recovered_at, found_at=old.opened_at, summary=old.summary),
+    )
+    further = fault(since=max(recovered_at, new["job"].since), until=None, found_at=at, summary=new["summary"])
+    return (*earlier, further)

@@ -81,7 +81,8 @@ def read_job_state(stored: dict[str, Any]) -> JobState:
     """Return a decoded state. Snapshots up to version 12, and their releases' database rows, hold a single run."""
     state = msgspec.convert(stored, JobState)
     if "runs" not in stored:
-        state.last_end_at, state.is_reported = state.last_success_at, state.counted_from == state.last_success_at
+        state.last_end_at = state.last_success_at
+        state.is_reported = state.counted_from == state.last_success_at
         if started_at := stored.get("started_at"):
             state.runs.open[stored["run_id"] or NO_ID] = JobRun(started_at=started_at, output=stored["output"])
         elif output := stored.get("output"):
@@ -163,10 +164,12 @@ class Job:
             state.last_success_at = at
             state.runs.failed_start = 0.0
             self._recover(at)
-        # A run shortly before its cron time counts for that time, so no second ping is expected then.
+        # A run shortly before its cron time counts for that time, so no second ping is expected then. That leaves
+        # ``counted_from`` a little in the future, and a further ping must not move it back.
+        follows_early_run = at < state.counted_from <= at + EARLY_SECONDS
         if at < self.due_at and self._is_early_run(started_at or at):
             self._count_from(self.due_at)
-        elif not at < state.counted_from <= at + EARLY_SECONDS:  # a further ping does not undo an early run
+        elif not follows_early_run:
             self._count_from(at)
         state.last_end_at = at
         state.is_reported = True
@@ -193,10 +196,12 @@ class Job:
         # A run that is nearer to the previous end than to the due time is taken for a repetition.
         if last_end_at is not None and at - last_end_at < self.due_at - at:
             return False
-        # If the previous beat never came, this may be its late run. It counts as early only once that beat's grace
+        if self.state.is_reported:  # the previous beat has come, so this cannot be its late run
+            return True
+        # The previous beat never came, so this may be its late run. It counts as early only once that beat's grace
         # period is over, and only if the job has never run or was early the last time too.
         is_previous_overdue = schedule.next_due(at - schedule.grace_seconds) == self.due_at
-        return self.state.is_reported or (is_previous_overdue and (last_end_at is None or self._was_early))
+        return is_previous_overdue and (last_end_at is None or self._was_early)
 
     def _recover(self, at: float) -> None:
         """Count the job as working, unless a run hangs. Call it only if the last run has succeeded."""
@@ -212,6 +217,7 @@ class Job:
         """Record a time in which no ping could be received. None is lost if that is at most ``held_seconds``."""
         state = self.state
         opens_at, closes_at = self._window
+        # fivenines was still listening at the job's latest ping, so the downtime cannot have begun before that.
         start = min(end, max(start, state.last_ping_at or start))
         if max(closes_at, state.catch_up_until) <= start:
             # The deadline lies before the downtime, so the schedule must have been shortened. It applies from now on.
@@ -222,6 +228,7 @@ class Job:
                 state.off_until = end
             for run in state.runs.open.values():
                 run.note = END_MAY_BE_LOST
+        # A deadline within the downtime, or just after it, waits until the held pings have been passed on.
         caught_up_at = end + min(max(MIN_CATCH_UP_SECONDS, end - start), MAX_CATCH_UP_SECONDS)
         if start < self.deadline <= caught_up_at:
             state.catch_up_until = caught_up_at
@@ -260,7 +267,8 @@ class Job:
     def advance(self, at: float) -> None:
         """Time out the runs and the beat whose deadlines have passed."""
         state, runs, grace = self.state, self.state.runs, self.schedule.grace_seconds
-        if max(state.counted_from, state.last_ping_at or at) > at + MAX_CLOCK_STEP_SECONDS:
+        was_clock_set_far_back = max(state.counted_from, state.last_ping_at or at) > at + MAX_CLOCK_STEP_SECONDS
+        if was_clock_set_far_back:
             runs.set_back(at)
             if state.last_ping_at:
                 state.last_ping_at = at
@@ -283,7 +291,8 @@ class Job:
         # A run that begins well before the next beat is the missed one, coming late. The tally is given the time until
         # which that holds, so that it does not count the run twice.
         early_seconds = EARLY_SECONDS if self.schedule.cron else self.schedule.grace_seconds
-        state.tally.miss(self.due_at, list(state.runs.open), next_due_at - min(early_seconds, (next_due_at - at) / 2))
+        late_until = next_due_at - min(early_seconds, (next_due_at - at) / 2)
+        state.tally.miss(self.due_at, list(state.runs.open), late_until)
         if state.failure is not None:  # an earlier failure says more than the silence that follows it
             return
         if state.runs.open:

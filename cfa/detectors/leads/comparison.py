@@ -1,4 +1,9 @@
-"""Compare failed requests with good ones by every field, and return what stands out (pure)."""
+"""Compare failed requests with good ones by every field, and return what stands out (pure).
+
+A *tally* counts requests by the values of their fields, such as the route and the server. A lead is up to three values
+of one field whose requests fail clearly more often than the others. An *explanation* is one lead, or two, of which the
+second is sought among the requests that the first leaves.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -38,6 +43,7 @@ class _PossibleLead(NamedTuple):
     lead: Lead
     evidence: float
     values_of_field: int
+    """How many different values the lead's field has."""
 
 
 def compare(tallies: Sequence[FieldTally], time: Span) -> Leads:
@@ -116,6 +122,7 @@ def _evidence_of(explanation: Sequence[_PossibleLead]) -> float:
 
 
 def _narrowness(explanation: Sequence[_PossibleLead]) -> tuple[int, int, int]:
+    """Return a sort key that puts the broadest first: the fewest values, the fewest leads, and the coarsest field."""
     values = sum(len(each.lead.values) for each in explanation)
     return values, len(explanation), explanation[0].values_of_field
 
@@ -138,7 +145,11 @@ def _is_method_of_one_route(lead: Lead, candidates: Sequence[_PossibleLead]) -> 
 def _candidates(
     field: str, by_value: Mapping[str, GroupCounts], judged: GroupCounts, all_failures: int
 ) -> Iterator[_PossibleLead]:
-    """Yield a field's worst value, its worst two and its worst three, as far as they are leads."""
+    """Yield a field's worst value, its worst two and its worst three, as far as they are leads.
+
+    ``judged`` sums the requests among which a lead is sought. For a second lead, that leaves out those of the first,
+    whereas ``all_failures`` still includes their failures.
+    """
     notable = [value for value, own in by_value.items() if value != RARE and own.failed >= VALUE_SHARE * all_failures]
     notable.sort(key=lambda value: (-by_value[value].share, value))
     for count in range(1, min(len(notable), VALUES_MAX) + 1):
@@ -157,6 +168,7 @@ def _candidates(
 
 
 def _are_alike(by_value: Mapping[str, GroupCounts]) -> bool:
+    """Return whether all values of a field are known to fail about equally often."""
     whole = summed(by_value.values())
     if whole.failed < ALIKE_FAILURES:
         return False

@@ -1,4 +1,8 @@
-"""Keep each source's latest tallies, which no snapshot saves, and compare those from the time of a failure (pure)."""
+"""Keep each source's latest tallies, which no snapshot saves, and compare those from the time of a failure (pure).
+
+A *tally* counts some requests by the values of their fields, such as the route and the server. A *round* is the time
+in which every server delivers one. It is taken to be the longest time that a tally covers.
+"""
 
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Sequence
@@ -17,9 +21,13 @@ KEPT_SECONDS = 1_800
 KEPT_ROWS = 15_000
 ENOUGH_FAILURES = 200
 ENOUGH_BY_SECONDS = {20: ENOUGH_FAILURES, 45: 50}
-"""The cause may change. So tallies that are this much older than one round are left out, given so many newer failures."""
+"""The cause may change, so older tallies are left out once the newer ones have enough failures.
+
+With 200 newer failures, a tally is left out if it is more than a round and 20 seconds old. With 50, it is 45 seconds.
+"""
 LEAST_FAILURES = 5
 BEYOND_TIMING_FACTOR = 10
+"""A lead that fails this many times as often as the other requests is not put down to the timing of the tallies."""
 
 
 class _Received(NamedTuple):
@@ -82,13 +90,16 @@ class RecentTallies:
 
 def _may_come_from_timing(lead: Lead, tallies: Sequence[FieldTally]) -> bool:
     """Return whether other servers may only look better because more of their counts lie before the failure."""
-    with_field = [(each.rows, each.fields.index(lead.field)) for each in tallies if lead.field in each.fields]
-    is_of_whole_tallies = all(len({row.values[place] for row in rows}) <= 1 for rows, place in with_field)
-    return is_of_whole_tallies and lead.failed_share < BEYOND_TIMING_FACTOR * lead.others_failed_share
+    for tally in tallies:
+        if lead.field in tally.fields:
+            column = tally.fields.index(lead.field)
+            if len({row.values[column] for row in tally.rows}) > 1:
+                return False  # several values share a tally, so they were counted over the same time
+    return lead.failed_share < BEYOND_TIMING_FACTOR * lead.others_failed_share
 
 
 def _latest(received: Sequence[_Received], time: Span, is_wanted: Callable[[str], bool]) -> Iterator[_Received]:
-    """Yield the wanted rows of a time's tallies, newest first, until there are enough. A *round* is the longest tally."""
+    """Yield the tallies that arrived in ``time``, newest first and with only the wanted rows, until they suffice."""
     since, until = time
     in_time = [each for each in received if since < each.at <= until]
     round_seconds = max((each.covered_seconds for each in in_time), default=0)

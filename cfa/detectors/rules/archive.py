@@ -111,6 +111,10 @@ class StalledArchiveDetector:
         )
 
     def _drop_dismissed(self, unhealthy: list[ArchiveReport]) -> list[ArchiveReport]:
+        """Forget the dismissals of nodes that have recovered, and return the reports that no dismissal covers.
+
+        A dismissed page covers both severities. A dismissed ticket covers a node only while it deserves a ticket.
+        """
         self.dismissed = {
             report.node: self.dismissed[report.node] for report in unhealthy if report.node in self.dismissed
         }
@@ -197,6 +201,7 @@ def _enclosing_scope(old: dict[str, str], new: dict[str, str], zone_of: dict[str
     """Return the narrowest scope that contains both, since an open incident's scope never narrows."""
     if old == new or "region" in old:
         return old
+    # The zone of a node's scope is looked up, and a zone's scope names it. Any other scope gives "".
     zones = {zone_of.get(scope.get("node", ""), scope.get("zone", "")) for scope in (old, new)}
     if "region" in new or len(zones) > 1:
         return {"region": region}

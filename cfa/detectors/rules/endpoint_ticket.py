@@ -106,7 +106,7 @@ class EndpointTicketDetector(Generic[T]):
         """Return the detections for tickets that open, change or close, by their key among the open ``incidents``."""
         tickets = {key: each for key, each in incidents.items() if key.startswith(self.key)}
         # An owner stays with its open ticket, which may have its former name or come from an earlier release.
-        keys = {owner: key for key, ticket in tickets.items() for owner in _owners(ticket)}
+        key_by_owner = {owner: key for key, ticket in tickets.items() for owner in _owners(ticket)}
         # The warnings that count, by ticket, endpoint and location.
         active: dict[str, dict[str, dict[str, T]]] = {key: {} for key in tickets}
         for endpoint, by_location in sorted(self.warnings.items()):
@@ -114,10 +114,14 @@ class EndpointTicketDetector(Generic[T]):
                 if at - warning.at >= self._lifetimes.get(endpoint, self.forget_seconds):
                     self._lapse(endpoint, location)
                 elif at - warning.since >= self.settle_seconds and endpoint not in self.dismissed:
-                    key = keys.get(warning.owner, self.key + warning.owner)
+                    key = key_by_owner.get(warning.owner, self.key + warning.owner)
                     active.setdefault(key, {}).setdefault(endpoint, {})[location] = warning
-        self._lapsed.intersection_update(keys)
-        return {key: found for key, own in active.items() if (found := self._detect(own, tickets.get(key), at))}
+        self._lapsed.intersection_update(key_by_owner)  # a lapse matters only while its owner has an open ticket
+        detections = {}
+        for key, warnings in active.items():
+            if detection := self._detect(warnings, tickets.get(key), at):
+                detections[key] = detection
+        return detections
 
     def _detect(self, active: dict[str, dict[str, T]], old: Incident | None, at: float) -> Detection | None:
         if old is not None and not active:

@@ -54,6 +54,7 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
 
     def _details(self, warnings: dict[str, dict[str, RejectionWarning]]) -> IncidentDetails:
         active = {name: min(own.values(), key=lambda warning: warning.since) for name, own in warnings.items()}
+        # An example names the locations only if some of the configured ones are not rejected.
         places = {name: join_names(sorted(own)) for name, own in warnings.items() if set(own) < self._locations}
         since = min(warning.since for warning in active.values())
         clock = time_of_day(since)

@@ -35,7 +35,7 @@ EVENT_SECONDS = 86_400.0
 STILL_WATCHED_SECONDS = 600.0
 """A service's counters may be unreadable for this long, as during a deployment."""
 UNCHECKED_SECONDS = 150.0
-"""The same if nothing else would see an outage. By then it is known whether its other servers can be read."""
+"""The shorter wait for a service without checks. By then it is known whether its other servers can be read."""
 UNREPORTED_SECONDS = 900.0
 """After a restart, an incident waits this long for its components to report, and then closes without an all-clear."""
 UNREPORTED_BACKUP_SECONDS = 8 * 86_400.0
@@ -79,7 +79,7 @@ def evaluate(
         troubles = [trouble for trouble in group.troubles if _is_due(trouble, incident, unchecked, now)]
         unexplained = [trouble for trouble in troubles if not _is_explained(trouble, known)]
         if incident is None:
-            if not all(_was_resolved(trouble, group.incidents) for trouble in unexplained):
+            if any(not _was_resolved(trouble, group.incidents) for trouble in unexplained):
                 signal = AlarmSignal.PAGE if kind in PAGING else AlarmSignal.TICKET
                 events += open_incident(Detection(signal, kind.value, now, _details(unexplained, unwatched, idle)))
         elif troubles:
@@ -162,21 +162,30 @@ def _is_explained(trouble: Trouble, incidents: Iterable[Incident]) -> bool:
 def _update(
     incident: Incident, troubles: Sequence[Trouble], unwatched: Sequence[str], idle: Sequence[str], now: float
 ) -> list[IncidentEvent]:
-    """Add a further component, event or unwatched service to an open incident, or that its service is in use again."""
-    named = {example.endpoint: example.at for example in incident.examples}
-    are_all_named = all(t.component in named and not _is_further_report(t, named[t.component]) for t in troubles)
+    """Update an open incident if there is news.
+
+    News is a further component or report, a further service that is left unwatched, or that a service which the
+    incident calls idle is no longer so.
+    """
+    named_at = {example.endpoint: example.at for example in incident.examples}
+    has_new_report = any(
+        trouble.component not in named_at or _is_further_report(trouble, named_at[trouble.component])
+        for trouble in troubles
+    )
     called_unwatched = incident.blast_radius.tables if incident.finding == "monitoring_blind" else ()
-    has_woken = incident.finding == "service_idle" and not _unreadable_services(troubles) <= set(idle)
-    if are_all_named and _left_unwatched(troubles, unwatched) <= set(called_unwatched) and not has_woken:
+    has_new_unwatched = bool(_left_unwatched(troubles, unwatched) - set(called_unwatched))
+    is_no_longer_idle = incident.finding == "service_idle" and bool(_unreadable_services(troubles) - set(idle))
+    if not (has_new_report or has_new_unwatched or is_no_longer_idle):
         return []
     details = _details(troubles, unwatched, idle)
     reporting = {trouble.component for trouble in troubles}
     details["examples"] = (*details["examples"], *(e for e in incident.examples if e.endpoint not in reporting))
-    if has_woken:
+    if is_no_longer_idle:  # without a new finding, the incident would keep "service_idle"
         details.setdefault("finding", "unknown")
     details["scope"] = incident.scope
     details["first_failure_at"] = incident.first_failure_at
-    return apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.NEWS, "scope_changed", now, details))[1]
+    _, events = apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.NEWS, "scope_changed", now, details))
+    return events
 
 
 def _is_further_report(trouble: Trouble, named_since: float) -> bool:

@@ -82,6 +82,11 @@ class CounterPipeline:
         await pipeline._restore()
         return pipeline
 
+    @property
+    def _last_tick_at(self) -> float:
+        """The time of the latest tick, or zero before the first."""
+        return float(self.counter_set.at or 0)
+
     async def _restore(self) -> None:
         """Load the last checkpoint, moving an unusable one aside. Readers see the old state until this completes."""
         database, self._checkpoints = self._database, CheckpointFolder(self._folder)
@@ -95,9 +100,13 @@ class CounterPipeline:
             )
             # The folder is empty now, so this returns a fresh state.
             counter_set, incidents, counter_triage = self._read_checkpoint()
-        applied, at = counter_triage.triage.applied, float(counter_set.at or 0)
-        inputs = await database.run(database.table_inputs, applied, at)
-        counter_triage.start_replay(await database.run(database.actions_after, applied), inputs, at)
+        # The database has the operator actions and the causes since the checkpoint, each with the tick at which it took
+        # effect. The replay applies them at the same ticks again.
+        last_action_number = counter_triage.triage.applied
+        checkpoint_at = float(counter_set.at or 0)
+        inputs = await database.run(database.table_inputs, last_action_number, checkpoint_at)
+        actions = await database.run(database.actions_after, last_action_number)
+        counter_triage.start_replay(actions, inputs, checkpoint_at)
         logger.info(
             "evaluating %d tables from entry %d of the counter feed",
             len(counter_set.table_index.tables),
@@ -165,9 +174,7 @@ class CounterPipeline:
             return
         new = await self._database.run(self._database.actions_after, self.counter_triage.triage.applied)
         events = [event for recorded in new for event in self.counter_triage.apply_action(recorded)]
-        await self._commit(
-            events, action_positions=tuple((recorded.number, float(self.counter_set.at or 0)) for recorded in new)
-        )
+        await self._commit(events, action_positions=tuple((recorded.number, self._last_tick_at) for recorded in new))
 
     async def run(self) -> None:
         """Read and process the feed until cancelled, backing off while it is unavailable."""
@@ -195,10 +202,10 @@ class CounterPipeline:
         # committed tick, or after a restart the following ticks would be taken for a replay.
         if seconds_back := self.counter_set.seconds_set_back(header.received_at):
             async with self.lock:
-                self.counter_triage.set_back(seconds_back, float(self.counter_set.at or 0))
+                self.counter_triage.set_back(seconds_back, self._last_tick_at)
                 self.incidents.set_back(seconds_back)
                 self.counter_set.set_back(seconds_back)
-                inputs = TableInputs(reached=float(self.counter_set.at or 0))
+                inputs = TableInputs(reached=self._last_tick_at)
                 await self._committer.commit([], partial(Commit, tables=inputs))
         if self.counter_set.is_tick_due(header.received_at):
             await self._tick(header.received_at)
@@ -218,7 +225,7 @@ class CounterPipeline:
         async with self.lock:
             self.counter_triage.replay_actions()
             events = await asyncio.to_thread(self._evaluate, received_at)
-            at = float(self.counter_set.at or 0)
+            at = self._last_tick_at
             new_causes = await self._update_causes(at)
             events = self.counter_triage.process_events(events, at)
             if not self.counter_triage.is_replayed(at):
@@ -262,7 +269,7 @@ class CounterPipeline:
         causes: tuple[CausesAtTick, ...] = (),
     ) -> None:
         if events or action_positions or causes:
-            inputs = TableInputs(placed=action_positions, causes=causes, reached=float(self.counter_set.at or 0))
+            inputs = TableInputs(placed=action_positions, causes=causes, reached=self._last_tick_at)
             await self._committer.commit(events, lambda: Commit(tables=inputs))
 
     async def _write_checkpoint(self) -> None:
