@@ -1,4 +1,11 @@
-"""List a subject's downtime as rows: one for each outage, and one for each time of scattered failures (pure)."""
+"""List a subject's downtime as rows: one for each outage, and one for each time of scattered failures (pure).
+
+An :class:`Episode` is one outage here, with all that the checks and the requests have shown of it. Its downtime has two
+components: the *pieces* of the checks' recorded outages, and the :class:`Charges` that the ledger's counts add to them.
+
+The charges come in three :class:`Stages`: with nothing excused (``everything``), with planned work excused
+(``unplanned``), and with the exclusions excused too (``unexcused``). The differences are the excused downtime.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
@@ -68,7 +75,10 @@ class Seconds(NamedTuple):
 
     @classmethod
     def of(cls, by_stage: Iterable[float], pieces: Iterable[Piece] = (), digits: int = 6) -> "Seconds":
-        """Return the sum of the seconds in each of the :class:`Stages`, and of some pieces of checks' outages."""
+        """Split downtime by how it is excused, given its seconds in the three stages and its checks' ``pieces``.
+
+        Stages of 100, 70 and 60 seconds give 60 unexcused, 30 planned and 10 excluded. Each piece adds to one of these.
+        """
         everything, unplanned, unexcused = by_stage
         planned = everything - unplanned
         excluded = unplanned - unexcused
@@ -121,11 +131,11 @@ class Rows:
         starts, ends = np.array(spans).T
         sums = [downtime.seconds_in(starts, ends).tolist() for downtime in by_stage]
         for span, *seconds_by_stage in zip(spans, *sums, strict=True):
-            own = unexcused.between(*span)
+            counting = unexcused.between(*span)
             # The row is dated by the downtime that counts, or else by the excused downtime.
-            dated = own or everything.between(*span) or unplanned.between(*span)
+            dated = counting or everything.between(*span) or unplanned.between(*span)
             failed = sum(self._stages.unexcused.failed_in(*time) for time in clip(times, *span))
-            yield self._row("counted", dated.span, Seconds.of(seconds_by_stage), own.estimated_seconds, failed)
+            yield self._row("counted", dated.span, Seconds.of(seconds_by_stage), counting.estimated_seconds, failed)
 
     def _row(
         self, kind: RowKind, span: Span, seconds: Seconds, estimated_seconds: float, failed: int = 0
@@ -164,9 +174,9 @@ class Rows:
 
     def _seen_by(self, episode: Episode) -> tuple[EvidenceSource, ...]:
         sources = {outage.source for outage in episode.of_checks} | {time.source for time in episode.of_requests}
-        if not sources:
+        if not sources:  # the engine has recorded nothing of it, so only the counts show who saw it
             charged = zip(self._evidence.requests, self._stages.everything.by_source, strict=True)
-            sources = {own.source for own, each in charged if each.downtime.within(episode.spans)}
+            sources = {requests.source for requests, result in charged if result.downtime.within(episode.spans)}
         return tuple(source for source in ALL_SOURCES if source in sources)
 
 
@@ -183,7 +193,10 @@ def _kind(episode: Episode, requests: Downtime) -> RowKind:
 
 
 def _summary_of_checks(episode: Episode, beyond_checks: Downtime) -> str:
-    """Return how the checks failed, if they saw at least half of an outage."""
+    """Return how the checks failed, if they saw at least half of an outage, or else "".
+
+    ``beyond_checks`` is the downtime that the requests add to theirs.
+    """
     # Blips that have joined a real outage do not describe it.
     outages = [outage for outage in episode.of_checks if outage.is_blip == episode.is_blip]
     has_seen_half = sum(each.seconds for each in outages) >= beyond_checks.total_seconds
@@ -198,6 +211,7 @@ def _summary_of_requests(charges: Charges, span: Span) -> str:
     if not failing:
         return ""
     worst = max(failing, key=lambda each: each.downtime.between(*span).total_seconds)
+    # The share is None if the outage includes healthy intervals, whose numbers of requests are not kept.
     share = worst.failed_share(*_inner_slots(span))
     if share is None and charges.failed_in(*span) >= MIN_FAILURES:
         return UNKNOWN_SHARE

@@ -1,4 +1,7 @@
-"""Give the gaps of a service, and keep those that nothing explains for one subject (pure)."""
+"""Find the gaps in a service's requests, and leave out those that an outage or an excuse explains (pure).
+
+A gap that remains may hide downtime, so it can put a verdict in doubt.
+"""
 
 from collections.abc import Iterable, Sequence
 from math import inf
@@ -19,9 +22,10 @@ from fivenines_core.wire.traffic import EvidenceSource
 
 
 def compared_time(period: Span, now: float) -> tuple[int, int]:
-    """Return the time with which a period's silences are compared.
+    """Return the time around a period whose requests show when the service usually has some.
 
-    The current day is left out unless it borders on the period, or the report of last week would change all the time.
+    It ends before the current day, because otherwise the report of last week would change all the time. Only the first
+    hours after the period (``SURROUNDING_SECONDS``) are included even if they are today's.
     """
     start, end = period
     today = now // DAY_SECONDS * DAY_SECONDS
@@ -44,9 +48,11 @@ def gaps_of(
     since, until = compared_time(period, book.at)
     start = interval_of(max(since, with_requests[0][0]))
     end = interval_of(min(until, known[-1][1]))
-    if not subtract(clip([period], start, end), with_requests):
+    silences = subtract(clip([period], start, end), with_requests)
+    if not silences:
         return []
 
+    # Both arrays have an entry for each interval. A silence means something only where the source could be read.
     requests = np.max([counts.activity.between(start, end) for counts in counted], axis=0)
     is_known = are_inside(np.arange(start, end, INTERVAL_SECONDS), union(whole_intervals(*span) for span in known))
     # The silence since the latest request may be an outage that still lasts, and must not make an earlier one seem usual.
@@ -91,5 +97,9 @@ def unwatched_seconds(timeline: Timeline, gaps: Sequence[Span]) -> float:
 
 
 def _without(gaps: Sequence[Span], explained: Iterable[Span]) -> list[Span]:
-    """Gaps are whole intervals. Otherwise an outage that is known to the second would leave slivers of one."""
+    """Return the gaps without the ``explained`` times.
+
+    Gaps consist of whole intervals, so those times are widened to whole intervals too. Otherwise an outage that is
+    known to the second would leave slivers of a gap at its ends.
+    """
     return subtract(gaps, union(whole_intervals(start, end) for start, end in explained if start < end))

@@ -1,4 +1,8 @@
-"""Apply excuses to one subject's requests at one source, and keep the downtime that results (pure)."""
+"""Apply excuses to one subject's requests at one source, and keep the downtime that results (pure).
+
+A :class:`Mask` is an excuse in the form that is needed here: a time, and whose failed requests it covers. It may cover
+the whole subject, or only some *places*. A place is one part, or that part as one host counts it.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -22,14 +26,17 @@ from fivenines_core.wire.traffic import VANTAGE_OF, TrafficSource
 
 
 class Charged(NamedTuple):
-    """The requests without their excused failures, and the downtime that they amount to."""
+    """The requests without their excused failures, their downtime, and the wholly excused times (``masked``)."""
 
     requests: Requests
     downtime: Downtime
     masked: Sequence[Span]
 
     def failed_share(self, start: float, end: float) -> float | None:
-        """Return the share that failed in a period's unmasked time, or None if it has healthy intervals without counts."""
+        """Return the share that failed in a period's unmasked time.
+
+        It is unknown (None) if the period has an interval with only successes, since their number is not kept.
+        """
         own = self.requests.between(start, end)
         if subtract(own.worked, spans_of(own.intervals)):
             return None
@@ -79,7 +86,10 @@ class SourceRequests:
             source._results[key] = Charged(subject.requests, downtime, subject.masked)
 
     def _key(self, masks: Sequence[Mask]) -> frozenset[Mask]:
-        # A running window grows each second. Cut off, it gives the same key until new counts are read.
+        """Return the masks as a key of ``_results``, cut off at the end of the readable time.
+
+        The mask of maintenance that is under way grows each second, and would otherwise never find its earlier result.
+        """
         until = self.readable[-1][1] if self.readable else 0.0
         return frozenset(mask.until(until) for mask in masks if mask.start < until)
 
@@ -112,25 +122,33 @@ class SourceRequests:
             requests = without_times(requests, masked, self.readable)
         return requests
 
-    def _masked_places(self, masks: Sequence[Mask], wholly: Sequence[Span]) -> Iterator[tuple[Requests, list[Span]]]:
-        """Yield each place's requests, with the times in which it is masked and nothing larger is."""
+    def _masked_places(
+        self, masks: Sequence[Mask], of_subject: Sequence[Span]
+    ) -> Iterator[tuple[Requests, list[Span]]]:
+        """Yield each place's requests, with the times in which it is masked and nothing larger is.
+
+        No failure may be taken off twice. So a part leaves out the times in which the whole subject is masked
+        (``of_subject``), and a part at one host leaves out those of its whole part.
+        """
         by_part = defaultdict(list)
         for mask in masks:
             by_part[mask.part].append(mask)
         for place, requests in self.places.items():
-            own = [*by_part[None], *by_part[place.part]]
+            applicable = [*by_part[None], *by_part[place.part]]
             scopes = [{"table": str(Part(name, place.part))} for name in self.service_names]
-            of_part = self._times(own, scopes)
+            of_part = self._times(applicable, scopes)
             if place.host is None:
-                times = subtract(of_part, wholly)
+                times = subtract(of_part, of_subject)
             else:
-                of_host = self._times(own, [scope | {"zone": place.zone, "host": place.host} for scope in scopes])
+                scopes_at_host = [scope | {"zone": place.zone, "host": place.host} for scope in scopes]
+                of_host = self._times(applicable, scopes_at_host)
                 times = subtract(of_host, of_part)
             if times:
                 yield requests, times
 
     def _times(self, masks: Sequence[Mask], scopes: Sequence[dict[str, str]]) -> list[Span]:
         """Return the slots of the masks that cover this source's requests in any of the scopes."""
+        # A service's requests are stored under the operation ``CHECK``, like its checks.
         of_source = {"vantage": VANTAGE_OF[self.source].value, "operation": OperationClass.CHECK.value}
         covering = (mask for mask in masks if any(lies_inside(scope | of_source, mask.scope) for scope in scopes))
         return union(whole_slots(mask.start, mask.end) for mask in covering)

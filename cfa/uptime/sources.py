@@ -36,6 +36,7 @@ def sources_of(book: UptimeBook, service: str) -> list[SourceTimeline]:
         return []
     settings = book.inventory.services[service]
     counted = {name: _intervals_with_counts(book, service, name) for name in _IN_LEDGER}
+    # ``part_labels`` has an entry for each configured source of traffic, even for one without parts.
     of_traffic = [name for name in counted if counted[name] or name in settings.part_labels]
     if not of_traffic:
         return []

@@ -100,7 +100,16 @@ class ExclusionRow:
 
 
 class Timeline:
-    """The watched time and the downtime of one service, or of one of its parts. Its ``pieces`` may be known already."""
+    """The watched time and the downtime of one service, or of one of its parts.
+
+    The downtime is the sum of two things:
+
+    * The *pieces* are the recorded outages of checks, cut so that each is wholly excused or wholly unexcused. A caller
+      that has worked them out already passes them as ``pieces``.
+    * The *charges* are what the ledger's counts add to those: the downtime of requests, and an estimate from probes for
+      the times without a record. ``stages`` holds them three times: with nothing excused (``everything``), with planned
+      work excused (``unplanned``), and with the exclusions excused too (``unexcused``), which is what counts.
+    """
 
     def __init__(self, evidence: UptimeEvidence, pieces: Sequence[Piece] | None = None) -> None:
         self.service = evidence.service
@@ -110,7 +119,8 @@ class Timeline:
         self.stages = stages_of(evidence, self._charge)
 
         self.watched = evidence.watched_time
-        # A pushed log's silence is not watched, unless it is downtime.
+        # The silence of a pushed log is not watched, but it can be estimated to be downtime, as between the failures of
+        # a run. Downtime must lie in watched time, so such a source's downtime is added to it.
         for source in self.stages.everything.by_source:
             if source.downtime.estimated_seconds:
                 self.watched = union([*self.watched, *source.downtime.spans()])
@@ -177,29 +187,37 @@ class Timeline:
         return charges.of_probes.seconds_in([(start, end)]) + of_requests.estimated_seconds
 
     def open_run_seconds(self, spans: Sequence[Span], now: float) -> float:
-        """Return how much more downtime some times would have if the runs that are still open went on."""
+        """Return how much more downtime ``spans`` would have if the runs that no success has ended yet went on.
+
+        The whole time of such a run would be downtime, so this is its length less the downtime that it has already.
+        """
         runs = []
         for source, charged in zip(self.evidence.requests, self.stages.unexcused.by_source, strict=True):
             if run := charged.open_run(source.readable, now):
                 runs.append(run)
         times = intersect(spans, union(runs))
-        down = sum(stretch.seconds for span in times for stretch in self._check_stretches(*span))
-        return round(length(times) - down - self.stages.unexcused.of_requests.within(times).total_seconds, 3)
+        down_by_checks = sum(stretch.seconds for span in times for stretch in self._check_stretches(*span))
+        down_by_requests = self.stages.unexcused.of_requests.within(times).total_seconds
+        return round(length(times) - down_by_checks - down_by_requests, 3)
 
     def awaits_counts_from(self) -> float:
         """Return the time after which failing traffic has not been counted yet, or infinity if none fails now.
 
-        Counts lag behind the checks, so a lack of downtime after this time is no recovery.
+        Counts lag behind the checks, so a lack of downtime after this time is no recovery. Either the ledger's counts
+        or the detector's record (``failing_times``) can show that traffic is failing.
         """
         now = self.watched[-1][1] if self.watched else inf
         ongoing = [time for time in self.evidence.failing_times if time.is_ongoing]
         read_until = [each.readable[-1][1] for each in self.evidence.requests if each.readable]
-        # The counts may show a failure earlier and for longer than the detector has recorded it.
+
+        # If a source's latest counts end in a failure, its next ones are awaited. This comes first, because the counts
+        # may show a failure earlier and for longer than the detector has recorded it.
         for until in sorted(read_until):
             if now - until <= OLDEST_COUNTS_SECONDS and self._was_failing_at(until):
                 return until
+
+        # Otherwise the record decides. A failure that has not been extended for a while is not waited for.
         last_failed_at = max((time.ended_at for time in ongoing), default=None)
-        # A failure that has not grown for so long is not waited for.
         if last_failed_at is None or now - last_failed_at > 2 * LATE_SECONDS:
             return inf
         if not read_until:  # none of its requests has been counted yet
@@ -207,8 +225,9 @@ class Timeline:
         return min(last_failed_at, *read_until)
 
     def _was_failing_at(self, at: float) -> bool:
-        last_second = self.stages.unexcused.of_requests.between(at - 1, at)
-        return last_second.total_seconds >= BAD_MINUTE_SHARE
+        # The downtime within one second equals the share that failed in it.
+        failed_share = self.stages.unexcused.of_requests.between(at - 1, at).total_seconds
+        return failed_share >= BAD_MINUTE_SHARE
 
     def stretches(self, start: float, end: float) -> list[Stretch]:
         """Return the unexcused downtime of a period, in order. That of requests may lie on top of that of checks."""
@@ -261,9 +280,8 @@ class Timeline:
             before = after
             after = self._charge(applied)
             recorded = [piece.stretch for piece in self._between(start, end) if piece.excuse is excuse]
-            seconds = (
-                sum(each.seconds for each in recorded) + before.seconds_in(start, end) - after.seconds_in(start, end)
-            )
+            seconds_of_checks = sum(stretch.seconds for stretch in recorded)
+            seconds = seconds_of_checks + before.seconds_in(start, end) - after.seconds_in(start, end)
             if round(seconds, 3) <= 0:
                 continue
             masked = union((mask.start, mask.end) for mask in masks)
@@ -277,6 +295,7 @@ class Timeline:
 
 def timelines_of(several: Sequence[UptimeEvidence]) -> Iterator[Timeline]:
     """Return the timelines of several parts, which takes far less time than one by one."""
+    # Each source is charged for all three stages in one go. It keeps the results, where the timelines then find them.
     wanted = []
     for evidence in several:
         for excuses in ([], evidence.planned_work, evidence.excuses):
@@ -287,7 +306,10 @@ def timelines_of(several: Sequence[UptimeEvidence]) -> Iterator[Timeline]:
 
 
 def _excluded_times(masked: Sequence[Span], before: Downtime, after: Downtime) -> list[Span]:
-    """Return the times whose downtime an exclusion has taken. If it ends a run, they reach beyond its own."""
+    """Return the times whose downtime an exclusion has taken, given the downtime ``before`` and ``after`` it.
+
+    They can reach beyond its own ``masked`` times: if it breaks up a run, the run's other silences stop being downtime.
+    """
     was_wholly_down = before.shares == 1
     is_up_now = after.seconds_in(before.start, before.end) == 0
     vanished = before.take(was_wholly_down & is_up_now)

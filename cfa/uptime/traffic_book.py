@@ -25,7 +25,12 @@ def read_back_by(
 
 
 class TrafficBook:
-    """A service's requests by source. ``labels`` says what each source's parts are, and ``older`` has recorded outages."""
+    """A service's requests by source. Each source has a ``number``; clients have two, for attempts and for calls.
+
+    ``names`` are the service's present and former names, and ``counted`` holds the ledger's counts by source number.
+    ``labels`` gives the label or field by which each source divides its requests into parts, such as ``tenant``.
+    ``older`` are the outages of traffic that releases up to 0.4.0 recorded. They are converted into requests here.
+    """
 
     def __init__(
         self,
@@ -43,9 +48,11 @@ class TrafficBook:
         self.older: dict[int, RecordedTraffic] = {}
         counted_from = min((counts.watched[0][0] for counts in self._counted.values() if counts.watched), default=inf)
         for number, source in TRAFFIC_SOURCES.items():
-            own = [outage for outage in older if outage.source == source]
-            self.older[number] = RecordedTraffic(own, read_back_by([source], names, watched.read_back), counted_from)
-            if own and source not in map(TRAFFIC_SOURCES.get, self._counted):  # its counts may have expired
+            outages = [outage for outage in older if outage.source == source]
+            read_back = read_back_by([source], names, watched.read_back)
+            self.older[number] = RecordedTraffic(outages, read_back, counted_from)
+            # A source whose counts have expired still needs an entry, so that its recorded outages count.
+            if outages and source not in map(TRAFFIC_SOURCES.get, self._counted):
                 self._counted[number] = SourceCounts()
 
         self.sources = {
@@ -65,23 +72,33 @@ class TrafficBook:
         return bool(self._labels.get(TRAFFIC_SOURCES[number])) or self._counted[number].has_parts
 
     def lost_for(self, number: int, counting: Sequence[str], masks: Sequence[Mask], until: float) -> Downtime:
-        """Return the downtime from the failures that ``counting`` sources without parts have beyond this one's."""
+        """Return the downtime from requests that never reached the source ``number``, which knows the parts.
+
+        That source is called the servers here, and any source without parts a balancer. The failures that a balancer
+        has beyond the servers' were lost on the way. ``counting`` names the sources that count for uptime, and
+        ``until`` is the time up to which the servers' counts have arrived.
+        """
         servers = self.sources[number].charged(masks).requests
         balancers = [
-            own for other, own in self.sources.items() if own.source in counting and not self.knows_parts(other)
+            each for each in self.sources.values() if each.source in counting and not self.knows_parts(each.number)
         ]
         # The servers may have counted only some of their last slot.
         if until != inf:
             until -= until % SLOT_SECONDS
         compared = clip(self.readable, -inf, until)
-        return worst_source([lost_downtime(own.charged(masks).requests, servers, compared) for own in balancers])
+        return worst_source([lost_downtime(each.charged(masks).requests, servers, compared) for each in balancers])
 
     def _places(self, number: int) -> dict[PartAtHost, Requests]:
-        """Return a source's places. A balancer has a tenant's failures too, but only another source knows which."""
+        """Return the failures that an excuse can take off a source: those of each part, and of each part at each host.
+
+        Those at single hosts are always the source's own. Whole parts may be borrowed from a source with another label:
+        a load balancer's counts include a tenant's failures, but only the servers may know how many they are.
+        """
         label = self._labels.get(TRAFFIC_SOURCES[number])
         others = [other for other in sorted(self._counted) if self._labels.get(TRAFFIC_SOURCES[other]) != label]
         places = {place: requests for place, requests in self._counted[number].places.items() if place.host is not None}
-        # Each part is taken from the first source that knows it. One whose counts have expired has only older records.
+        # Each part is taken from the first source that knows it. A part that is known only from an older release's
+        # outages, since its counts have expired, starts without requests. ``of_part`` then adds those outages.
         for source in (number, *others):
             counts = self._counted[source]
             first_counted_at = counts.watched[0][0] if counts.watched else inf

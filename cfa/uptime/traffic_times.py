@@ -22,21 +22,29 @@ class RequestTimes(NamedTuple):
 
     watched: list[Span]
     readable: list[Span]
-    """Those up to its latest request in which one would have been counted. Downtime lies in them, and runs bridge them."""
+    """The times, up to the latest request, in which a request would have been counted.
+
+    Unlike the watched times, they include the silences of a pushed log. Only they can be downtime, or lie within a run.
+    """
     with_silences: list[Span]
     """The readable times, and the silence since a log's latest line. A contract by intervals takes all of it to be up."""
 
 
 def traffic_times(record: WatchedTime, names: Sequence[str], intervals_with_counts: Sequence[Span]) -> RequestTimes:
-    """Return the times of a service, which has had these ``names``."""
+    """Return the times of a service, which has had these ``names``.
+
+    ``record`` has the times in which the alarm engine saw its requests being counted, to the second.
+    ``intervals_with_counts`` are the five-minute intervals for which the ledger has any of its requests.
+    """
     recorded = union(span for name in names for span in record.traffic.get(name, ()))
+    # The last time at which it was known to have a log, or minus infinity if it never had one.
     logged_until = max(record.logged_until.get(name, -inf) for name in names)
     # An interval with counts of which the record knows nothing is watched as a whole: they came late, or under an older
     # release. Except in a log, a single second is the trace of a pushed count that did not say what time it covers.
     exact = ((start, end) for start, end in recorded if end - start > 1 or start < logged_until)
     unrecorded = subtract(intervals_with_counts, union(whole_intervals(*span) for span in exact))
     counted = union([*recorded, *unrecorded])
-    if not counted or logged_until == -inf:
+    if not counted or logged_until == -inf:  # only a log has silences that need a decision
         return RequestTimes(counted, counted, counted)
 
     first_at, _ = counted[0]
@@ -48,6 +56,7 @@ def traffic_times(record: WatchedTime, names: Sequence[str], intervals_with_coun
     with_silences = union([*counted, *idle])
     readable = clip(with_silences, first_at, last_at)
 
+    # Up to this time the log was read from files, and not pushed, so its silences are watched too.
     followed_until = max(record.followed_until.get(name, -inf) for name in names)
     of_files = [span for span in idle if span[0] < followed_until]
     watched = union([*counted, *intersect(intervals_with_counts, readable), *of_files])
@@ -55,6 +64,9 @@ def traffic_times(record: WatchedTime, names: Sequence[str], intervals_with_coun
 
 
 def _too_long(silences: Sequence[Span]) -> list[Span]:
-    """Return the silences of over a week. They are whole intervals, since the past knows a line's time no better."""
+    """Return the silences of over a week.
+
+    They are shortened to whole intervals, because for a log that was read afterwards only a line's interval is known.
+    """
     whole = ((ceil(start / INTERVAL_SECONDS) * INTERVAL_SECONDS, interval_of(end)) for start, end in silences)
     return [(start, end) for start, end in whole if end - start > MAX_IDLE_SECONDS]

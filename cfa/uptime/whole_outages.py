@@ -25,7 +25,11 @@ class WholeOutage(NamedTuple):
 
 
 def with_reasons(row: DowntimeRow, incidents: Iterable[str | None], all_records: Iterable[RecordedTime]) -> WholeOutage:
-    """Return an outage whose row names its first incident, and has the public reasons of its records."""
+    """Return an outage whose row names its first incident, and has the public reasons of its records.
+
+    A *record* is downtime that an operator has entered. The row has the kind ``recorded`` only if the outage has no
+    incident, and records cover at least half of its time.
+    """
     names = tuple(dict.fromkeys(filter(None, incidents)))
     records = tuple(each for each in all_records if each.start < row.ended_at and row.began_at < each.end)
     recorded_seconds = length(clip(union((each.start, each.end) for each in records), row.began_at, row.ended_at))
@@ -70,7 +74,12 @@ def latest_outages(timeline: Timeline, period: Span, counted: Sequence[Span]) ->
 
 
 def _times_of_outages(rows: Sequence[DowntimeRow], timeline: Timeline, period: Span) -> list[Span]:
-    """Join the rows, and the failures that were too few for a row of their own because single successes part them."""
+    """Return the time of each whole outage, in order.
+
+    Rows are joined across pauses in which the service did not show that it had recovered. Failures that have no row
+    take part too, because single successes can split an outage into bits that are each too small for a row. Such bits
+    alone make an outage if there are several, with ``MIN_FAILURES`` failed requests in all.
+    """
     charges = timeline.stages.unexcused
     of_rows = union((row.began_at, row.ended_at) for row in rows)
     of_requests = [(row.began_at, row.ended_at) for row in rows if row.failed_requests]
@@ -78,6 +87,7 @@ def _times_of_outages(rows: Sequence[DowntimeRow], timeline: Timeline, period: S
     failing = union([*of_rows, *of_requests])
 
     def is_lone(span: Span) -> bool:
+        """Return whether it is a single failure outside any row, which may be left off at an outage's edge."""
         return not clip(of_rows, *span) and charges.failed_in(*span) <= 1
 
     pauses = Pauses(timeline.evidence)

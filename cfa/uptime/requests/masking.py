@@ -2,6 +2,12 @@
 
 They become successes, so that the failures of everybody else keep their share. All times here are whole slots, and
 arrays are indexed by ``[interval, slot]``.
+
+A time is ``masked`` if an excuse covers it. An excuse for only some tenants, zones or hosts, called *places*, takes off
+only the failures that they had.
+
+The ledger has ``slots`` for some intervals, and only ``sums`` for the others. ``Requests.by_slot`` spreads those sums
+over the slots, so for them it is not known when the requests really failed.
 """
 
 from collections.abc import Sequence
@@ -36,14 +42,18 @@ def without_places(
     slots = requests.by_slot(intervals, readable)
     excused = np.zeros(slots.failed.shape)
     for place, masked in places:
-        rows, own = common_rows(intervals, place.slots.starts)
-        excused[rows] += place.slots.failed[own] * _is_in(masked, intervals[rows])
+        # Where the place has slots, its failures in the masked ones are excused.
+        rows, place_rows = common_rows(intervals, place.slots.starts)
+        excused[rows] += place.slots.failed[place_rows] * _is_in(masked, intervals[rows])
 
-        # Failures without slots are taken to be those that the subject had in the masked time, as far as it had any.
-        rows, own = common_rows(intervals, place.sums.starts)
+        # Where it has only a sum, its failures are assumed to be among the subject's in the masked time. If it had 3
+        # and the subject had 12 there, a quarter of the subject's failures in each masked slot is excused.
+        rows, place_rows = common_rows(intervals, place.sums.starts)
         possible = _failed_in(masked, rows_of(slots, rows), requests)
-        excused[rows] += possible * divided(place.sums.failed[own], possible.sum(axis=1)).clip(max=1)[:, None]
+        fraction = divided(place.sums.failed[place_rows], possible.sum(axis=1)).clip(max=1)
+        excused[rows] += possible * fraction[:, None]
 
+    # Where the subject has slots, the excused failures must be matched with its own. Elsewhere only their sum matters.
     has_slots = are_among(intervals, requests.slots.starts)[:, None]
     nearest = _nearest_failures(slots.failed, wanted=excused * has_slots)
     return _less(requests, slots, nearest + excused * ~has_slots)
@@ -55,26 +65,31 @@ def _is_in(masked: Sequence[Span], intervals: Array) -> Array:
 
 
 def _failed_in(masked: Sequence[Span], slots: Slots, requests: Requests) -> Array:
-    """Return the most that can have failed in masked slots. An outage whose slots are missing is blamed on them first."""
+    """Return the most requests that can have failed in each masked slot, and 0 for the other slots.
+
+    If an interval has a bad minute but no stored slots, its failures may all lie in the masked time. Every request
+    there may then have failed.
+    """
     is_undated = has_bad_minute(slots.good, slots.failed) & ~are_among(slots.starts, requests.slots.starts)
     most = np.where(is_undated[:, None], slots.good + slots.failed, slots.failed)
     return np.asarray(most * _is_in(masked, slots.starts))
 
 
 def _nearest_failures(failed: Array, wanted: Array) -> Array:
-    """Find the ``wanted`` failures among the ``failed``: in the same slot, or else anywhere in the same failure.
+    """Return how many of each slot's ``failed`` requests to excuse, so as to match the ``wanted`` ones.
 
-    A balancer dates a tenant's requests differently, so what it lacks at one end of a failure, it has at the other.
+    The two may come from different sources, such as a load balancer and the servers, which date a request differently.
+    So what is not found in the same slot is taken from the same *burst*: the adjacent slots that lie near a wanted
+    failure. For example, wanted failures of 4, 4, 0 and failed requests of 2, 4, 2 give 2, 4, 2.
     """
     exact = np.minimum(failed, wanted)
-    # Slots near a wanted failure that follow each other are one failure, and get the same number.
     is_near = np.convolve(wanted.ravel() > 0, np.ones(2 * MAX_SLOTS_APART + 1), "same") > 0
-    failure_of_slots = np.cumsum(~is_near)
-    # What each failure still lacks is taken from the rest of its failed requests, the same fraction in each slot.
-    missing = np.bincount(failure_of_slots, (wanted - exact).ravel())
+    burst_of_slots = np.cumsum(~is_near)  # the number stays the same throughout a burst
+    # What each burst still lacks is taken from the rest of its failed requests, the same fraction in each slot.
+    missing = np.bincount(burst_of_slots, (wanted - exact).ravel())
     left = (failed - exact).ravel() * is_near
-    fractions = divided(missing, np.bincount(failure_of_slots, left)).clip(max=1)
-    return np.asarray(exact + (left * fractions[failure_of_slots]).reshape(failed.shape))
+    fractions = divided(missing, np.bincount(burst_of_slots, left)).clip(max=1)
+    return np.asarray(exact + (left * fractions[burst_of_slots]).reshape(failed.shape))
 
 
 def _less(requests: Requests, slots: Slots, excused: Array) -> Requests:
@@ -89,6 +104,7 @@ def _less(requests: Requests, slots: Slots, excused: Array) -> Requests:
 
 
 def _moved(good: Array, failed: Array, excused: Array) -> tuple[Array, Array]:
+    """Return the good and the failed counts once the ``excused`` failures have become successes."""
     # A hundredth of a failure that is left over comes from rounding the slots.
     left = np.where((excused > 0) & (failed - excused < 0.01), 0.0, failed - excused)
     return good + (failed - left), left

@@ -2,6 +2,14 @@
 
 The rules are numbered as in ``docs/reference/downtime.md``. Unless they say otherwise, the arrays are indexed by
 ``[interval, slot]``. Downtime that is not ``measured`` counts as an estimate.
+
+1. An interval costs at least its failed share of its time, up to 5 %.
+2. In a *bad* interval, one with a minute in which 5 % failed, each slot costs its own failed share. All the time of a
+   lasting run is downtime.
+3. What hits everybody counts for every tenant.
+
+Time is ``readable`` if a request in it would have been counted, and ``masked`` if an excuse covers it. The ``counting``
+time is that which is readable and not masked.
 """
 
 from collections.abc import Iterable, Sequence
@@ -61,6 +69,7 @@ def intervals_of(spans: Iterable[Span]) -> Array:
     starts, ends = np.array(list(spans), float).reshape(-1, 2).T
     firsts = starts // INTERVAL_SECONDS * INTERVAL_SECONDS
     counts = np.ceil((ends - firsts) / INTERVAL_SECONDS).clip(0).astype(int)
+    # For two spans of 3 and 2 intervals, this is 0, 1, 2, 0, 1.
     places_in_own_span = np.arange(counts.sum()) - np.repeat(counts.cumsum() - counts, counts)
     return merged(np.repeat(firsts, counts) + places_in_own_span * INTERVAL_SECONDS)
 
@@ -95,16 +104,18 @@ def _slot_by_slot(
     shares[overlap_seconds(shared.total_outages, starts, ends) > 0] = 1.0
     seconds = shares * lengths
 
-    # Rule 1: an interval costs at least its failed share. Where it has slots, they alone say if it costs over 5 %.
+    # Rule 1: an interval costs at least its failed share. This is capped at 5 % only if the ledger has its slots,
+    # since rule 2 has then charged anything worse.
     least_share = _failed_share(slots.good.sum(axis=1), slots.failed.sum(axis=1))
     least_share[has_slots] = np.minimum(least_share[has_slots], BAD_MINUTE_PERCENT / 100)
     least_seconds = least_share * overlap_seconds(readable, slots.starts, slots.starts + INTERVAL_SECONDS)
-    added = _placed(least_seconds - seconds.sum(axis=1), near=slots.failed, room=lengths - seconds)
+    added = _placed(least_seconds - seconds.sum(axis=1), weights=slots.failed, room=lengths - seconds)
     seconds += added
     measured += added
 
-    # Rule 3: lost requests can have hit only those that did not fail anyway.
-    seconds += (lengths - seconds) * divided(shared.lost.seconds_in(starts, ends), lengths).clip(max=1)
+    # Rule 3: the share of requests that was lost on the way applies to the time that is not downtime already.
+    lost_share = divided(shared.lost.seconds_in(starts, ends), lengths).clip(max=1)
+    seconds += (lengths - seconds) * lost_share
 
     # Of a late count, and of a bad interval without slots, it is not known when the requests failed.
     measured[slots.is_late | (is_bad & ~has_slots)] = 0.0
@@ -114,7 +125,11 @@ def _slot_by_slot(
 
 
 def _until_next_request(slots: Slots) -> Array:
-    """Return each slot's failed share. A slot without requests has that of the last one that stands for it."""
+    """Return each slot's failed share, carried on into the empty slots after it for up to a minute in all.
+
+    If all requests fail in slots 0 and 8, one succeeds in slot 10, and the others are empty, then the share is 1 in
+    slots 0 to 5, 8 and 9. No share is carried beyond its interval.
+    """
     requests = slots.good + slots.failed
     if requests.min(initial=1) >= 1:  # a busy subject has no such slot
         return divided(slots.failed, requests)
@@ -133,15 +148,19 @@ def _until_next_request(slots: Slots) -> Array:
 
 
 def _has_failed_within_a_minute(slots: Slots) -> Array:
+    """Return for each slot whether it has a failure, or began less than a minute after a slot that has one."""
     times = slot_times(slots.starts)
     failed_at = np.maximum.accumulate(np.where(slots.failed > 0, times, -np.inf).ravel())
     return np.asarray(times - failed_at.reshape(times.shape) < SLOTS_PER_MINUTE * SLOT_SECONDS)
 
 
-def _placed(seconds: Array, near: Array, room: Array) -> Array:
-    """Divide each interval's ``seconds`` among its slots: like ``near`` as far as they have ``room``, and the rest evenly."""
+def _placed(seconds: Array, weights: Array, room: Array) -> Array:
+    """Divide each interval's ``seconds`` among its slots, of which none gets more than its ``room``.
+
+    They are first divided in proportion to the ``weights``. What does not fit is spread over the room that is left.
+    """
     seconds = seconds.round(9).clip(0)[:, None]
-    first = np.minimum(room, seconds * divided(near, near.sum(axis=1, keepdims=True)))
+    first = np.minimum(room, seconds * divided(weights, weights.sum(axis=1, keepdims=True)))
     rest = (seconds - first.sum(axis=1, keepdims=True)).round(9).clip(0)
     room_left = room - first
     return np.asarray(first + room_left * divided(rest, room_left.sum(axis=1, keepdims=True)).clip(max=1))
@@ -150,8 +169,11 @@ def _placed(seconds: Array, near: Array, room: Array) -> Array:
 def _cut_to(by_slot: Downtime, counting: Sequence[Span]) -> Downtime:
     """Shorten the slots of which only a piece counts, such as the one that is still running. Their seconds stay."""
     since, until = np.array(counting, float).reshape(-1, 2).T
-    start = np.maximum(by_slot.start, since[until.searchsorted(by_slot.start, "right")])
-    end = np.minimum(by_slot.end, until[since.searchsorted(by_slot.end) - 1])
+    # For each slot, these are the indexes of the first and the last counting span that overlap it.
+    first_span = until.searchsorted(by_slot.start, "right")
+    last_span = since.searchsorted(by_slot.end) - 1
+    start = np.maximum(by_slot.start, since[first_span])
+    end = np.minimum(by_slot.end, until[last_span])
     return Downtime(start, end, by_slot.seconds, by_slot.estimated)
 
 

@@ -50,6 +50,7 @@ class Runs(NamedTuple):
     end: Array
     failures: Array
     units: Array
+    """The number of different minutes, hours or days, by the scale, in which it has a failed slot."""
 
     def spans(self, is_wanted: Array) -> list[Span]:
         """Return the times of some runs, each from its first slot to its last."""
@@ -86,7 +87,8 @@ class FailedSlots(NamedTuple):
 
     def lasting(self) -> list[Span]:
         """Return the times that lie in a lasting run, at any scale."""
-        # Scattered errors are far more common than runs, and have successes between them.
+        # A shortcut for scattered errors, which are far more common than runs and have successes between them. A
+        # lasting run has at least ``LASTING_UNITS`` slots, and only its first is cut off from the one before.
         if np.count_nonzero(~self.is_cut_off) < LASTING_UNITS - 1:
             return []
         spans = []
@@ -97,7 +99,11 @@ class FailedSlots(NamedTuple):
 
 
 def failed_slots(slots: Slots, worked: Sequence[Span], counting: Sequence[Span]) -> FailedSlots:
-    """Return the slots of all runs. ``worked`` has the intervals with a success, and only ``counting`` time is bridged."""
+    """Return the slots of all runs.
+
+    ``worked`` has the intervals with a success, including the healthy ones that ``slots`` lacks. ``counting`` is the
+    time in which the source was readable and no excuse applied; any other time ends a run.
+    """
     has_only_failures = (slots.failed > 0) & (slots.good == 0)
     if has_only_failures.any():
         # The ledger need not keep the slots of an interval without a bad minute, so they are never used.

@@ -42,16 +42,27 @@ def _worst_in_each_period(sources: Sequence[Downtime], late: Sequence[Span]) -> 
     sources = sorted(sources, key=lambda source: source.estimated_seconds)
     starts = [_periods(source, late)[0] for source in sources]
     periods = merged(*starts)
-    rows = [periods.searchsorted(own) for own in starts]
-    seconds = [np.bincount(own, source.seconds, len(periods)) for own, source in zip(rows, sources, strict=True)]
-    worst = np.round(seconds, 6).argmax(axis=0)
-    return Downtime.joined(source.take(worst[rows[number]] == number) for number, source in enumerate(sources))
+    # For each source, the number of the period in which each of its stretches lies.
+    period_numbers = [periods.searchsorted(of_source) for of_source in starts]
+    seconds = [  # indexed by [source, period]
+        np.bincount(numbers, source.seconds, len(periods))
+        for numbers, source in zip(period_numbers, sources, strict=True)
+    ]
+    worst_by_period = np.round(seconds, 6).argmax(axis=0)
+    # Each source keeps its stretches in the periods in which it is the worst.
+    return Downtime.joined(
+        source.take(worst_by_period[period_numbers[index]] == index) for index, source in enumerate(sources)
+    )
 
 
 def _beyond(requests: Downtime, checks: Downtime, late: Sequence[Span]) -> Downtime:
-    """Return each period's excess over the checks, placed where the requests were worse than the checks."""
+    """Return each period's excess over the checks, placed where the requests were worse than the checks.
+
+    If requests have 100 s of downtime in an interval and the checks have 60 s, the requests' stretches shrink to 40 s.
+    """
     starts, ends = _periods(requests, late)
-    # Only the stretches in a period in which the checks failed too can change.
+    # Only the stretches in a period in which the checks failed too can change. In such a period, more of the checks'
+    # stretches have begun by its end than had ended by its start.
     rows = np.flatnonzero(checks.end.searchsorted(starts, "right") < checks.start.searchsorted(ends))
     if not rows.size:
         return requests
