@@ -36,6 +36,7 @@ class PointDimensions:
     """True if ``table`` is that of a configured service, and not a name that the program reported."""
     vantage: Vantage = Vantage.CUSTOMER
     part_attribute: str | None = None
+    """The attribute that names a service's tenant or route, if its requests are divided into parts."""
     refusal: str | None = None
     """The status of a service's refused requests, such as ``HTTP 404``."""
 
@@ -73,7 +74,11 @@ class ClientBatch(NamedTuple):
 
 
 class Process(NamedTuple):
-    """A process that pushes metrics. Only a caller has a ``replica``, because a server's number is in its series."""
+    """A process that pushes metrics, with the ``name`` by which people know it.
+
+    ``replica`` is a number that tells a caller's processes apart. It is None for a server, whose number is in the host
+    name of its series.
+    """
 
     replica: int | None
     name: str

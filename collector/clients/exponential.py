@@ -37,6 +37,8 @@ def with_fixed_bounds(buckets: ExponentialBuckets, unit_ms: float) -> tuple[list
     if buckets.scale not in _SCALES:
         return [], ()
     bounds = tuple(bound_ms / unit_ms for bound_ms in LATENCY_BOUNDS_MS)
+    # For each bound, the position in ``buckets.counts`` of the first bucket that lies wholly above it. This solves
+    # ``2 ** (n / 2**scale) >= bound`` for the bucket's number ``n``.
     first_above = [max(0, ceil(log2(bound) * 2.0**buckets.scale) - buckets.offset) for bound in bounds]
     counts = [sum(buckets.counts[start:end]) for start, end in pairwise((0, *first_above, len(buckets.counts)))]
     counts[0] += buckets.zero_count

@@ -5,6 +5,9 @@ The increase from point to point is counted as requests, and written to the ledg
 If the ledger cannot be written, the counts stay in memory and the response is 503. No more points are accepted until
 those counts are written. When the sender retries, its points are recognised as ``repeated``, so nothing is lost or
 counted twice.
+
+Each point ends with a *result code*, such as ``counted``, ``baseline`` or ``too_old``, which is a label in the
+collector's own metrics. A step that returns a string in place of its usual value has ended the point with that code.
 """
 
 import asyncio
@@ -102,10 +105,11 @@ class MetricReceivers:
         async with self._lock:
             await self._flush()  # it refuses the request if earlier counts still cannot be written
             results = []
-            for process, own in groupby(metrics, self._process_of):
+            # The buffer is drained after each process, so that its counts get batches of their own, marked with it.
+            for process, metrics_of_process in groupby(metrics, self._process_of):
                 results += [
                     "repeated" if id(metric) in duplicates else self._count_otlp_point(metric, point)
-                    for metric in own
+                    for metric in metrics_of_process
                     for point in metric.points
                 ]
                 self._pending += [batch.from_process(process) if process else batch for batch in self._buffer.drain()]
@@ -122,11 +126,14 @@ class MetricReceivers:
                 self._doubts_reported_at = now
 
     def _process_of(self, metric: otlp.OtlpMetric) -> Process | None:
-        """Tell a service's servers and callers apart, so that one's successes do not pass for another's recovery."""
+        """Return the server or caller of a service that has pushed a metric, or None for any other metric.
+
+        Processes are kept apart so that the successes of one do not pass for the recovery of another.
+        """
         if self._config.services_by_host and metric.name in http_clients.METRICS:
-            return Process(metric.replica_number, metric.process_name)
+            return Process(replica=metric.replica_number, name=metric.process_name)
         if self._config.services_by_name and metric.name in http_servers.METRICS:
-            return Process(None, metric.process_name)
+            return Process(replica=None, name=metric.process_name)  # a server's number is in its series already
         return None
 
     def _count_otlp_point(self, metric: otlp.OtlpMetric, point: otlp.DataPoint) -> str:
@@ -197,7 +204,10 @@ class MetricReceivers:
         point: StreamPoint,
         latencies: Callable[[Values], dict[int, int]] = lambda _: {},
     ) -> str:
-        """Count the point's increase, and return a result code such as ``counted`` or ``repeated``."""
+        """Count the point's increase, and return a result code such as ``counted`` or ``repeated``.
+
+        ``latencies`` turns the increase of a histogram into counts by the ledger's latency bucket.
+        """
         if (problem := self._check_timestamp(point.at_ns)) is not None:
             return problem
         covered_seconds = self._streams.covered_seconds(point)

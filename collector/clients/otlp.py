@@ -145,7 +145,10 @@ def to_counts(*values: float | None) -> tuple[int, ...]:
 
 
 def with_exponential_buckets(point: DataPoint, name: str, buckets: ExponentialBuckets) -> DataPoint:
-    """Return a point of the metric ``name``, which has only its count so far, like that of an ordinary histogram."""
+    """Give a point of an exponential histogram, which has only its count so far, the buckets of an ordinary one.
+
+    ``name`` is the name of its metric. If the buckets are unusable, the point is returned as it is.
+    """
     if name not in DURATIONS or not point.values:
         return point
     _, unit_ms = DURATIONS[name]
@@ -229,8 +232,11 @@ def duplicate_metrics(metrics: Iterable[OtlpMetric]) -> list[OtlpMetric]:
         key=lambda candidate: order.index(candidate.name),
     ):
         level, _ = DURATIONS[metric.name]
-        key = (_sorted_pairs(metric.resource), metric.scope, level, metric.name in http_servers.METRICS)
-        if preferred.setdefault(key, metric).name != metric.name:
+        is_of_server = metric.name in http_servers.METRICS
+        key = (_sorted_pairs(metric.resource), metric.scope, level, is_of_server)
+        # The metrics are in the order of ``DURATIONS``, so the first with each key has the preferred name.
+        first = preferred.setdefault(key, metric)
+        if first.name != metric.name:
             duplicates.append(metric)
     return duplicates
 
@@ -343,11 +349,13 @@ def _infer_outcome(metric: OtlpMetric, attributes: Attributes) -> Outcome | None
         if http_clients.is_status_hidden(attributes):
             return None
     error = _first_text(attributes, "error.type")
-    status = parse_status(error) or parse_status(reported_status)
+    status = parse_status(error) or parse_status(reported_status)  # ``error.type`` may be a status, such as "503"
     if outcome_of_code(error) is Outcome.THROTTLED:
         return Outcome.THROTTLED
+    # A good status does not count if there is an error too, such as a timeout while the body was read.
     if status is not None and (status >= 400 or not error):
         return outcome_of(status, None, None)[0]
     if error:
         return outcome_of_error(error)
+    # What remains is either no status at all, or a database's error code in the place of one.
     return Outcome.SUCCESS if reported_status is None else outcome_of_code(str(reported_status))

@@ -34,7 +34,8 @@ class PushedDoubts:
         if limit_ms is None or not point.values[COUNT]:
             return
         _, unit_ms = DURATIONS[metric.name]
-        # The first bound from the limit on takes its place. With an SDK's default bounds and seconds, that is 5 s.
+        # A request counts as slow only above the first bucket bound at or beyond the limit, so that bound must be near.
+        # With an SDK's default bounds and durations in seconds, it would be 5 s.
         has_bound = any(limit_ms <= round(bound * unit_ms, 6) <= 2 * limit_ms for bound in point.bounds)
         if not has_bound or not latency_buckets(metric, point, point.values):
             cause = (
@@ -45,11 +46,14 @@ class PushedDoubts:
     def check_identity(self, source: str, last: LastPoint, point: StreamPoint, now: float) -> None:
         """Note if a point cannot be from the process that sent the last one of its stream."""
         if point.delta:
-            # Such a point is dropped as repeated. One that was really sent again would not end within the last one.
+            # One process's deltas never overlap, so a point that ends within the time of the last one is another's. A
+            # point that was merely sent again would end with the last one, or before it began.
             is_shared = 0 < last.start_ns < point.at_ns < last.at_ns
         elif point.at_ns <= last.at_ns or point.values[COUNT] >= last.values[COUNT]:
             is_shared = False
         else:
+            # The counter has fallen. If a restart would have begun a new stream (``is_unbroken``), that is proof
+            # enough.
             is_shared = point.is_unbroken or self._count_fall(last.stream, now) >= FALLS_MIN
         if is_shared:
             self._note(source, SHARED_IDENTITY, now)

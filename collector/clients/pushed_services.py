@@ -27,7 +27,11 @@ class PushedServices:
         }
 
     def sort(self, dimensions: PointDimensions, metric: OtlpMetric, point: DataPoint) -> PointDimensions:
-        """Return the dimensions of a service's point with its part and refusal, and as left out if ``excluded`` says so."""
+        """Return the dimensions of a service's point, completed by the service's settings.
+
+        They get the point's part, and its *refusal*, which is a 4xx status such as ``HTTP 404``. Requests that match
+        the setting ``excluded`` get the outcome ``CUSTOMER_FAULT``, which is neither good nor bad.
+        """
         service = owner_of(dimensions.table)
         settings, parts = self._sources[service, "servers" if dimensions.vantage is Vantage.SERVER else "clients"]
         labels = {name: str(value) for name, value in {**metric.resource, **point.attributes}.items()}
@@ -37,7 +41,8 @@ class PushedServices:
         excluded = parse_alternatives(settings.excluded)
         is_excluded = match_any(excluded, labels)
         refusal = refusal_of(status_in(point.attributes) or 0)
-        if refusal and match_any(without_status_conditions(excluded), labels):  # such as a health check
+        # Requests that are excluded whatever their status, such as health checks, are not counted as refused either.
+        if refusal and match_any(without_status_conditions(excluded), labels):
             refusal = None
         return replace(
             dimensions,

@@ -125,6 +125,7 @@ class CounterMapper:
         }
         """By metric, the labels that do not identify the program: they vary by request, or by Prometheus replica."""
         self._start_times: dict[tuple[str, str], dict[ScrapeLabels, int]] = {}
+        """The start of each program in epoch nanoseconds, by its job and instance, and then by all its labels."""
         self._gauge_names: set[str] = set()
 
     def dimensions_of(self, labels: Labels) -> PointDimensions | str:
@@ -167,10 +168,10 @@ class CounterMapper:
             return "not_a_count"
         name = labels["__name__"]
         starts = self._start_times.get(_instance_of(labels), {})
-        targets = (target for target in starts if all(labels.get(label) == value for label, value in target))
+        programs = (program for program in starts if all(labels.get(label) == value for label, value in program))
         source = _sorted_pairs(labels, self._varying_labels[name])
         # If several programs match, the one with the most labels wins. A start of 0 means that it is unknown.
-        start_ns = starts.get(max(targets, key=len, default=()), 0)
+        start_ns = starts.get(max(programs, key=len, default=()), 0)
         return StreamPoint(
             stream=_sorted_pairs(labels, self._replica_labels),
             source=source,

@@ -109,6 +109,7 @@ class StreamTracker:
         self._offline_since_ns = known[-1].at_ns if known else born_ns
         """No collector was listening between this time and the start of this process."""
         self._watching_since_ns = known[0].at_ns if known else born_ns
+        """The earliest time at which a collector is known to have been receiving points."""
         self._followed_replicas: dict[bytes, str] = {}
         self._report_times = ReportTimes(max_streams)
         self.unwritten: list[LastPoint] = []
@@ -124,6 +125,8 @@ class StreamTracker:
         if last is None and not self._make_room(point.at_ns):
             return "too_many_streams"
         settled_ns = 0 if point.delta else self._source_settled_ns(point)
+        # The increase is None if the point cannot be counted: an ambiguous first value, an old point, one from another
+        # replica, or a *dip*, which is a value below the last one that does not show a restart.
         if last is None:
             increase = point.values if point.delta or self._counts_from_zero(point, settled_ns) else None
         elif point.at_ns <= last.at_ns or not self._is_followed(stream, point, last):
@@ -143,18 +146,24 @@ class StreamTracker:
         self._report_times.record(program, point.at_ns)
         if point.replica:
             self._followed_replicas[stream] = point.replica
-        is_due = last is not None and last.at_ns // PERSIST_INTERVAL_NS != point.at_ns // PERSIST_INTERVAL_NS
-        if increase is None or is_due:
+        # A point with counts is stored together with them. Of the others, only baselines and one an hour are stored.
+        is_in_new_hour = last is not None and last.at_ns // PERSIST_INTERVAL_NS != point.at_ns // PERSIST_INTERVAL_NS
+        if increase is None or is_in_new_hour:
             self.unwritten.append(accepted)
         return "baseline" if increase is None else increase
 
     def covered_seconds(self, point: StreamPoint) -> int:
-        """Return the time for which a point's increase stands. Call this before :meth:`apply`."""
+        """Return the seconds over which a point's increase accrued, or 1 if unknown. Call this before :meth:`apply`.
+
+        They count from the stream's last point or else the program's last report, but not from before the program
+        began.
+        """
         last = None if point.delta else self.last_point(point)
         previous_ns = last.at_ns if last else self._report_times.before(_digest_of_source(point.program), point.at_ns)
         since_ns = max(previous_ns, point.program_start_ns)
         if not point.delta and previous_ns <= self._offline_since_ns < point.at_ns:
-            # Points without an increase are seldom stored, so the last one before a restart is not known.
+            # This is the first point since the collector restarted. Points without an increase are seldom stored, so
+            # the stored one may be an hour old. The program is assumed to have reported until shortly before the stop.
             since_ns = max(since_ns, self._offline_since_ns - USUAL_REPORT_NS)
         return seconds_covered(since_ns // SECOND_NS, point.at_ns // SECOND_NS) if since_ns else 1
 
@@ -171,7 +180,7 @@ class StreamTracker:
         if point.start_ns == point.at_ns:
             return False  # in OpenTelemetry this marks a resumed sequence with an unknown start
         if point.at_ns > settled_ns:
-            return True
+            return True  # the source had reported all its streams before, so this one has only just begun
         self._watching_since_ns = min(self._watching_since_ns, point.at_ns)
         # The source is new too. Its values count if it started after watching began, and reported soon. A program that
         # started while the collector was down could not report until the collector was back.
@@ -182,6 +191,8 @@ class StreamTracker:
         """Return the time after which a new stream of the point's source is known to begin at zero."""
         source = _digest_of_source(point.source)
         record = self._sources.get(source)
+        # The first point fixes that time, which the record holds as its ``start_ns``. After that, the record is only
+        # renewed once an hour, so that a source that still reports is neither evicted nor too old to resume.
         if record is None or record.at_ns // PERSIST_INTERVAL_NS < point.at_ns // PERSIST_INTERVAL_NS:
             settled_ns = point.at_ns + point.settles_ns if record is None else record.start_ns
             self._sources.pop(source, None)
@@ -201,7 +212,10 @@ class StreamTracker:
         return is_followed or point.at_ns > last.at_ns + REPLICA_SILENT_NS
 
     def _pop_legacy_point(self, point: StreamPoint) -> LastPoint | None:
-        """Remove and return the last point of the same sequence that is stored under its identity in older ledgers."""
+        """Remove and return the stream's last point, if an earlier release stored it under ``legacy_stream``.
+
+        That identity has no start time, so a cumulative point continues the stored one only if their starts are equal.
+        """
         former = digest_of(point.legacy_stream) if point.legacy_stream else b""
         legacy = self._last_points.get(former)
         if legacy is None or not (point.delta or legacy.start_ns == point.start_ns):

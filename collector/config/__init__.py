@@ -90,9 +90,12 @@ class CollectorConfig(BaseModel):
     published_parts: SkipJsonSchema[tuple[str, ...]] = ()
     """The parts that a status page or a report names, such as ``api/acme``. No limit moves them to ``other``."""
     kept_share: SkipJsonSchema[float] = BAD_MINUTE_SHARE
-    """The failed share of a minute from which the ledger keeps slots. It is derived from ``slas``."""
+    """The ledger keeps an interval's slots if this share failed in one of its minutes. It is derived from ``slas``."""
     verdicts: SkipJsonSchema[dict[str, VerdictRule]] = {}
-    """For each service with a ``past``, what tells the finished periods that it must not change. It is derived."""
+    """The objective and time zone of each service with the setting ``past``. It is derived from other sections.
+
+    They show which finished weeks and months already have a verdict, which reading the past must not change.
+    """
     sample_until: SkipJsonSchema[int | None] = None
     """The end of the demo's sample history in ``data_dir``. It is derived."""
     token_file: TokenFile | None = Field(

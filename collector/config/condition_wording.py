@@ -12,19 +12,24 @@ _HARMLESS_FIELDS = {
     "method": "method",
     "agent": "user agent",
 }
-"""By the last word of a label. The value of any other, such as a host or an address, may be another customer's."""
+"""The words for the labels whose values a customer may see, by the label's last word (``code`` in ``status_code``).
+
+The value of any other label, such as a host or an address, may be another customer's.
+"""
 _COMMON_WORDS = frozenset(("www", "api", "app", "the", "other"))
 _SHORTEST_FRAGMENT = 4
 """A name of this length is also recognised within a word, as in ``BirchSync``."""
 _SIMPLE_PATTERN = re.compile(r"(\.\*)?((?:\\[^\w]|[\w/ .:@-])+?)(\.\*)?")
+"""Plain text with an optional ``.*`` at either end, such as ``/static/.*``. The three are its groups."""
 _STATUS_CLASS = re.compile(r"\b([1-5])\.\.")
+"""A pattern such as ``5..``, which is shown as ``5xx``."""
 _VERBS = {
     (False, False): ("is", "is not"),
     (False, True): ("begins with", "does not begin with"),
     (True, False): ("ends with", "does not end with"),
     (True, True): ("contains", "does not contain"),
 }
-"""By whether a pattern is open at its start and at its end."""
+"""The verb and its negation, by whether a pattern has ``.*`` at its start and at its end."""
 
 
 def in_words(matching: Matching, source: SortedRequests, tenants: Collection[str]) -> str:
@@ -70,8 +75,9 @@ def _comparison(matcher: Matcher, *, is_status: bool) -> str:
         match = _SIMPLE_PATTERN.fullmatch(alternative)
         if match is None:
             return f"{'does not match' if is_negative else 'matches'} the pattern “{matcher.value}”"
-        verb = _VERBS[bool(match[1]), bool(match[3])][is_negative]
-        texts_by_verb.setdefault(verb, []).append(_quoted(match[2].replace("\\", ""), is_status=is_status))
+        open_start, text, open_end = match.groups()
+        verb = _VERBS[bool(open_start), bool(open_end)][is_negative]
+        texts_by_verb.setdefault(verb, []).append(_quoted(text.replace("\\", ""), is_status=is_status))
     phrases = [f"{verb} {' or '.join(texts)}" for verb, texts in texts_by_verb.items()]
     return (" and " if is_negative else " or ").join(phrases)
 

@@ -12,18 +12,24 @@ from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.settings import File, Holds, Public, Unset
 from fivenines_core.wire.traffic import TrafficSource
 
+# These find the status and the time in a log format: nginx's ``$status`` and ``$time_local``, Apache's ``%>s`` and
+# ``%t``, or the columns ``sc-status`` and ``time`` in the ``#Fields:`` line of a W3C log.
 _STATUS = re.compile(r"\$\{?status\b|%[<>]?s\b|^#Fields:.*sc-status")
 _TIME = re.compile(r"\$\{?(time_local|time_iso8601|msec)\b|%(\{[^}]*\})?t|^#Fields:.*time")
 _EXAMPLE = "{time: ts, status: response.code, host: vhost}"
 
 
 def _as_mapping(text: str) -> dict[str, str]:
-    """Read keys that were typed on the command line. Unlike in YAML, a key such as @timestamp needs no quotes."""
+    """Parse a mapping that was typed on the command line, such as ``{time: @timestamp, status: response.code}``.
+
+    Unlike in YAML, a key such as @timestamp needs no quotes.
+    """
     pairs = (pair.partition(":") for pair in text.strip().strip("{}").split(",") if pair.strip())
     return {field.strip("\"' \n"): key.strip("\"' \n") for field, _, key in pairs}
 
 
 def _require_text_or_mapping(setting: Any) -> Any:
+    # A text in braces is a mapping, unless it is a log format that writes JSON, such as {"status": "$status"}.
     if isinstance(setting, str) and setting.lstrip().startswith("{") and not _STATUS.search(setting):
         setting = _as_mapping(setting)
     texts = setting.values() if isinstance(setting, dict) else [setting]
