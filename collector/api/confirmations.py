@@ -51,7 +51,8 @@ class ConfirmationApi(Collector):
     def on_stored(self, submission: Submission, _received_at: float) -> None:
         """Publish the confirmation requests that follow from a newly stored batch.
 
-        This uses the current time rather than ``received_at``, which may be held ahead of the clock.
+        This uses the current time rather than ``received_at``. After the clock is set back a little, the feed's time
+        stays ahead of it, and could make fresh failures look old.
         """
         requests: tuple[ConfirmationRequest, ...] = (
             self._request_board.create_requests(submission, self._clock()) if isinstance(submission, Batch) else ()
@@ -68,6 +69,7 @@ class ConfirmationApi(Collector):
         router.add_get("/v1/asks", self._get)
 
     async def _get(self, request: web.Request) -> web.Response:
+        """List the requests after the number ``after``. Without it, return at once with the number to poll from."""
         after, wait = parse_number(request, "after"), min(parse_number(request, "wait") or 0, WAIT_SECONDS_MAX)
         pending = self._request_board.list_after(
             self._request_board.last if after is None else int(after), self._clock()

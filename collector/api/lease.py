@@ -73,25 +73,33 @@ class Leases:
     ) -> Grant:
         """Acquire or renew a lease; ``epoch`` is that of the lease which the requester still holds, else 0."""
         seconds = min(seconds, LEASE_SECONDS_MAX)
+
+        # Higher-ranking credentials hold this name.
         for (other_name, other_claim), other in self._held.items():
             if other_name == name and other.until > at and other_claim.outranks(claim):
                 return Grant(False, other.holder, other.epoch, other.until - at)
+
+        # The lease of these credentials is running, so only its holder may renew it.
         held = self._held.get((name, claim))
         if held is not None and held.until > at:
             if held.holder != holder:
                 return Grant(False, held.holder, held.epoch, held.until - at)
             held.until = at + seconds
             return Grant(True, holder, held.epoch, seconds)
-        last_epoch = 0 if held is None else held.epoch
+
+        # The collector has just started, and somebody else may still hold a lease from before.
         if not epoch and at < self._startup_wait_ends_at and held is None:
-            return Grant(False, "", 0, self._startup_wait_ends_at - at)
+            return Grant(granted=False, holder="", epoch=0, seconds=self._startup_wait_ends_at - at)
+
         # A holder keeps its epoch across a restart of the collector, unless a higher one has been granted since.
+        last_epoch = 0 if held is None else held.epoch
         new_epoch = epoch if epoch and epoch >= last_epoch else max(last_epoch + 1, int(wall * 1000))
         if held is not None or self._has_capacity(claim, at):
             self._held[name, claim] = _HeldLease(holder, new_epoch, at + seconds)
-        # With a key, grant even if other readers filled the table: a duplicate page is better than none.
         elif not claim.key:
-            return Grant(False, "", 0, LEASE_SECONDS_MAX)
+            return Grant(granted=False, holder="", epoch=0, seconds=LEASE_SECONDS_MAX)
+        # If other readers have filled the table, a reader with a key gets its lease without an entry there. Two engines
+        # may then both send, but a duplicate page is better than none.
         return Grant(True, holder, new_epoch, seconds)
 
     def _has_capacity(self, claim: Claim, at: float) -> bool:

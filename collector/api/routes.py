@@ -269,6 +269,7 @@ class CollectorApi:
         params = query.parse_feed(request.query)
         self._feed_polled_at = self._clock()
         self._metrics.feed_lag.set(max(0, self._writer.status.newest - params.after))
+        # ``status.issued`` is quick to read but can lag, so the writer's thread is asked before a cursor is refused.
         if params.after > self._writer.status.issued and params.after > await self._read_issued_cursor():
             oldest, _ = await self._reader.feed.read(0, 1)
             detail = "the cursor is beyond the end of this feed, so it belongs to another ledger"
@@ -286,6 +287,7 @@ class CollectorApi:
         if codec.BY_PART_HEADER not in request.headers:
             entries = await asyncio.to_thread(expand_entries, entries)
         else:
+            # The tallies, from which leads are found, are kept only in memory and so are not in the stored entries.
             entries = list(map(self._writer.tallies.added_to, entries))
         return web.Response(body=b"[" + b",".join(entries) + b"]", content_type="application/json")
 

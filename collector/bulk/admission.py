@@ -127,23 +127,24 @@ class Admission:
         assert isinstance(header, Counts)
         return self._accept(frame, header, at)
 
-    def _accept(self, frame: Frame, header: Counts, at: float) -> AcceptedFrame | DuplicateFrame:
+    def _accept(self, frame: Frame, header: Counts, now: float) -> AcceptedFrame | DuplicateFrame:
+        """Decide on a frame of counts. ``now`` is the collector's time, and ``header.at`` that of the counts."""
         known_sender = self.senders.get(header.host, header.boot)
         if known_sender is not None and sequence.contains(known_sender.seen, header.sequence):
             return DuplicateFrame()
-        self._check(frame, header, at)
+        self._check(frame, header, now)
         sender = known_sender or TrackedSender(header.host, header.boot)
         # Each sender numbers its series itself. The log has the collector's ids instead.
         increments = tuple(Increments(i.place, sender.translate(i.numbers), i.values) for i in frame.increments)
         self._check_open_interval_limit(header.at, increments)
-        sender = self.senders.touch(header.host, header.boot, header.zone, at)
+        sender = self.senders.touch(header.host, header.boot, header.zone, now)
         record_sequence(sender, header.sequence)
         sender.dropped += header.dropped
         self.cursor += 1
-        self.received_at = feed_time(self.received_at, at)
+        self.received_at = feed_time(self.received_at, now)
         return _build_accepted_frame(header, self.cursor, self.received_at, increments)
 
-    def _check(self, frame: Frame, header: Counts, at: float) -> None:
+    def _check(self, frame: Frame, header: Counts, now: float) -> None:
         if not 1 <= header.sequence <= 2**53:
             raise BulkRejectedError(BulkRejectionReason.SEQUENCE_NOT_POSITIVE, f"sequence: {header.sequence}")
         if not isfinite(header.sent_at) or not 0 <= header.dropped <= DROPPED_MAX:
@@ -152,19 +153,19 @@ class Admission:
             )
         if not frame.increments:
             return  # an empty batch (it replaces a rejected one) only uses up its number, so any time is fine
-        if header.at > at + FUTURE_SECONDS:
+        if header.at > now + FUTURE_SECONDS:
             raise BulkRejectedError(
-                BulkRejectionReason.FROM_THE_FUTURE, f"at: {header.at - at:.0f} s ahead, at most {FUTURE_SECONDS:.0f}"
+                BulkRejectionReason.FROM_THE_FUTURE, f"at: {header.at - now:.0f} s ahead, at most {FUTURE_SECONDS:.0f}"
             )
-        if header.at < at - self.limits.late_seconds:
+        if header.at < now - self.limits.late_seconds:
             raise BulkRejectedError(
-                BulkRejectionReason.TOO_OLD, f"at: {at - header.at:.0f} s old, at most {self.limits.late_seconds:.0f}"
+                BulkRejectionReason.TOO_OLD, f"at: {now - header.at:.0f} s old, at most {self.limits.late_seconds:.0f}"
             )
         for n, section in enumerate(frame.increments):
             _check_section(n, section)
 
-    def _check_open_interval_limit(self, at: int, increments: tuple[Increments, ...]) -> None:
-        start = interval_of(at)
+    def _check_open_interval_limit(self, counted_at: int, increments: tuple[Increments, ...]) -> None:
+        start = interval_of(counted_at)
         if increments and start not in self.open_intervals and len(self.open_intervals) >= OPEN_INTERVALS_MAX:
             raise BulkRejectedError(
                 BulkRejectionReason.TOO_MANY_INTERVALS, f"{len(self.open_intervals)} intervals are open: send it again"

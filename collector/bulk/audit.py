@@ -36,7 +36,7 @@ def audit_counters(folder: Path, audit: Audit, senders: Senders) -> None:
     if not folder.exists():
         return
     _check_sealed_files(folder / "sealed", audit)
-    admission, first = _load_checkpoint(folder, audit)
+    admission, first_segment = _load_checkpoint(folder, audit)
     paths = sorted(folder.glob("log-*.bin"))
     for path in paths:
         is_last = path == paths[-1]
@@ -44,11 +44,13 @@ def audit_counters(folder: Path, audit: Audit, senders: Senders) -> None:
             audit.checked["counter_records"] += 1
             try:
                 decoded = decode(frame)
-                if admission is not None and int(path.stem.removeprefix("log-")) >= first:
+                if admission is not None and int(path.stem.removeprefix("log-")) >= first_segment:
                     admission.replay(decoded, frame)
             except (FrameError, ValueError, KeyError, IndexError) as error:
                 audit.add_finding("damaged_row", str(path), f"a record that cannot be read: {error}")
-    for sender in admission.senders.by_name.values() if admission is not None else ():
+    if admission is None:
+        return
+    for sender in admission.senders.by_name.values():
         senders.setdefault((f"{sender.host} (counters)", sender.boot), []).extend(sender.seen)
 
 

@@ -151,6 +151,7 @@ def restore(state: StateFile, names: bytes, limits: AdmissionLimits, through: di
         admission.senders.restore(TrackedSender(s.host, s.boot, s.zone, s.seen, s.last_at, s.dropped, ids))
     admission.cursor, admission.received_at, admission.through = state.cursor, state.received_at, dict(through)
     for start, columns in state.tallies.items():
+        # An interval that was sealed after this checkpoint has all of the checkpoint's counts in its file.
         if through.get(start, -1) < state.cursor:
             admission.open_intervals[start] = IntervalCounts(
                 {place: np.frombuffer(column, "<i8").astype(np.int64) for place, column in columns.items()}

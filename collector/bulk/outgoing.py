@@ -54,6 +54,7 @@ class Outgoing:
         self._registered_count = 0  # the collector knows all lower numbers, except those in the ranges below
         self._ranges_to_reregister: deque[Range] = deque()
         self._range_in_flight: Range | None = None
+        """The first and last series number that the frame from :meth:`next` registers; None if that is a batch."""
         self.dropped = 0
         self.problem = ""
         """The reason why the collector did not accept the last frame; empty if it did."""

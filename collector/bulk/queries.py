@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from numpy.typing import NDArray
 
 from collector.bulk.counts import IntervalCounts
-from collector.bulk.dictionary import DIMENSIONS, build_series, make_keys, split_keys
+from collector.bulk.dictionary import DIMENSIONS, SeriesDictionary, build_series, make_keys, split_keys
 from collector.bulk.senders import count_missing, newest_of
 from collector.bulk.storage import CounterStorage
 from fivenines_core.wire.codec import IntervalRow
@@ -62,27 +62,48 @@ def read_totals(storage: CounterStorage, start: float, end: float) -> Totals:
         elif unsealed is not None:
             combined.merge(IntervalCounts(dict(unsealed.columns)))
             version = 0
-    used, dictionary = combined.used_ids(), storage.admission.dictionary
+    keys, counts = _sum_by_total_key(combined, storage.admission.dictionary)
+    size = len(keys)
+    return Totals(
+        kind="tables",
+        keys=keys,
+        key=np.arange(size),
+        start=np.full(size, first),
+        version=np.full(size, version),
+        counts=counts,
+    )
+
+
+def _sum_by_total_key(
+    by_series: IntervalCounts, dictionary: SeriesDictionary
+) -> tuple[tuple[TotalKey, ...], NDArray[np.int64]]:
+    """Sum the series that have the same ``TotalKey``. Return those keys, and the sums indexed by ``[outcome, key]``.
+
+    There may be millions of series, so no key is built for each. A series is a table and a *shape*, which is all its
+    other dimensions. Each shape gives a *base key*, a ``TotalKey`` without its table, and series are grouped by the
+    numbers of their table and their base key.
+    """
+    used = by_series.used_ids()
     tables, shapes = split_keys(dictionary.keys(0, len(dictionary))[used])
-    # A shape is all dimensions of a series but its table, and a base key is a ``TotalKey`` without its table. Series
-    # with the same table and base key are summed into one row.
     base_key_numbers: dict[TotalKey, int] = {}
     base_key_of_shape = [
         base_key_numbers.setdefault(key_of("tables", build_series(shape, "")), len(base_key_numbers))
         for shape in dictionary.shapes.values
     ]
-    distinct, row = np.unique(make_keys(tables, np.array(base_key_of_shape)[shapes]), return_inverse=True)
+    # ``make_keys`` packs two numbers into one, and ``split_keys`` unpacks them again.
+    group_of_series = make_keys(tables, np.array(base_key_of_shape)[shapes])
+    distinct, row_of_series = np.unique(group_of_series, return_inverse=True)
     counts = np.zeros((len(OUTCOMES), len(distinct)), np.int64)
-    by_column = combined.select(used)
+    by_column = by_series.select(used)
     base_keys = list(base_key_numbers)
     for outcome, sums in zip(OUTCOMES, counts, strict=True):
-        np.add.at(sums, row, by_column.get(outcome, 0))
+        np.add.at(sums, row_of_series, by_column.get(outcome, 0))
     table_and_base_key = zip(*split_keys(distinct), strict=True)
     keys = tuple(
         replace(base_keys[base_key_number], table=dictionary.tables.values[table])
         for table, base_key_number in table_and_base_key
     )
-    return Totals("tables", keys, np.arange(len(keys)), np.full(len(keys), first), np.full(len(keys), version), counts)
+    return keys, counts
 
 
 def _read_unsealed(storage: CounterStorage, start: int, ids: NDArray[np.uint32]) -> dict[str, NDArray[np.int64]]:

@@ -168,15 +168,19 @@ def _to_string_column(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array"
 
 
 def _to_dictionary_column(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.DictionaryArray":
-    """Return a dictionary-encoded column of the ``texts`` that ``codes`` select."""
+    """Return a dictionary-encoded column of the ``texts`` that ``codes`` select.
+
+    ``texts`` may have repeats and None, while the column's dictionary has each used text once. For the texts "a", None,
+    "a", "b" and the codes 3, 2, 1, 0, the dictionary is "a", "b" and the indices are 1, 0, null, 0.
+    """
     used = np.flatnonzero(np.bincount(codes, minlength=len(texts)))
     distinct: dict[str, int] = {}
-    ranks = np.full(len(texts) + 1, -1, np.int32)
+    index_by_code = np.full(len(texts) + 1, -1, np.int32)  # -1 stands for null
     for code in used.tolist():
         text = texts[code]
         if text is not None:
-            ranks[code] = distinct.setdefault(text, len(distinct))
-    indices = ranks[codes]
+            index_by_code[code] = distinct.setdefault(text, len(distinct))
+    indices = index_by_code[codes]
     return pa.DictionaryArray.from_arrays(from_numpy(indices, nulls=indices < 0), from_strings(list(distinct)))
 
 
@@ -201,6 +205,7 @@ def _find_row_groups(metadata: Any, ids: NDArray[np.uint32]) -> list[int]:
     groups = []
     for n in range(metadata.num_row_groups):
         statistics = metadata.row_group(n).column(0).statistics
+        # ``ids[low]`` is the first id that is not below the group's range.
         low, high = np.searchsorted(ids, [statistics.min, statistics.max])
         if low < len(ids) and (low < high or ids[low] <= statistics.max):
             groups.append(n)

@@ -52,6 +52,7 @@ class TrackedSender:
                 return ids
             unknown = numbers[ids == UNKNOWN]
         else:
+            # A number is known if it lies within the map, and has an id there.
             is_known = numbers < len(self.ids)
             is_known[is_known] = self.ids[numbers[is_known]] != UNKNOWN
             unknown = numbers[~is_known]
@@ -73,6 +74,7 @@ class TrackedSender:
         """Map ``numbers`` to the series ``ids``."""
         size = int(numbers[-1]) + 1 if len(numbers) else 0
         if size > len(self.ids):
+            # The map doubles, so that it is seldom copied, but gets no more than about a million spare entries.
             grown = np.full(max(size, min(2 * len(self.ids), size + 2**20)), UNKNOWN, np.uint32)
             grown[: len(self.ids)] = self.ids
             self.ids = grown

@@ -57,6 +57,8 @@ class CounterWriterStatus(WriterStatus):
 
 @dataclass(slots=True)
 class _CounterJob:
+    """A job for the writer's thread: either the ``body`` of a frame to ingest, or other ``work`` on the storage."""
+
     future: asyncio.Future[Any]
     body: bytes | None = None
     work: Callable[[CounterStorage], Any] | None = None
@@ -120,9 +122,9 @@ class CounterWriter:
     # --- on the writer's thread -----------------------------------------------------------------------------------------------------
 
     def _run_jobs(self, jobs: list[_CounterJob]) -> None:
-        bodies = [job for job in jobs if job.body is not None]
-        if bodies:
-            self._ingest(bodies)
+        frame_jobs = [job for job in jobs if job.body is not None]
+        if frame_jobs:
+            self._ingest(frame_jobs)
         for job in jobs:
             if job.work is not None:
                 self._report_results([job], [self._attempt(partial(job.work, self.storage))])
@@ -130,6 +132,9 @@ class CounterWriter:
     def _ingest(self, jobs: list[_CounterJob]) -> None:
         begin = time.perf_counter()
         bodies = [cast("bytes", job.body) for job in jobs]
+        # This is a list with a result for each body, or one exception if the whole group failed. A
+        # ``BulkRejectedError`` then means that the storage is unavailable, which no retry of single bodies would
+        # change.
         results = self._attempt(lambda: self.storage.apply(bodies, at=self._clock()))
         if isinstance(results, BulkRejectedError) or (isinstance(results, Exception) and len(jobs) == 1):
             self._report_results(jobs, [results] * len(jobs))
@@ -166,7 +171,7 @@ class CounterWriter:
 
     def _resolve(self, jobs: list[_CounterJob], results: list[Any], seconds: float | None, newest: int) -> None:
         """Hand the results to their callers. ``seconds`` is the duration of a successful write of frames, else None."""
-        self._thread.resolve(jobs, results, lambda _error: True)
+        self._thread.resolve(jobs, results, should_raise=lambda _error: True)
         rejections = (result for result in results if isinstance(result, BulkRejectedError))
         failed = [each for each in rejections if each.reason is BulkRejectionReason.STORAGE_UNAVAILABLE]
         if failed or seconds is not None:

@@ -54,6 +54,7 @@ def plan_frames(
         # Only the last entry of a slot makes a frame.
         if following is not None and _slot_end(following.received_ms, step_ms) <= at_ms:
             continue
+        # The last slot is incomplete if more entries are waiting to be read, or if it has not ended yet.
         if following is None and (more or at_ms > latest_ms):
             break
         last = Frame(arrival.cursor, at_ms)
@@ -86,6 +87,7 @@ class WriteBatch:
     """The series of one request, each with all its points, so that requests can be sent concurrently in any order."""
 
     series: tuple[tuple[bytes, tuple[tuple[int, float], ...]], ...]
+    """Each series is its encoded labels and its points. A point is a time in epoch milliseconds and a value."""
 
     @property
     def samples(self) -> int:

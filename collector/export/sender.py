@@ -138,6 +138,7 @@ class RemoteWriteSender:
         self._position_file = PositionFile(folder / "remote_write" / f"{config.name}.db", start=start)
         self._packer = self._new_packer()
         self._is_resending = bool(self._position_file.position.sending)
+        """True while the frames in flight are left over from before a restart or a failed round."""
         self._warned_at = 0.0
         metrics.init_receiver(config.name)
         metrics.behind.labels(config.name).set_function(self._entries_behind)
@@ -248,8 +249,9 @@ class RemoteWriteSender:
         """Record the frames on disk before anything is sent, then pack them into batches."""
         if not self._position_file.position.sending:
             self._position_file.mark_sending(frames, self._published_parts)
-        # Frames that are sent again after a reload must have the same values. If `other` fell below what the receiver
-        # already has, Prometheus would take that for a reset, and count its whole total once more.
+        # Frames that are sent again must have the same values, so they use the published parts that were saved with
+        # them. Otherwise a part that a reload has published would no longer add to the series `other`, which could then
+        # be lower than the receiver has it already. Prometheus would take that for a reset, and count it all once more.
         self._packer.totals.set_published_parts(self._position_file.position.published_parts)
         return self._packer.pack(last_sent, frames, entries)
 
@@ -271,6 +273,7 @@ class RemoteWriteSender:
             return
         by_timestamp = batch.split_by_time()
         for single in by_timestamp:
+            # A batch with only one timestamp has just been rejected as it is, and is not posted again.
             if len(by_timestamp) == 1 or not await self._post_with_retries(client, single):
                 self._count_rejected(single)
 

@@ -94,11 +94,13 @@ class ConfirmationRelay:
     def list_after(self, cursor: int, endpoints: Collection[str]) -> ConfirmationRequests:
         """Return the first page of the recent requests after ``cursor`` that concern one of ``endpoints``."""
         oldest = self._clock() - OLD_SECONDS
-        own: deque[tuple[int, ConfirmationRequest]] = deque()
+        matching: deque[tuple[int, ConfirmationRequest]] = deque()
         for number, added_at, request in reversed(self._recent):
             if number <= cursor or added_at < oldest:
                 break
             if request.endpoint in endpoints:
-                own.appendleft((number, request))
-        page = dict(islice(own, PAGE_SIZE))
-        return ConfirmationRequests(max(page) if len(own) > PAGE_SIZE else self.cursor, tuple(page.values()))
+                matching.appendleft((number, request))
+        page_by_number = dict(islice(matching, PAGE_SIZE))
+        # The next poll continues after this page if more requests match, and otherwise after all that have arrived.
+        next_cursor = max(page_by_number) if len(matching) > PAGE_SIZE else self.cursor
+        return ConfirmationRequests(after=next_cursor, asks=tuple(page_by_number.values()))

@@ -23,6 +23,7 @@ class Grants:
 
     def __init__(self, grants: Iterable[Grant] = ()) -> None:
         self._by_location: dict[str, dict[AssignedProbe, Grant]] = {}
+        # The longest grants come last, and so replace the shorter ones.
         for grant in sorted(grants, key=lambda grant: (grant.until is None, grant.until or 0.0)):
             self._by_location.setdefault(grant.location, {})[grant.target] = grant
 

@@ -5,6 +5,9 @@ first, so TLS cannot authenticate them. Instead both messages are encrypted and 
 derived from the collectors' write token, which itself is never sent. A response is bound to its request. A replayed
 request is harmless, because merging an old registry changes nothing, and only a response's address is used. A
 second derived value is sent as the bearer token, only so that a stranger's body is never read.
+
+The *registry* lists the joined locations. The *grants* say which checks and endpoints each location may report on. A
+*pin* is the digest of a gateway's certificate, by which canaries recognise it.
 """
 
 import asyncio
@@ -83,7 +86,8 @@ class Pair:
         shared_digests: dict[str, str] = {}
         while True:
             await self.exchange()
-            # A canary that fails over still runs the checks that it got here.
+            # Each location's grants are shared once after its assignment has changed. A canary that fails over still
+            # runs the checks that it got here, so the other gateway must accept their results.
             for location, workload in self._board.workloads.items():
                 digest = workload.assignment.digest
                 if self.in_step and shared_digests.get(location) != digest and await self.exchange(location):
@@ -161,9 +165,16 @@ class Pair:
         return AESGCM(self._derive(b"key"))
 
     def _seal(self, context: bytes, location: str | None) -> bytes:
+        """Return this gateway's state, encrypted, behind a new nonce.
+
+        The message can be opened only with the same ``context``. That is ``_REQUEST`` for a request, and the request's
+        nonce for its response, which binds the two together.
+        """
         grants = tuple(self._board.grants.of(location, time.time())) if location else ()
         nonce = os.urandom(_NONCE_BYTES)
-        state = _State(self._registry(), self._run, *self._identity(), location, grants)
+        registry = self._registry()
+        url, pin = self._identity()
+        state = _State(registry=registry, run=self._run, url=url, pin=pin, location=location, grants=grants)
         return nonce + self._cipher().encrypt(nonce, msgspec.json.encode(state), context)
 
     def _open(self, message: bytes, context: bytes) -> _State:

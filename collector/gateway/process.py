@@ -87,7 +87,11 @@ async def _announce_changes(registry: CachedRegistry, api: GatewayApi) -> None:
 
 
 async def _save_grants(board: AssignmentBoard, folder: GatewayFolder) -> None:
-    """Save the grants at once after a reload, and regularly after another change or a failure."""
+    """Save the grants, which say what each location may report on, whenever they have changed.
+
+    They are immutable, so a change makes a new object. A reload signals its change at once. Grants from the other
+    gateway are noticed, and a failed write is retried, within ``SAVE_GRANTS_SECONDS``.
+    """
     saved, quiet = None, QuietLog()
     while True:
         if (grants := board.grants) is saved:
