@@ -56,10 +56,10 @@ def read_totals(storage: CounterStorage, start: float, end: float) -> Totals:
     for at in {*storage.admission.open_intervals, *storage.sealing, *storage.sealed.newest}:
         if not first <= at < end:
             continue
-        unsealed = storage.admission.open_intervals.get(at) or storage.sealing.get(at)
         if at in storage.sealed.newest:
             combined.merge(storage.sealed.read_outcomes(at))
-        elif unsealed is not None:
+            continue
+        for unsealed in _unsealed_counts(storage, at):
             combined.merge(IntervalCounts(dict(unsealed.columns)))
             version = 0
     keys, counts = _sum_by_total_key(combined, storage.admission.dictionary)
@@ -106,10 +106,16 @@ def _sum_by_total_key(
     return keys, counts
 
 
+def _unsealed_counts(storage: CounterStorage, start: int) -> list[IntervalCounts]:
+    """Return an interval's counts in memory. While it is being sealed, late counts are kept apart from the others."""
+    both = (storage.admission.open_intervals.get(start), storage.sealing.get(start))
+    return [counts for counts in both if counts is not None]
+
+
 def _read_unsealed(storage: CounterStorage, start: int, ids: NDArray[np.uint32]) -> dict[str, NDArray[np.int64]]:
     total = {column: np.zeros(len(ids), np.int64) for column in PLACES}
-    for unsealed in (storage.admission.open_intervals.get(start), storage.sealing.get(start)):
-        for column, counts in (unsealed or IntervalCounts()).select(ids).items():
+    for unsealed in _unsealed_counts(storage, start):
+        for column, counts in unsealed.select(ids).items():
             total[column] += counts
     return total
 

@@ -274,3 +274,14 @@ def test_a_sealed_interval_answers_like_an_open_one(tmp_path: Path) -> None:
     assert rows()[0] == (2, "write", {Outcome.SUCCESS: 6}, 5)
     assert first.path.read_bytes() == before
     storage.close()
+
+
+def test_totals_include_late_counts_while_their_interval_is_being_sealed(tmp_path: Path) -> None:
+    storage = open_storage(tmp_path)
+    storage.apply([names("az1-a", range(8))], at=NOW)
+    storage.apply([counts("az1-a", 1, NOW, {"success": {2: 5}})], at=NOW)
+    start = interval_of(NOW)
+    storage.begin_sealing(start)
+    storage.apply([counts("az1-a", 2, NOW, {"success": {2: 1}})], at=NOW)
+    assert reading.read_totals(storage, start, start + 1).counts.sum() == 6
+    storage.close()
