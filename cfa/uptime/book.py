@@ -45,18 +45,21 @@ DOWN_SHARE = 0.5
 If db is under maintenance and shop needs db, shop's downtime is planned only while db is down in this sense.
 """
 STALE_SECONDS = 120.0
-"""The running engine reads the ledger now and then. Time later than this after a read is unknown, and not flawless."""
+"""The ledger's counts of requests are taken to be current for this long after they were read.
+
+Any later time counts as unwatched. It would otherwise look free of failures, only because none has been read.
+"""
 
 
 class _KeptRequests(NamedTuple):
-    """A service's requests with their downtime so far. They are valid until their ``basis`` changes."""
+    """A service's cached ``traffic``. It is reused for as long as the inputs in ``basis`` stay the same."""
 
     basis: object
     traffic: TrafficBook
 
 
 KeptTraffic = dict[str, _KeptRequests]
-"""By service, what one book can take over from the one before."""
+"""A cache by service. The running engine makes a new book for each request, and passes the same cache to all."""
 
 
 class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
@@ -205,6 +208,7 @@ class UptimeBook:
         return self._measured(service, sources).with_recorded(self.recorded_times(WholeService(service), "downtime"))
 
     def _measured(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
+        """Return what these sources have measured, without the downtime that operators have recorded."""
         names = self.inventory.renames.all_names(service)
         evidence = UptimeEvidence(
             service=service,
@@ -303,7 +307,8 @@ class UptimeBook:
         if self.shares.read_back is None:
             return times
 
-        # Time that was read back would look flawless until its counts have come from the ledger too.
+        # The record lists a time as read back before its counts have been loaded from the ledger. Until they have,
+        # that time would look free of failures, so it is not counted as watched.
         announced = read_back_by(ALL_SOURCES, names, self.record.watched.read_back)
         loaded = read_back_by(ALL_SOURCES, names, self.shares.read_back)
         awaited = subtract(announced, union([*loaded, *with_counts]))
@@ -344,7 +349,11 @@ class UptimeBook:
 
     @cached_property
     def limited_masks(self) -> dict[str, list[Mask]]:
-        """Each service's masks that are limited to some parts, zones or hosts, whose failures must then be read."""
+        """Each service's masks that are limited to some parts, zones or hosts.
+
+        A *mask* is a time in which some failed requests do not count. To apply one of these, the failures of the single
+        parts or hosts must be read from the ledger, and not only those of the whole service.
+        """
         by_service = {}
         for service in self._scraped | {name for name, own in self.inventory.services.items() if own.part_labels}:
             outages = self._outages_of_checks(service)

@@ -38,7 +38,10 @@ class Charges(NamedTuple):
 
 
 def charge(evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[Excuse]) -> Charges:
-    """Return what counts with these of the ``excuses``. ``pieces`` are the recorded outages of checks."""
+    """Return the downtime from the ledger's counts if only these ``excuses`` apply.
+
+    ``pieces`` are the recorded outages of checks. Requests add only the downtime that they have beyond the checks'.
+    """
     of_probes = evidence.estimated
     if not (of_probes.failures.size or evidence.requests):
         return Charges()  # most of ten thousand services have only checks
@@ -50,7 +53,9 @@ def charge(evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[
     downtimes = [each.downtime for each in by_source]
     if not any(downtimes):
         return Charges(of_probes, NO_DOWNTIME, by_source)
+    # A piece counts if it has no excuse, or one that is not applied here.
     recorded = [piece.stretch for piece in pieces if piece.excuse is None or piece.excuse not in excuses]
     of_checks = added_up([*recorded, *of_probes.stretches([(-inf, inf)])])
+    # A count that arrived late is spread over several intervals, in which the sources must be compared as a whole.
     late = union(span for source in evidence.requests for span in source.requests.late_time)
     return Charges(of_probes, worst_source(downtimes, of_checks, late), by_source)

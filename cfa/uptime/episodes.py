@@ -2,6 +2,14 @@
 
 This is only a view: however the rows are cut, they have the same sum. An :class:`Episode` here is one such outage,
 whether or not it had an incident.
+
+Episodes come from three kinds of input, which are merged where they are about the same fault:
+
+* the *failing times*, in which the alarm engine saw real requests fail;
+* the recorded outages of checks, and those that operators have entered;
+* the *bad times*, in which the ledger's counts show much downtime (:func:`bad_times_of`).
+
+*Strays* are the usual scattered errors that merely happen to lie next to an outage.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -78,10 +86,12 @@ def episodes_of(
 ) -> list[Episode]:
     """Return the outages, from those of checks, the incidents' times, and the downtime of ``requests`` without excuses."""
     episodes = _of_incidents([time for time in failing_times if _has_hit(time, requests, failed_in)])
+    # Each ``_join_…`` step widens the episodes that its input belongs to, and returns new episodes for the rest.
     episodes += _join_checks([outage for outage in outages if not (outage.is_blip or outage.by_operator)], episodes)
     episodes += [Episode(each.started_at, each.ended_at, of_checks=[each]) for each in outages if each.by_operator]
     if requests:
         episodes += list(_join_bad_times(requests, episodes, failed_in))
+    # Blips come last, so that they can also join the episodes of bad times, which have neither kind of record.
     with_requests = [each for each in episodes if each.of_requests or not each.of_checks]
     episodes += _join_checks([outage for outage in outages if outage.is_blip], with_requests)
 
@@ -95,6 +105,7 @@ def episodes_of(
 
 
 def _share(requests: Downtime, start: float, end: float) -> float:
+    """Return the share of a time that is downtime."""
     return requests.between(*whole_slots(start, end)).total_seconds / max(1.0, end - start)
 
 
@@ -109,6 +120,7 @@ def _has_hit(time: FailingTime, requests: Downtime, failed_in: FailedIn) -> bool
 
 
 def _of_incidents(times: Sequence[FailingTime]) -> list[Episode]:
+    """Return an episode for each group of failing times that have the same incident, and are at most a slot apart."""
     episodes = []
     latest: dict[str | None, Episode] = {}
     for time in sorted(times, key=lambda each: each.started_at):
@@ -133,7 +145,7 @@ def _join_checks(outages: Sequence[RecordedOutage], of_requests: Sequence[Episod
             same.incident = same.incident or outage.incident
         else:
             others.append(
-                Episode(outage.started_at, outage.ended_at, outage.incident, [outage], is_blip=outage.is_blip)
+                Episode(outage.started_at, outage.ended_at, outage.incident, of_checks=[outage], is_blip=outage.is_blip)
             )
     return others
 
@@ -141,7 +153,8 @@ def _join_checks(outages: Sequence[RecordedOutage], of_requests: Sequence[Episod
 def _is_same_fault(episode: Episode, outage: RecordedOutage) -> bool:
     if not (episode.incident and outage.incident):
         return episode.is_near(outage.started_at, outage.ended_at, 0)
-    # The sources date an outage differently, so their times of a short one need not overlap.
+    # Checks and requests date an outage differently, so their times of a short one need not overlap. That margin is
+    # allowed only for an episode's first outage of checks.
     seconds = 0 if episode.of_checks else LATE_SECONDS
     return episode.incident == outage.incident and episode.is_near(outage.started_at, outage.ended_at, seconds)
 
@@ -166,14 +179,15 @@ def _join_bad_times(requests: Downtime, recorded: Sequence[Episode], failed_in: 
 
 def _without_strays(bad_times: Sequence[Span], requests: Downtime) -> Span:
     """Return a fault's time without the lone failures that happened to precede or follow it."""
-    spells: list[Span] = []
+    spells: list[Span] = []  # the bad times, joined across short pauses
     for span in bad_times:
         insert(spells, *span, max_gap=LATE_SECONDS)
     if len(spells) == 1:
         return spells[0]
     starts, ends = np.array(spells).T
     seconds = requests.between(starts[0], ends[-1]).seconds_in(starts, ends)
-    # They are summed from each end, because many small ones together are a milder phase of the fault.
+    # Spells are dropped at each end for as long as their downtime together stays below ``stray_seconds``. They are
+    # summed, and not judged one by one, because many small ones are a milder phase of the fault.
     from_the_start = seconds.cumsum()
     from_the_end = seconds[::-1].cumsum()[::-1]
     stray_seconds = min(MAX_STRAY_SECONDS, STRAY_FRACTION * seconds.max())
@@ -186,6 +200,7 @@ def _has_evidence(start: float, end: float, requests: Downtime, failed_in: Faile
 
 
 def _continues(episode: Episode, start: float, end: float, requests: Downtime) -> bool:
+    """Return whether a bad time adjoins an episode, and is either about as severe or short enough to be its edge."""
     if not episode.is_near(start, end, SLOT_SECONDS):
         return False
     is_similar = _share(requests, start, end) >= SIMILAR_FRACTION * _share(requests, episode.start, episode.end)

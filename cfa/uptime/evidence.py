@@ -31,7 +31,7 @@ class UptimeEvidence:
     traffic_time: Sequence[Span] = ()
     """The times in which servers or clients were watched (:mod:`cfa.uptime.traffic_times`)."""
     read_time: Sequence[Span] = ()
-    """The same, with the silences of a pushed log."""
+    """Like ``traffic_time``, but with the times in which a pushed log had no lines, which are not watched."""
     sample_seconds: Mapping[TrafficSource, float] = field(default_factory=dict)
     """The time between two counts of each source that is no log."""
     failing_times: Sequence[FailingTime] = ()
@@ -58,7 +58,10 @@ class UptimeEvidence:
         return replace(self, outages=[*self.outages, *outages], estimated=estimated)
 
     def masks_of(self, excuses: Iterable[Excuse]) -> list[Mask]:
-        """Return the masks of some of its excuses, and those of lone clients."""
+        """Return the masks, or times in which some failed requests do not count, that follow from these excuses.
+
+        The result always includes the masks of the small clients that failed while all others worked.
+        """
         masks = list(lone_client_masks(self.failing_times))
         for excuse in excuses:
             masks += masks_of(excuse, self.outages, self.failing_times)

@@ -115,6 +115,7 @@ def excused_incident(exclusion: IncidentExclusion, renames: Renames) -> Excuse:
         by=exclusion.by, reason=exclusion.reason, public_reason=exclusion.public_reason, part=_part_named(name, renames)
     )
     scope = _scope_of({"table": name}, renames)
+    # An outage without an incident has an id that holds its start and end. An incident's times are looked up later.
     if outage := parse_outage_id(exclusion.incident):
         return Excuse(outage.start, min(outage.end, ceil(exclusion.at)), scope, note=note)
     return Excuse(0, ceil(exclusion.at), scope, note=note, incident=exclusion.incident)

@@ -3,7 +3,12 @@
 A dead proxy, a missing file and an idle night all log nothing, and only the usual traffic tells them apart. So a silence
 is compared with the same local time in other weeks, or on other days if there are too few weeks. A gap changes no figure.
 
-Times in the arrays are counted in five-minute intervals from the first, and a silence is a ``first`` and a ``stop``.
+Times and durations here, such as ``HOUR``, are numbers of five-minute intervals, counted from the start of the traffic.
+A silence runs from the interval ``first`` up to, but not including, the interval ``stop``.
+
+There are two tests. A silence is *unusual* if most of the times that it is compared with *have traffic*. A single
+interval is *usually in use* if the service is in use at that time in at least half of the other weeks or days. The
+second test cuts the usual nights and weekends out of a long silence, and the first is then applied to each piece.
 """
 
 import datetime as dt
@@ -23,16 +28,23 @@ HOUR = HOUR_SECONDS // INTERVAL_SECONDS
 DAY = 24 * HOUR
 WEEK = 7 * DAY
 STEPS = np.array([-4, -3, -2, -1, 1, 2, 3, 4])
-"""A silence is compared with these weeks, or these days."""
+"""A silence is compared with the same time so many weeks, or so many days, earlier and later."""
 ENOUGH_WEEKS = 2
+"""With fewer weeks to compare with, the other days are used too."""
 ACTIVE_INTERVALS = 12
 BUSY_REQUESTS = 100
-"""A time *has traffic* if so many of its intervals have requests, or all of them and so many requests together."""
+"""A time *has traffic* if ``ACTIVE_INTERVALS`` of its intervals have requests.
+
+A shorter time has traffic if all of its intervals have requests, and these add up to ``BUSY_REQUESTS``.
+"""
 MOST = 0.75
 """A silence is unusual if this fraction of the times that it is compared with have traffic."""
 SHORT_PAUSE = HOUR
 MEAN_PAUSES = 4
-"""An interval is *in use* if it lies in a short pause between requests, or in one of at most so many times the mean."""
+"""An interval is *in use* unless it lies in a long pause between two requests.
+
+A pause is long if it exceeds both ``SHORT_PAUSE`` and ``MEAN_PAUSES`` times the service's mean pause.
+"""
 MIN_NIGHT = 3 * HOUR
 """A gap is cut in two only where the service is usually idle for this long."""
 
@@ -77,7 +89,11 @@ class _Votes(NamedTuple):
 
 
 class _OtherTimes:
-    """The traffic at the same local time in the nearest weeks or days. The arrays are indexed by ``[step, interval]``."""
+    """The traffic at the same local time in the nearest weeks or days.
+
+    ``step`` is ``WEEK`` or ``DAY``, and ``offsets`` holds each interval's offset from UTC. The two-dimensional arrays
+    have a row for each of the ``STEPS``, and a column for each interval.
+    """
 
     def __init__(self, traffic: Traffic, offsets: Array, step: int) -> None:
         self._distances = step * STEPS[:, None]
@@ -120,13 +136,15 @@ class _Clock:
 
     def gaps(self, firsts: Array, stops: Array) -> list[Span]:
         """Return the gaps in some silences, trimmed to the hours that usually have requests."""
-        # If the users' clocks are not ours, an idle weekend has an hour at one end that has requests in other weeks.
+        # If the users' clocks change on other dates than this zone's, an idle weekend has an hour at one end that has
+        # requests in other weeks. So a long silence is judged without its first and its last hour.
         margins = np.where(stops - firsts > MIN_NIGHT, HOUR, 0)
         is_unusual = self._are_unusual(firsts + margins, stops - margins)
-        # A proxy that dies just before a weekend is silent for a time that, as a whole, hardly ever has traffic.
-        has_idle_hours = stops - firsts > SHORT_PAUSE
+        # A silence that is not unusual as a whole may still have unusual pieces, as when a proxy dies just before an
+        # idle weekend. So every long silence is searched for them.
+        is_long = stops - firsts > SHORT_PAUSE
         gaps: list[Span] = []
-        for number in np.flatnonzero(is_unusual | has_idle_hours).tolist():
+        for number in np.flatnonzero(is_unusual | is_long).tolist():
             first, stop = int(firsts[number]), int(stops[number])
             pieces = self._unusual_pieces(first, stop)
             if pieces:
@@ -137,6 +155,7 @@ class _Clock:
         return gaps
 
     def _unusual_pieces(self, first: int, stop: int) -> Sequence[Span]:
+        """Return those pieces of a silence that lie in the service's usual hours, and are unusual by themselves."""
         pieces: list[Span] = []
         for since, until in zip(*_runs_of(self._is_usually_in_use[first:stop]), strict=True):
             insert(pieces, first + int(since), first + int(until), max_gap=MIN_NIGHT - 1)

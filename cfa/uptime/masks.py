@@ -11,7 +11,7 @@ from fivenines_core.wire.traffic import VANTAGE_OF
 
 
 class Mask(NamedTuple):
-    """A time in which the failed requests within an excuse's ``scope`` do not count, or only those of one ``part``."""
+    """A time in which the failed requests within a ``scope`` do not count. A ``part`` narrows that to its own."""
 
     start: float
     end: float
@@ -34,7 +34,10 @@ class Mask(NamedTuple):
 
 
 def masks_of(excuse: Excuse, outages: Iterable[RecordedOutage], failing_times: Iterable[FailingTime]) -> list[Mask]:
-    """Return the masks of an excuse. An excluded incident is its times and its tenants."""
+    """Return the masks of an excuse.
+
+    An excluded incident is masked only in the times in which it had failures, and only for the parts that had them.
+    """
     scope = tuple(excuse.scope.items())
     if excuse.incident is None:
         return [Mask(excuse.start, excuse.end, scope)] if excuse.start < excuse.end else []
@@ -60,7 +63,7 @@ UNNAMED_CLIENT = ""
 
 
 def lone_client_masks(failing_times: Iterable[FailingTime]) -> Iterator[Mask]:
-    """Yield the masks of the clients that failed alone. Their failures are no downtime, not even excused one."""
+    """Yield the masks of the clients that failed alone. Their failures are not even listed as excused downtime."""
     for time in failing_times:
         if time.lone_client is not None:
             scope = {"vantage": VANTAGE_OF[time.source].value}

@@ -1,8 +1,12 @@
 """Convert what older releases have recorded into today's shapes (pure).
 
-Releases up to 0.4.0 recorded outages of traffic. Such an outage keeps its seconds. Its intervals get slots with steady
-requests, of which the recorded share fails, and the rules then arrive at the recorded downtime. These slots stand in for
-the failed requests that the outage has noted as its own, or for all if it has noted none.
+Releases up to 0.4.0 recorded outages of traffic, whereas today's downtime is computed from counts in slots. An upgrade
+must not change the downtime of such an outage, so slots are made up for its intervals. They have a steady rate of
+requests, of which the recorded share fails, and today's rules then arrive at the recorded downtime.
+
+The ledger has five-minute counts of the same failures, which must not count twice. An outage has *noted* how many of
+each interval's failed requests are its own, and the made-up slots replace those. If it has noted none, all failures of
+its intervals are taken to be its own. Any *other* failures are added on top of the recorded shares.
 """
 
 from collections import defaultdict
@@ -26,11 +30,14 @@ from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_INTERVAL
 LAST_VERSION_WITHOUT_LOG_FILES = 16
 """The snapshots up to this version need :func:`note_log_files`."""
 NEXT_TO_NOTHING = 1e-9
-"""Where no real request is known, this fraction still gives the failed share, but adds no failed request."""
+"""The least fraction of an interval's made-up requests that is taken to be real.
+
+It rounds to no failed request. Unlike zero, it still lets a failed share be computed from the scaled counts.
+"""
 
 
 class _Record(NamedTuple):
-    """One subject's share of an outage."""
+    """What one outage has recorded about the whole service, or about one part."""
 
     stretches: Sequence[Stretch]
     failed: Sequence[FailedRequests]
@@ -74,19 +81,28 @@ def failing_times_of(outages: Sequence[RecordedOutage]) -> Iterator[FailingTime]
 
 
 def _parts_of(outage: RecordedOutage, outages: Sequence[RecordedOutage]) -> dict[str, Span]:
-    """Return the parts to which an outage was limited. For a balancer's, the other source knows them."""
-    witnesses = [outage]
+    """Return the parts to which an outage was limited, each with its time, or nothing if it hit everybody.
+
+    If its source cannot tell parts apart, they are taken from the simultaneous outages of a source that can.
+    """
+    with_parts = [outage]
     if not outage.knows_parts:
-        witnesses = [each for each in outages if each.knows_parts and each.overlaps(outage)]
-    if not all(each.is_limited_to_parts or "table" in each.scope for each in witnesses):
+        with_parts = [each for each in outages if each.knows_parts and each.overlaps(outage)]
+    if not all(each.is_limited_to_parts or "table" in each.scope for each in with_parts):
         return {}
-    return {part: (own[0].start, own[-1].end) for each in witnesses for part, own in each.parts.items() if own}
+    return {
+        part: (stretches[0].start, stretches[-1].end)
+        for each in with_parts
+        for part, stretches in each.parts.items()
+        if stretches
+    }
 
 
 class RecordedTraffic:
-    """A service's recorded outages at one source. The counts know better for the times that were ``read_back``.
+    """A service's recorded outages at one source.
 
-    Any counts before ``counted_from`` have expired.
+    They are ignored in the times that were ``read_back`` from a log or Prometheus, where the counts are used instead.
+    The ledger's counts before ``counted_from`` have expired.
     """
 
     def __init__(self, outages: Sequence[RecordedOutage], read_back: Sequence[Span], counted_from: float) -> None:
@@ -113,10 +129,12 @@ class RecordedTraffic:
         return self._with_slots(counted, self._of_parts[part], readable) if part in self._of_parts else counted
 
     def _with_slots(self, counted: Requests, records: Sequence[_Record], readable: Sequence[Span]) -> Requests:
+        """Return the ``counted`` requests, with made-up slots in place of the intervals that the ``records`` touch."""
         measured = subtract(readable, self._read_back)
         slots, real_failures = _made_up_slots(_outages_of(records, measured), counted, readable)
         fractions = divided(real_failures, slots.failed.sum(axis=1)).clip(NEXT_TO_NOTHING)
-        # Expired counts do not show that nothing succeeded, neither in an outage nor between two.
+        # Where the counts have expired, there may have been successes. That time is added to ``worked``, or two
+        # outages would be joined into one run of failures.
         expired = []
         if slots.starts.size:
             expired.append((slots.starts[0], min(self._counted_from, slots.starts[-1] + INTERVAL_SECONDS)))
@@ -128,7 +146,11 @@ class RecordedTraffic:
 
 
 class _Outages(NamedTuple):
-    """All records of one subject together. In the intervals of the times ``with_all``, every failure is theirs."""
+    """The recorded outages of one subject together.
+
+    ``noted`` says how many failed requests they own in single intervals. In the intervals that the times ``with_all``
+    touch, they own every failure.
+    """
 
     stretches: Sequence[Stretch]
     noted: Sequence[FailedRequests]
@@ -140,7 +162,7 @@ class _Outages(NamedTuple):
         return np.union1d(intervals_of(spans), np.intersect1d(intervals_of(self.with_all), counted.sums.starts))
 
     def own_failures(self, intervals: Array, failed: Array) -> Array:
-        """Return for how many of each interval's ``failed`` requests they stand in."""
+        """Return how many of each interval's ``failed`` requests belong to these outages."""
         rows = intervals.searchsorted([each.start for each in self.noted], "right") - 1
         noted = np.bincount(rows, [each.requests for each in self.noted], len(intervals))
         has_all = overlap_seconds(self.with_all, intervals, intervals + INTERVAL_SECONDS) > 0
@@ -168,31 +190,45 @@ def _made_up_slots(outages: _Outages, counted: Requests, readable: Sequence[Span
     seconds = Downtime.of_stretches(outages.stretches).seconds_in(times, times + SLOT_SECONDS)
     shares = divided(seconds, lengths).round(9)
 
-    # In the interval of the upgrade, real slots follow the recorded time.
+    # The interval of the upgrade also has real slots, from the new release. Requests are made up only for the slots
+    # that lie before those, or that have recorded downtime.
     real = Requests(slots=counted.slots).by_slot(intervals, readable)
     is_before_real_slots = np.cumsum(real.good + real.failed, axis=1) == 0
     is_older = (lengths > 0) & (is_before_real_slots | (shares > 0))
 
-    undated = Requests(sums=counted.sums).by_slot(intervals, readable)
-    good = undated.good.sum(axis=1)
-    failed = undated.failed.sum(axis=1)
+    # The older release left only five-minute counts. Their failures are divided into the outages' own and the others.
+    without_slots = Requests(sums=counted.sums).by_slot(intervals, readable)
+    good = without_slots.good.sum(axis=1)
+    failed = without_slots.failed.sum(axis=1)
     own = outages.own_failures(intervals, failed)
     others = (failed - own).round(2).clip(0)
     requests = _steady_requests(good, own, shares, lengths * is_older)
 
-    # A record is some seconds behind the counts. Where the release stopped, the other failures thus came after it.
+    # The other failures are usually spread evenly over their interval. But a record lags some seconds behind the
+    # counts, so in the interval in which the older release stopped, they are placed at the end of the recorded time.
     ends_after_release = ~is_older[:, -1]
     precedes_real_slots = np.isin(intervals + INTERVAL_SECONDS, counted.slots.starts)
     has_stopped = (ends_after_release | precedes_real_slots)[:, None]
     evenly = others / np.maximum(good + others, MIN_REQUESTS)
-    shares += (1 - shares) * np.where(has_stopped, _after_record(others, requests, shares), evenly[:, None])
+    share_of_successes = np.where(has_stopped, _after_record(others, requests, shares), evenly[:, None])
+    shares += (1 - shares) * share_of_successes  # so many of each slot's successes turn into failures
 
-    slots = Slots(intervals, real.good + requests * (1 - shares), real.failed + requests * shares, real.is_late)
+    slots = Slots(
+        starts=intervals,
+        good=real.good + requests * (1 - shares),
+        failed=real.failed + requests * shares,
+        is_late=real.is_late,
+    )
     return slots, own + others + real.failed.sum(axis=1)
 
 
 def _steady_requests(good: Array, failed: Array, shares: Array, lengths: Array) -> Array:
-    """Return so many requests for each slot that its ``shares`` give each interval's number of ``failed`` ones."""
+    """Return the number of requests to make up in each slot, of which ``lengths`` seconds are to be filled.
+
+    The rate is chosen so that the recorded ``shares`` give each interval's number of ``failed`` requests. For example,
+    60 failures in three slots with a share of 0.5 give 40 requests in every slot. If the interval has no failures or no
+    shares, the rate is that of its ``good`` requests.
+    """
     failing_slots = shares.sum(axis=1)
     per_slot = np.where(failed * failing_slots > 0, divided(failed, failing_slots), good / SLOTS_PER_INTERVAL)
     # With too few requests in an interval or in a slot, a share would not count in full.
@@ -202,9 +238,12 @@ def _steady_requests(good: Array, failed: Array, shares: Array, lengths: Array) 
 
 
 def _after_record(failed: Array, requests: Array, shares: Array) -> Array:
-    """Return the share of each slot's successes that some failures take, from the last recorded slot on."""
+    """Return the share of each slot's successes that must fail to give each interval ``failed`` further failures.
+
+    They are spread over the interval's last slot with recorded downtime, and the slots after it.
+    """
     recorded_slots = np.cumsum(shares > 0, axis=1)
-    is_after = recorded_slots == recorded_slots[:, -1:]
+    is_after = recorded_slots == recorded_slots[:, -1:]  # no slot with downtime is still to come
     successes = (requests * (1 - shares) * is_after).sum(axis=1)
     return np.asarray(is_after * divided(failed, successes).clip(max=1)[:, None])
 

@@ -2,6 +2,10 @@
 
 A part's evidence is that of its service, with the part's own failed requests in place of everybody's. So the outages
 of checks, planned work and watched time apply to it as they do to the service.
+
+Two kinds of failed requests count for every part, even an idle one (:mod:`cfa.uptime.requests.everybody`). A *total
+outage* is a run of failures of the whole service. *Lost* requests failed at a load balancer, and never reached the
+source that tells the parts apart. A source is identified by its ``number``, a key of ``TRAFFIC_SOURCES``.
 """
 
 from collections import defaultdict
@@ -33,7 +37,10 @@ UNCOUNTED = Requests()
 """The requests of a part that a source has not counted."""
 BATCH_PARTS = 20
 BATCH_DETAILED_INTERVALS = 1_000
-"""A batch ends at either limit. A larger one would be no quicker, and the alarm engine would have to wait for it."""
+"""Parts are computed in batches, which end at so many parts, or at so many intervals to work out slot by slot.
+
+A larger batch would be no quicker, and the alarm engine would have to wait for it.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -97,42 +104,49 @@ class PartBook:
             # An excluded incident ends a run, which may have begun weeks before the period.
             return failure.incident in excluded or (since <= failure.ended_at and failure.started_at <= until)
 
-        self._shared = replace(
+        self._of_service = replace(
             evidence,
             outages=list(filter(matters, evidence.outages)),
             failing_times=list(filter(matters, evidence.failing_times)),
         )
+        """The service's evidence in and around the period, from which each part's is derived."""
         self._needs_requests = sources != ("checks",) and not self._have_checks_failed()
         """True if a part without requests has no uptime. An outage of the checks, or a contract on them, gives it one."""
 
-        # While a failure goes on, the balancer may be ahead of the source that knows the parts.
+        # The balancer's counts may arrive before those by part, and its newest failures would then all look lost. So
+        # the two are compared only up to the time that the counts by part have reached.
         counted_until = (book.record.parts_counted_until | book.shares.parts_counted_until).get(service, inf)
         self._of_everybody: dict[int, Shared] = {}
         """By the number of a source, the downtime that counts for every part."""
         self._hosts: dict[tuple[int, str], dict[PartAtHost, Requests]] = defaultdict(dict)
         """By source and part, the failures at single hosts, which an excuse may name."""
         for number in filter(self._traffic.knows_parts, self._traffic.sources):
-            lost = self._traffic.lost_for(number, self._sources, evidence.masks_of([]), counted_until)
+            lone_client_masks = evidence.masks_of(excuses=[])
+            lost = self._traffic.lost_for(number, self._sources, lone_client_masks, counted_until)
             self._of_everybody[number] = Shared(
-                counts.total_outages.get((service, number), ()), lost.between(since, until)
+                total_outages=counts.total_outages.get((service, number), ()), lost=lost.between(since, until)
             )
             for place, requests in self._traffic.sources[number].places.items():
                 if place.host is not None:
                     self._hosts[number, place.part][place] = requests
 
-        self._named = {part for older in self._traffic.older.values() for part in older.parts_in(period)}
-        """The parts that have downtime from requests, but maybe no counts: those have expired, or lie around the period."""
-        self._named.update(counts.parts_in_a_silence(service, period))
+        self._down_without_counts = {part for older in self._traffic.older.values() for part in older.parts_in(period)}
+        """The parts whose requests give them downtime in the period, although they may have no counts in it.
+
+        Either an older release has recorded their outage and its counts have expired, or they sent no request in the
+        period, and it lies within one of their runs of failures.
+        """
+        self._down_without_counts.update(counts.parts_in_a_silence(service, period))
 
     def parts(self) -> Collection[str]:
         """Return the parts that had requests in the period, or downtime of their own."""
         recorded = [each for each in self._book.record.recorded_times if clip([(each.start, each.end)], *self.period)]
         of_parts = {part.name for part in parts_among(each.about for each in recorded) if part.service in self._names}
-        return {*self._counts.parts_of(self._settings.name), *self._named, *of_parts}
+        return {*self._counts.parts_of(self._settings.name), *self._down_without_counts, *of_parts}
 
     def has_requests(self, part: str) -> bool:
         """Return whether a part's requests give it a figure for the period."""
-        return bool(self._counts.sums_of(self._settings.name, part)) or part in self._named
+        return bool(self._counts.sums_of(self._settings.name, part)) or part in self._down_without_counts
 
     def counted_by(self, part: str) -> list[str]:
         """Return who has counted a part's requests: servers, clients or both."""
@@ -147,31 +161,31 @@ class PartBook:
         """Return what is known about a part, in the period and the time around it."""
         has_requests = self.has_requests(part)
         recorded = self._book.recorded_times(Part(self._settings.name, part), "downtime")
-        is_recorded = clip(
-            union([*self._shared.recorded_downtime, *((each.start, each.end) for each in recorded)]), *self.period
-        )
+        by_operators = union([*self._of_service.recorded_downtime, *((each.start, each.end) for each in recorded)])
+        is_recorded = bool(clip(by_operators, *self.period))
         if not has_requests and not is_recorded and self._needs_requests:
             return UptimeEvidence(service=self._settings.name)  # a misspelt name must not show 100 %
         requests = list(self._requests_of(part)) if has_requests else []
         # An idle part would have an uptime of 0 if only its recorded downtime were watched.
         is_watched = bool(requests or is_recorded)
         evidence = replace(
-            self._shared,
+            self._of_service,
             excuses=list(self._excuses_of(part)),
             requests=requests,
-            traffic_time=self._shared.traffic_time if is_watched else (),
-            read_time=self._shared.read_time if is_watched else (),
+            traffic_time=self._of_service.traffic_time if is_watched else (),
+            read_time=self._of_service.read_time if is_watched else (),
             failing_times=list(self.failing_times_of(part)),
         )
         return evidence.with_recorded(recorded)
 
     def _requests_of(self, part: str) -> Iterator[SourceRequests]:
+        """Yield a part's requests at each source that has counted some, or that has downtime for every part."""
         counted = self._counts.requests_of(self._settings.name, part)
         for number, source in TRAFFIC_SOURCES.items():
             requests = self._traffic.older[number].of_part(part, counted.get(number, UNCOUNTED), self._readable)
             shared = self._of_everybody.get(number, NOTHING_SHARED)
             if source not in self._sources:
-                # It does not count, but it still shows which of a balancer's failures were everybody's.
+                # This source's own failures do not count. It still shows which of a balancer's requests were lost.
                 requests = UNCOUNTED
                 shared = Shared(lost=shared.lost)
             if requests is not UNCOUNTED or shared.total_outages or shared.lost:
@@ -186,8 +200,11 @@ class PartBook:
                 )
 
     def failing_times_of(self, part: str) -> Iterator[FailingTime]:
-        """Yield everybody's times, and this part's own. To a part, its own failure is one of the whole."""
-        for time in self._shared.failing_times:
+        """Yield the failing times of the whole service, and those that name this part.
+
+        The latter are cut to the part's own times and name no parts, because they cover all that its evidence is about.
+        """
+        for time in self._of_service.failing_times:
             if not time.parts:
                 yield time
             elif part in time.parts:
@@ -196,13 +213,16 @@ class PartBook:
                 yield structs.replace(time, started_at=start, ended_at=end, is_ongoing=is_ongoing, parts={}, share=0.0)
 
     def _have_checks_failed(self) -> bool:
-        outages = (outage for outage in self._shared.outages if not outage.is_blip)
+        outages = (outage for outage in self._of_service.outages if not outage.is_blip)
         is_recorded = any(seconds_between(outage.stretches, *self.period) for outage in outages)
-        return is_recorded or self._shared.estimated.seconds_in([self.period]) > 0
+        return is_recorded or self._of_service.estimated.seconds_in([self.period]) > 0
 
     def _excuses_of(self, part: str) -> Iterator[Excuse]:
-        """Yield the work on the service, and that on this part. To a part, work on it is work on the whole."""
-        for work in self._shared.excuses:
+        """Yield the excuses of the whole service, and those that name this part.
+
+        A scope names parts under the key ``table``. That key is removed, so that the excuse covers all of this part.
+        """
+        for work in self._of_service.excuses:
             scope = dict(work.scope)
             pattern = scope.pop("table", None)
             if pattern is None or any(matches("table", pattern, str(Part(name, part))) for name in self._names):

@@ -39,7 +39,10 @@ class Pauses:
         return union([*failing, *_spans(since[is_bridged], until[is_bridged])])
 
     def without_strays(self, times: Sequence[Span], is_lone: Callable[[Span], bool]) -> Span:
-        """Return an outage's time, without a lone background error that happened to precede or follow it closely."""
+        """Return an outage's time, without a lone background error that happened to precede or follow it closely.
+
+        ``times`` are the outage's failing times, in order. ``is_lone`` says whether one of them is such a lone error.
+        """
         if len(times) > 1 and self._has_short_healthy_pause(times[0], times[1]) and is_lone(times[0]):
             times = times[1:]
         if len(times) > 1 and self._has_short_healthy_pause(times[-2], times[-1]) and is_lone(times[-1]):
@@ -56,6 +59,8 @@ class Pauses:
         if len(failing) < 2:
             return []
         since, until = _pauses_between(failing)
+        # A pause is idle if its times with a success add up to little. A short one is always bridged. A long one is
+        # bridged only within a lasting run (:mod:`cfa.uptime.requests.runs`), whose whole time counts as downtime.
         is_idle = overlap_seconds(self._worked, since, until) <= MAX_PAUSE_SECONDS
         is_short = until - since <= MAX_IDLE_SECONDS
         pauses = _spans(since[is_idle & is_short], until[is_idle & is_short])
@@ -65,7 +70,10 @@ class Pauses:
 
     @cached_property
     def _worked(self) -> list[Span]:
-        """The minutes with a success where many requests failed, and elsewhere the intervals that may have one."""
+        """The times in which the subject had, or may have had, a success.
+
+        Where many requests failed, these are known to the minute. Elsewhere they are whole intervals.
+        """
         spans = []
         for source in self._evidence.requests:
             slots = source.requests.by_slot(source.requests.detailed_intervals, source.readable)

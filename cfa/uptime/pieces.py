@@ -46,7 +46,10 @@ def pieces_of(evidence: UptimeEvidence) -> list[Piece]:
 
 
 def pieces_of_each(several: Iterable[UptimeEvidence]) -> Iterator[list[Piece]]:
-    """Yield the pieces of each. Tenants have the checks of their service, so most have the pieces of the one before."""
+    """Yield :func:`pieces_of` for each subject, and reuse the previous result while the inputs are the same.
+
+    They usually are, because all tenants have the checks of their service.
+    """
     previous = None
     pieces: list[Piece] = []
     for evidence in several:
@@ -79,7 +82,8 @@ def _split_at_excuses(evidence: UptimeEvidence) -> list[Piece]:
 def _excused_times(excuse: Excuse, outage: RecordedOutage, evidence: UptimeEvidence) -> list[Span]:
     """Return the times in which an excuse applies to an outage."""
     if outage.by_operator and excuse.incident and not excuse.scope:
-        # It belongs to no incident, so an excluded one covers it only for as long as that lasted.
+        # An outage that an operator has entered belongs to no incident. Excluding an incident still covers it, but only
+        # for the times in which that incident affected the whole service.
         masks = masks_of(excuse, evidence.outages, evidence.failing_times)
         return union((mask.start, mask.end) for mask in masks if mask.part is None)
     return [(excuse.start, excuse.end)] if _covers(excuse, outage, evidence.failing_times) else []
@@ -90,8 +94,10 @@ def _covers(excuse: Excuse, outage: RecordedOutage, failing_times: Sequence[Fail
     overlaps = excuse.start < outage.ended_at and outage.started_at < excuse.end
     if not overlaps or not lies_inside(outage.scope, excuse.scope.items()):
         return False
-    if excuse.incident is None or outage.incident:
-        return excuse.incident in (None, outage.incident)
+    if excuse.incident is None:
+        return True
+    if outage.incident:
+        return excuse.incident == outage.incident
     # While some requests fail, so do some probes. Those blips have no incident, but belong to that of the requests.
     own = (time for time in failing_times if time.incident == excuse.incident)
     return any(time.started_at <= outage.ended_at and outage.started_at <= time.ended_at for time in own)

@@ -27,7 +27,10 @@ class FailedRequests(NamedTuple):
 
     @property
     def is_everything(self) -> bool:
-        """True for several intervals together. They are joined only if their subject has no other failures in them."""
+        """True if it is known to hold all of its subject's failures in its time.
+
+        That is so if it spans several intervals, because intervals were joined only if they had no other failures.
+        """
         return round(self.end - self.start) > INTERVAL_SECONDS
 
 
@@ -49,7 +52,7 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     is_blip: bool = False
     is_ongoing: bool = False
     by_operator: RecordedTime | None = None
-    """It is set if nothing saw the outage, and an operator has recorded it. That is stored as an action, and not here."""
+    """Set if an operator has entered the outage by hand. It is then not stored, but rebuilt from that action."""
     source: EvidenceSource = "checks"
     """Who saw it. Only releases up to 0.4.0 recorded outages of traffic, and only those have the fields below."""
     parts: dict[str, tuple[Stretch, ...]] = {}
@@ -134,9 +137,12 @@ class WatchedTime(msgspec.Struct):
     read_back: dict[str, dict[str, list[Span]]] = {}
     """By service and source, the spans that were read afterwards from a log or Prometheus."""
     redated: dict[str, list[Span]] = {}
-    """The spans in which the alerts had counts from a writer that is behind. Uptime goes by the writer's own times."""
+    """The spans to which the alerts have moved the counts of a writer that is behind. Uptime does not move them."""
     logged_until: dict[str, Timestamp] = {}
-    """Until when each service had an access log. Up to then, a gap in ``traffic`` is a silence, unless ``unreadable``."""
+    """Until when each service had an access log.
+
+    Up to then, a time that is missing from ``traffic`` is one without requests, unless it is ``unreadable``.
+    """
     followed_until: dict[str, Timestamp] = {}
     """Until when each service's log was read from files. No line can have been lost on its way, so silences are watched."""
     unreadable: dict[str, list[Span]] = {}
@@ -147,7 +153,10 @@ class WatchedTime(msgspec.Struct):
     """When each service's requests had stopped. Graphs and status pages show that, but no figure depends on it."""
 
     def follow_stops(self, service: str, current: Sequence[StoppedTime], now: float) -> None:
-        """Take in the stops that last or have just ended. One that has vanished, as when resolved by hand, ends now."""
+        """Record a service's ``current`` stops, which go on or have just ended. A stop is identified by its start.
+
+        An open stop that is no longer among them, as after a resolve by hand, ends ``now``.
+        """
         starts = {stop.since for stop in current}
         earlier = [stop for stop in self.stops.get(service, ()) if stop.since not in starts]
         for stop in earlier:

@@ -47,7 +47,7 @@ class UptimeRecorder:
         self.failing_times: dict[str, dict[str, FailingTime]] = {}
         self.open_times: dict[str, list[OpenTime]] = {}
         self.parts_over_budget: dict[str, set[str]] = {}
-        """Those of each failing service, as :mod:`cfa.services.parts_over_budget` last read them."""
+        """By failing service, the parts that are over their error budget (:mod:`cfa.services.parts_over_budget`)."""
         self._unsaved_times: dict[str, FailingTime] = {}
         self._changed_at: dict[float, float] = {}
         """Maps the start of a day to when the ledger last received old counts that reach back into that day."""
@@ -86,7 +86,11 @@ class UptimeRecorder:
         insert(self.watched.traffic.setdefault(service, []), since, until, max_gap=BLIND_SECONDS)
 
     def record_log(self, service: str, at: float, *, can_be_read: bool = True) -> None:
-        """Note that a service's requests come from an access log."""
+        """Note that a service's requests come from an access log at the time ``at``.
+
+        This advances ``logged_until``, up to which a time without lines counts as one without requests. For a log that
+        is read from files, and not pushed, it also advances ``followed_until``, up to which such a time is watched.
+        """
         watched = self.watched
         settings = self._inventory.services.get(service)
         if settings is None or not settings.has_log_files:
@@ -95,12 +99,13 @@ class UptimeRecorder:
             watched.logged_until[service] = at
             watched.followed_until[service] = at
         elif spans := watched.traffic.get(service):
-            # Another file may still have lines. The time after the last of them is not known to be a silence.
+            # This file cannot be read, but the service's other files may still have lines. Nothing is known about the
+            # time after the last of them, so the log is advanced only that far.
             _, last_line_at = spans[-1]
             watched.logged_until[service] = max(last_line_at, watched.logged_until.get(service, NEVER))
 
     def record_redated(self, service: str, since: float, until: float) -> None:
-        """Note a time in which the alerts have judged the counts of a writer that is behind."""
+        """Note a time to which the alerts have moved the counts of a writer whose own times are behind."""
         insert(self.watched.redated.setdefault(service, []), since, until, max_gap=INTERVAL_SECONDS)
 
     def record_times(self, times: TrafficTimes, at: float) -> None:
@@ -119,8 +124,12 @@ class UptimeRecorder:
             self._changed_at[times.changed_since // DAY_SECONDS * DAY_SECONDS] = at
 
     def counts_valid_until(self, read_at: float) -> float:
-        """Return the time up to which counts that were read from the ledger at ``read_at`` are still current."""
-        return min((day for day, at in self._changed_at.items() if read_at < at + RESEAL_SECONDS), default=inf)
+        """Return the time up to which counts that were read from the ledger at ``read_at`` are still current.
+
+        That is the start of the earliest day with a change which that read may have missed, or infinity.
+        """
+        changed_days = (day for day, changed_at in self._changed_at.items() if read_at < changed_at + RESEAL_SECONDS)
+        return min(changed_days, default=inf)
 
     def record_late_count(self, service: str, since: float, until: float) -> None:
         """Note that the failed requests of a time were counted only at its end."""
@@ -212,7 +221,7 @@ class UptimeRecorder:
     # --- Failing times ---
 
     def load_failing_times(self, times: Iterable[FailingTime]) -> None:
-        """Add stored times. Those that the snapshot does not know are ended, as no replay may come to do that."""
+        """Add stored times, and end those that are not open in the snapshot, as the replay might never end them."""
         open_ids = {time.id for of_service in self.open_times.values() for time, _ in of_service}
         for time in times:
             self.failing_times.setdefault(time.service, {})[time.id] = time

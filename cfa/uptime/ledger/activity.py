@@ -7,7 +7,7 @@ from cfa.uptime.requests.runs import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 MAX_REQUESTS = 255
-"""Gaps depend on no larger number."""
+"""Counts are capped to fit a byte. They serve only to find gaps, whose thresholds are lower."""
 _INTERVALS_PER_DAY = DAY_SECONDS // INTERVAL_SECONDS
 
 

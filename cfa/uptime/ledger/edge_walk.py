@@ -1,7 +1,11 @@
 """Follow the runs that may cross the edge of a period outwards, by the parts' sums for a day at a time (pure).
 
-Nearly every part had a success shortly before and after the period, which settles the matter. A part's counts by one
-source are a *line*.
+A run of failures may begin before a period or end after it. Whether it is *lasting*, so that the time between its
+failures is downtime too (:mod:`cfa.uptime.requests.runs`), then depends on counts outside the period.
+
+The caller makes an :class:`EdgeWalk` for one edge, and passes it the sums of ever more distant times until it
+``is_finished``. The walk then says for which times the single failures must be read. Nearly every part had a success
+shortly before and after the period, which ends its walk at once. A part's counts by one source are a *line*.
 """
 
 from collections.abc import Iterable
@@ -30,7 +34,11 @@ class Summed(NamedTuple):
 
 @dataclass(slots=True)
 class _Line:
-    """``failures`` is the most that a run across the edge can have so far."""
+    """What the walk has found about one line that may have a run across the edge.
+
+    ``failures`` is the most failures that this run can have so far. ``failing_times`` are the times outside the period
+    whose sums had failures, and ``silent_seconds`` is how far the walk has gone since the last of them.
+    """
 
     failures: float
     has_success_inside: bool
@@ -40,6 +48,7 @@ class _Line:
 
     @property
     def is_settled(self) -> bool:
+        """True if the run cannot go further, or if it no longer matters how far it goes."""
         # Failures on enough days make the run lasting at every scale, however far it goes on.
         failing_days = {start // DAYS.unit_seconds for start, _ in self.failing_times}
         is_lasting = len(failing_days) >= LASTING_UNITS
@@ -47,6 +56,7 @@ class _Line:
 
     @property
     def has_too_few_failures(self) -> bool:
+        """True if successes end the run on both sides of the edge, and it is too short to be lasting."""
         return self.has_success_inside and self.has_success_outside and self.failures < LASTING_FAILURES
 
 

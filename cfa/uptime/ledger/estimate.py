@@ -74,9 +74,10 @@ class SourceCounts:
     chunks: list[Failures] = field(default_factory=lambda: [NO_FAILURES])
     request_chunks: list[Requests] = field(default_factory=list)
     places: dict[PartAtHost, Requests] = field(default_factory=dict)
-    """The failures of single parts and hosts, for the times in which an excuse is limited to some."""
+    """The failures of single parts and hosts. They are read only for the times in which an excuse names some."""
     has_parts: bool = False
     activity: Activity = field(default_factory=Activity)
+    """The number of requests in each interval, from which gaps are found."""
 
     @property
     def requests(self) -> Requests:
@@ -137,12 +138,14 @@ class LedgerShares:
         It is set only in the running engine, whose record may gain such times before their counts are loaded here.
         """
         self.read_at = inf
+        """When the running engine loaded these counts. They lack all later requests."""
         self.parts_counted_until: dict[str, float] = {}
-        """In the running engine, when these were loaded, and until when each service had been counted by part then."""
+        """By service, up to when its counts by part had arrived at ``read_at``. Only the running engine sets it."""
         self.revision = 0
         """It grows with each change, so that what was computed from the counts can be kept until then."""
 
     def _counts(self, service: str, source: int) -> SourceCounts:
+        """Return a source's counts so that the caller can change them, and advance ``revision``."""
         self.revision += 1
         sources = self.services.setdefault(service, {})
         if source not in sources:
@@ -244,6 +247,7 @@ class LedgerShares:
     # --- Real requests ---
 
     def _traffic_keys(self, counted: Sequence[Totals]) -> dict[TotalKey, _Series]:
+        """Return the series of each key that holds real requests which count for uptime."""
         keys = [key for totals in counted for key in totals.keys if key.vantage is not Vantage.CANARY]
         for key in set(keys).difference(self._series_of_traffic):
             self._series_of_traffic[key] = self._series_of(key, with_checks=False)
@@ -263,11 +267,12 @@ class LedgerShares:
         keys = self._traffic_keys([counted.totals, counted.slots])
         if not keys:
             return
+        # ``request_rows`` adds up the keys that have the same number, which it calls a line. Each series gets one.
         lines = {series: line for line, series in enumerate(set(keys.values()))}
         line_of = {key: lines[series] for key, series in keys.items()}
-        # A service has slots of its own. Those of its parts repeat some of them.
+        # Slots are taken only from the key for the whole service, because those of its parts repeat the same requests.
         of_services = {key: line_of[key] for key in keys if key.part and key.part.name == SUM_OF_PARTS}
-        rows = request_rows(counted, line_of, of_services)
+        rows = request_rows(counted, line_of, line_of_slots=of_services)
         successes = successful_intervals(counted.real, line_of)
         for series, line in lines.items():
             worked = spans_of(successes[line]) if line in successes else []
@@ -278,14 +283,14 @@ class LedgerShares:
 
     def add_places(self, service: str, counted: Counted) -> None:
         """Add the failures of a service's parts. Totals of the kind ``hosts`` give them for each host."""
-        lines: dict[tuple[_Series, PartAtHost], int] = {}
+        lines: dict[tuple[_Series, PartAtHost], int] = {}  # as in ``add_requests``, but with a line for each place
         line_of = {}
         for key, series in self._traffic_keys([counted.totals, counted.slots]).items():
             part = without_owner(key.table or "")
             if series.service == service and part != SUM_OF_PARTS:
                 place = PartAtHost(part, key.zone or "", key.host) if isinstance(key.host, str) else PartAtHost(part)
                 line_of[key] = lines.setdefault((series, place), len(lines))
-        rows = request_rows(counted, line_of, line_of)
+        rows = request_rows(counted, line_of, line_of_slots=line_of)
         for (series, place), line in lines.items():
             self._counts(*series).add_place(place, rows.of_line(line))
 

@@ -1,6 +1,10 @@
 """Keep what the uptime of many parts needs from the ledger, in little memory (pure).
 
-That is each part's sums, and the intervals in which it had failures. Its counts by one source are a *line*.
+That is each part's sums, and the intervals in which it had failures. Its counts by one source are a *line*, and
+a source is given as a key of ``TRAFFIC_SOURCES``.
+
+A run of failures is *lasting* if it has enough failures, spread over enough minutes, hours or days
+(:mod:`cfa.uptime.requests.runs`). The time between its failures then counts as downtime too.
 """
 
 import zlib
@@ -64,6 +68,7 @@ class PartCounts:
         self._slots: list[list[bytes]] = []
         """Each line's intervals with slots, as compressed chunks of ``_PACKED_SLOTS``."""
         self._slots_without_success = np.zeros(0)
+        """By line, the number of slots in which all requests failed. With few of them, it can have no lasting run."""
         self.successes = PartSuccesses()
 
     @property
@@ -145,7 +150,10 @@ class PartCounts:
     # --- Adding ---
 
     def add_sums(self, span: Span, totals: Totals) -> Summed:
-        """Add totals that hold all requests of a time in the period, either interval by interval or already summed."""
+        """Add totals that hold all requests of a ``span`` in the period, and return each line's sums for that span.
+
+        The totals may have a row for each interval, or be summed already.
+        """
         summed = self.by_line(span, totals)
         self.successes.add_sums(span, summed.good)
 
@@ -175,13 +183,14 @@ class PartCounts:
         line_of = self._line_of_key
         if only is not None:
             line_of = {key: line for key, line in line_of.items() if line in only}
-        rows = request_rows(counted, line_of, line_of)
-        packed = np.rec.fromarrays(list(rows.sums), _PACKED_SUMS).data
-        for line, own in rows_by_line(rows.line_of_sums):
-            self._failing[line] += packed[own]
-        packed = np.rec.fromarrays(list(rows.slots), _PACKED_SLOTS).data
-        for line, own in rows_by_line(rows.line_of_slots):
-            self._slots[line].append(zlib.compress(packed[own], 1))
+        rows = request_rows(counted, line_of, line_of_slots=line_of)
+        # The columns are packed into one record for each interval, and each line keeps the bytes of its own records.
+        records = np.rec.fromarrays(list(rows.sums), _PACKED_SUMS).data
+        for line, rows_of_line in rows_by_line(rows.line_of_sums):
+            self._failing[line] += records[rows_of_line]
+        records = np.rec.fromarrays(list(rows.slots), _PACKED_SLOTS).data
+        for line, rows_of_line in rows_by_line(rows.line_of_slots):
+            self._slots[line].append(zlib.compress(records[rows_of_line], level=1))
 
         has_only_failures = (rows.slots.failed > 0) & (rows.slots.good == 0)
         np.add.at(self._slots_without_success, rows.line_of_slots, has_only_failures.sum(axis=1))
@@ -211,6 +220,7 @@ class PartCounts:
         return np.array(lines, np.int64)
 
     def _line_of(self, key: TotalKey) -> int:
+        """Return a key's line, which is added if it is new, or ``UNUSED`` if its counts are not wanted."""
         stored = key.part
         source = _TRAFFIC_SOURCE_OF.get((key.vantage, key.level))
         if stored is None or source is None or key.recused or key.at_node:

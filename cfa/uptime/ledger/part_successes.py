@@ -3,6 +3,10 @@
 The ledger is asked only for the intervals in which a part failed. Those do not show whether it was idle or healthy
 between them. Its sum over a day does, if that is zero. Otherwise the sum says only that a success lies *somewhere* in the
 day, and shorter times are read if that leaves room for a run. A part's counts by one source are a *line*.
+
+This matters for *lasting* runs (:mod:`cfa.uptime.requests.runs`), in which the time between two failures is downtime
+too. The ``unknown_in_…`` methods say which times are still needed. :mod:`cfa.services.run_reading` reads them, passes
+the results to the ``add_…`` methods, and asks again.
 """
 
 from collections import defaultdict
@@ -25,8 +29,12 @@ from fivenines_core.model.spans import Span, insert, intersect, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 
 ALWAYS = [(0.0, 2.0**33)]
+"""A span that covers all times. It is passed as the readable time where no excuse or unreadable time is to apply."""
 SEVERE_SHARE = 1 / 3
-"""Only the pauses between intervals with so many failures are read. Background errors would have all of a month read."""
+"""A pause is read only between intervals with at least this failed share.
+
+Otherwise, scattered errors would cause a whole month to be read interval by interval.
+"""
 
 
 class PartSuccesses:
@@ -36,10 +44,11 @@ class PartSuccesses:
         self._summed: list[Span] = []
         """The times for which the sums of all lines are known, one by one."""
         self._all_summed: list[Span] = []
+        """The same times, joined where they touch."""
         self._never: dict[int, list[Span]] = {}
         """By line, the times in which it had no success."""
         self._somewhere: dict[int, list[Span]] = defaultdict(list)
-        """By line, times with a success that were read only for some lines."""
+        """By line, the times of further sums, each of which has a success at some unknown moment."""
         self._exact: dict[int, list[Span]] = defaultdict(list)
         """By line, the times that were read interval by interval."""
 
@@ -78,7 +87,9 @@ class PartSuccesses:
         failed = failed_slots(slots, worked, ALWAYS)
         if not failed.lasting():
             return []
-        runs = [run for own in _between_successes(self._with_a_success(line), failed) for run in own.lasting()]
+        # That run took no account of the successes that only the sums show. They may leave no room for it.
+        candidates = _between_successes(self._with_a_success(line), failed)
+        runs = [run for candidate in candidates for run in candidate.lasting()]
         return _unknown(runs, requests)
 
     def unknown_in_open_run(self, line: int, requests: Requests, now: float) -> list[Span]:
@@ -120,13 +131,17 @@ class PartSuccesses:
 
 
 def _with_known_successes(requests: Requests) -> tuple[Slots, list[Span]]:
-    """Return the slots, and those of the failing intervals without slots that have a success."""
+    """Return a line's slots, and the times of the failing intervals whose five-minute counts have a success."""
     slots = requests.by_slot(requests.detailed_intervals, ALWAYS)
     return slots, spans_of(requests.sums.starts[requests.sums.good > 0])
 
 
 def _between_successes(with_success: Sequence[Span], failed: FailedSlots) -> Iterator[FailedSlots]:
-    """Yield the slots that can form a run. It may reach from one time with a success into the next, but no further."""
+    """Yield each group of failed slots that could form one run, given some times that each have a success somewhere.
+
+    Suppose that Monday and Thursday each have one. A run may begin on Monday after its success, and end on Thursday
+    before its success, but it cannot span the whole of either day. So Monday to Thursday is one group.
+    """
     ((earliest, latest),) = ALWAYS
     for (start, _), (_, end) in pairwise([(earliest, earliest), *with_success, (latest, latest)]):
         own = failed.between(start, end)

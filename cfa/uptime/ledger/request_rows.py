@@ -29,10 +29,14 @@ UNUSED = -1
 LineOf = Mapping[TotalKey, int]
 """The line of each key. A key that is missing is ``UNUSED``."""
 _INTERVALS_PER_LINE = 2**32
+"""A cell is numbered ``line * _INTERVALS_PER_LINE + interval``, so that cells sort by line and then by time."""
 
 
 class Counted(NamedTuple):
-    """The ledger's answers for some time. ``real`` has the rows of ``totals``, without what must not count."""
+    """The ledger's five-minute ``totals`` and its ``slots`` for some time.
+
+    ``real`` has the same rows as ``totals``, but its counts lack what must not count, such as fivenines' own probes.
+    """
 
     totals: Totals
     real: Totals
@@ -74,7 +78,12 @@ def successful_intervals(totals: Totals, line_of: LineOf) -> dict[int, Array]:
 
 
 def request_rows(counted: Counted, line_of: LineOf, line_of_slots: LineOf) -> RequestRows:
-    """Return the intervals that have failures or slots."""
+    """Return the intervals that have failures or slots. Each request ends up in the slots or in the sums, not in both.
+
+    ``line_of`` applies to the keys of the five-minute totals, and ``line_of_slots`` to those of the slots.
+    """
+    # List the distinct ``cells``, and find each row's index into that list. ``stored`` and ``real`` are then indexed by
+    # [good or failed, cell].
     of_totals = _cells(counted.totals, line_of)
     of_slots = _cells(counted.slots, line_of_slots)
     cells, cell_of_rows = np.unique(np.concatenate([of_totals, of_slots]), return_inverse=True)
@@ -87,13 +96,14 @@ def request_rows(counted: Counted, line_of: LineOf, line_of_slots: LineOf) -> Re
     slotted, row_of_slots = np.unique(cell_of_slots[is_wanted], return_inverse=True)
     columns = np.array([np.bincount(row_of_slots, each[is_wanted]) for each in counted.slots.counts]) / ONE_REQUEST
 
-    # What the slots hold is taken off the totals. The slots are read last, so they may have more than was stored.
+    # The "booked" columns say how many of the five-minute counts have slots, and those are taken off. The slots are
+    # read from the ledger after the totals, so they may have more than ``stored``.
     in_slots = np.minimum(stored[:, slotted], columns[[BOOKED_GOOD, BOOKED_FAILED]].round())
-    undated = real
-    undated[:, slotted] -= in_slots
+    without_slots = real
+    without_slots[:, slotted] -= in_slots
     # The slots include our own probes, and ``real`` does not. So whatever is now below zero is probes.
-    good_probes, failed_probes = (-undated[:, slotted]).clip(0)
-    good, failed = undated.clip(0)
+    good_probes, failed_probes = (-without_slots[:, slotted]).clip(0)
+    good, failed = without_slots.clip(0)
 
     lines, intervals = np.divmod(cells, _INTERVALS_PER_LINE)
     starts = intervals * float(INTERVAL_SECONDS)
@@ -103,6 +113,7 @@ def request_rows(counted: Counted, line_of: LineOf, line_of_slots: LineOf) -> Re
         failed=_less_evenly(columns[FAILED_SLOTS].T, failed_probes),
         is_late=columns[LATE_FAILED] > 0,
     )
+    # A cell keeps its remaining sums if they have failures, or if it has slots and they add successes to those.
     is_kept = (cells >= 0) & (failed > 0)
     is_kept[slotted] |= good[slotted] > 0
     return RequestRows(rows_of(IntervalSums(starts, good, failed), is_kept), lines[is_kept], slots, lines[slotted])

@@ -78,9 +78,12 @@ class Requests:
     sums: IntervalSums = NO_SUMS
     slots: Slots = NO_SLOTS
     worked: Sequence[Span] = ()
-    """The intervals in which it may have had a success. Nothing else is kept of the healthy ones."""
+    """The times of the intervals that may have had a success. Nothing else is kept of intervals without failures."""
     real_fractions: Mapping[float, float] = field(default_factory=dict)
-    """For each interval whose slots were made up from an older record, the fraction of their requests that is real."""
+    """By the start of an interval whose slots were made up, the fraction of their requests that really happened.
+
+    :mod:`cfa.uptime.older_releases` makes up slots for the outages that older releases have recorded.
+    """
 
     @classmethod
     def of_samples(cls, since: Array, until: Array, good: Array, failed: Array) -> "Requests":
@@ -153,6 +156,7 @@ class Requests:
         """Return all requests of these intervals. Those without slots are spread evenly over the ``readable`` time."""
         good, failed = np.zeros((2, len(intervals), SLOTS_PER_INTERVAL))
         is_late = np.zeros(len(intervals), bool)
+        # ``rows`` are positions in the result, and ``own`` the positions of the same intervals in this object's tables.
         rows, own = common_rows(intervals, self.slots.starts)
         good[rows] = self.slots.good[own]
         failed[rows] = self.slots.failed[own]
@@ -165,7 +169,8 @@ class Requests:
             fractions = divided(seconds, seconds.sum(axis=1, keepdims=True))
             successes = self.sums.good[own, None] * fractions
             # An interval may have slots from one collector and sums from another. Its successes then stay whole numbers,
-            # because a fraction of a success in every slot would end any run of failures.
+            # because a fraction of a success in every slot would end any run of failures. Rounding the running sum
+            # does that: 0.4, 0.4, 0.4, 0.4 becomes 0, 1, 0, 1.
             whole = np.diff(successes.cumsum(axis=1).round(), prepend=0)
             good[rows] += np.where(are_among(intervals[rows], self.slots.starts)[:, None], whole, successes)
             failed[rows] += self.sums.failed[own, None] * fractions

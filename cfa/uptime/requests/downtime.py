@@ -127,6 +127,7 @@ def spans_of(intervals: Array) -> list[Span]:
 
 
 def _unbroken(starts: Array, ends: Array) -> list[Span]:
+    """Return sorted times as spans, and join those that have no gap between them."""
     if not starts.size:
         return []
     has_gap = starts[1:] > ends[:-1]
@@ -146,6 +147,8 @@ def _amounts_in(since: Array, until: Array, amounts: Array, starts: Array, ends:
     """Return the amount in each period, if each of the ``amounts`` is spread evenly from ``since`` to ``until``."""
     if not amounts.size:
         return np.zeros(starts.shape)
+    # The running total rises linearly from each ``since`` to its ``until``, and is level in between. The amount in a
+    # period is the running total at its end, less that at its start.
     sums = np.cumsum(amounts)
     edges = np.column_stack([since, until]).ravel()
     sums_at_edges = np.column_stack([sums - amounts, sums]).ravel()

@@ -34,23 +34,27 @@ def downtimes_of(subjects: Sequence[Subject]) -> list[Downtime]:
     readable = [span for each in subjects for span in each.readable]
     if len(subjects) == 1 or not readable:
         return [downtime_of(*each) for each in subjects]
-    row = _Row(len(subjects), min(start for start, _ in readable), max(end for _, end in readable))
+    layout = _EndToEnd(len(subjects), min(start for start, _ in readable), max(end for _, end in readable))
     requests = Requests(
-        sums=row.table([each.requests.sums for each in subjects]),
-        slots=row.table([each.requests.slots for each in subjects]),
-        worked=row.spans(each.requests.worked for each in subjects),
+        sums=layout.table([each.requests.sums for each in subjects]),
+        slots=layout.table([each.requests.slots for each in subjects]),
+        worked=layout.spans(each.requests.worked for each in subjects),
     )
     shared = Shared(
-        total_outages=row.spans(each.shared.total_outages for each in subjects),
-        lost=row.downtime([each.shared.lost for each in subjects]),
+        total_outages=layout.spans(each.shared.total_outages for each in subjects),
+        lost=layout.downtime([each.shared.lost for each in subjects]),
     )
-    readable = row.spans(each.readable for each in subjects)
-    masked = row.spans(each.masked for each in subjects)
-    return row.split(downtime_of(requests, readable, masked, shared))
+    readable = layout.spans(each.readable for each in subjects)
+    masked = layout.spans(each.masked for each in subjects)
+    return layout.split(downtime_of(requests, readable, masked, shared))
 
 
-class _Row:
-    """The places of some subjects, which have no readable time before ``since`` or after ``until``."""
+class _EndToEnd:
+    """Moves each of ``count`` subjects into a time of its own. None is readable before ``since`` or after ``until``.
+
+    :meth:`spans`, :meth:`table` and :meth:`downtime` take one value for each subject, move it by that subject's shift,
+    and join the results. :meth:`split` reverses that. The last subject stays where it is, and the others lie before it.
+    """
 
     def __init__(self, count: int, since: float, until: float) -> None:
         self._since = (since // DAY_SECONDS - 1) * DAY_SECONDS
