@@ -23,7 +23,9 @@ class LedgerSource(Protocol):
     async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
         """Return the sums of the intervals that begin in ``[start, end)``.
 
-        ``kind`` is one of :data:`~fivenines_core.wire.totals.KINDS`. Raises ``FeedUnavailable``.
+        ``kind`` is one of :data:`~fivenines_core.wire.totals.KINDS`. ``parts`` lets the ledger leave out details of
+        services' parts: ``"failing"`` asks only for their intervals with a failure, and ``"summed"`` for one sum each.
+        Raises ``FeedUnavailable``.
         """
         ...
 
@@ -75,7 +77,8 @@ class CombinedLedgers:
         merged = await asyncio.to_thread(merge_totals, per_ledger)
         if not is_for_failing_parts:
             return merged
-        # A ledger leaves out a part that had no failure there, although it may have had one at another collector.
+        # Each ledger has returned a part's interval only if it has a failure there. If it failed at one collector, its
+        # successes at the others are needed too. So each ledger is asked for the failing rows that it has left out.
         failing = merged.failing()
         left_out = []
         for source, own in zip(self._sources, per_ledger, strict=True):

@@ -2,6 +2,10 @@
 
 The figures come from an ``UptimeBook``, which combines the engine's record, the maintenance windows in the journal of
 operators' actions, and the ledgers' counts and exclusions.
+
+The counts of 90 days are read once and kept. After that, only the latest intervals are read, unless older ones may have
+changed, or a new *mask* needs more detail. A mask is a time in which some failed requests do not count. If it is
+limited to some parts or hosts, their failures must be read separately for that time.
 """
 
 import logging
@@ -74,9 +78,11 @@ class LiveUptime:
         self._read: list[Span] = []
         """The times whose counts have been read, and will not change."""
         self._basis: _ReadingBasis | None = None
-        self._read_ended_at = -inf
         self._book_read_at = -inf
+        """When the latest read of counts began, by the engine's clock."""
+        self._read_ended_at = -inf
         self._looked_back_at = -inf
+        """When the latest read of counts ended, and the latest that included the last day, by the monotonic clock."""
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
 
     def book(self) -> UptimeBook:
@@ -159,7 +165,8 @@ class LiveUptime:
         evaluator = self._engine.evaluator
         states = evaluator.servers.targets.values()
         reading = {state.service for state in states if state.is_reading_past}
-        # A new source's first counts arrive a few seconds before its first state.
+        # A new source's first counts of the past arrive a few seconds before its first state. A service that has such
+        # counts and no state is therefore included, for as long as the ledger is still taking in old counts.
         unreported = evaluator.recorder.watched.read_back.keys() - {state.service for state in states}
         if self.counts_valid_until(self._engine.now()) < inf:
             reading |= unreported
@@ -189,7 +196,11 @@ class LiveUptime:
             logger.info("cannot read the ledger for the services' uptime: %s", error)
 
     def _start_of_new(self, masks: set[tuple[str, Mask]]) -> float:
-        """Return the first interval that a new mask covers, or infinity. One that has merely gone on is not new."""
+        """Return the first interval that a new mask covers, or infinity if the last read knew all of these masks.
+
+        The mask of a running window grows all the time, which does not make it new. So masks are compared only up to
+        the time after which the counts are read again anyway.
+        """
         final_until = self._book_read_at - UNSEALED_SECONDS
         known = {(service, mask.until(final_until)) for service, mask in self._masks}
         new = (mask for service, mask in masks if (service, mask.until(final_until)) not in known)
@@ -201,16 +212,36 @@ class LiveUptime:
         return any(each.ended_at > self._book_read_at - COUNTS_REFRESH_SECONDS for each in times)
 
     def _still_valid(self, book: UptimeBook, end: float, masked_from: float, *, looks_back: bool) -> list[Span]:
-        """Return the times that have been read and need no further read, if the ``_ReadingBasis`` is the same."""
+        """Return the times that have been read and need no further read, if the ``_ReadingBasis`` is the same.
+
+        ``end`` is the end of the current interval, and ``masked_from`` is the start of the earliest new mask. With
+        ``looks_back``, the last day is to be read again.
+        """
         start = book.record.since
         valid = clip(self._read, start, end - LOOK_BACK_SECONDS) if looks_back else self._read
-        # A late count changes intervals that had seemed final.
+        # A count that ends after the valid time may have begun in it, and then changes intervals that had seemed final.
+        # Those are read again, but for at most a day back.
         read_until = max((until for _, until in valid), default=start)
         for spans in book.record.watched.late.values():
             for since, until in spans:
                 if until > read_until:
                     valid = clip(valid, start, max(interval_of(since), end - LOOK_BACK_SECONDS))
         return clip(valid, start, min(masked_from, self.counts_valid_until(self._book_read_at)))
+
+    def _services_with_checks(self) -> set[str]:
+        """Return the services that have checks now, or of which the engine has recorded some in the past."""
+        services = {name for name, service in self._engine.config.inventory.services.items() if service.checks}
+        services |= self._engine.evaluator.recorder.watched.services.keys()
+        return services
+
+    def _services_with_traffic(self) -> set[str]:
+        """Return the services whose real requests are counted now, are configured to be, or were in the past."""
+        evaluator = self._engine.evaluator
+        # Requests are counted by "table", which names a service, a route, or a database table that is no service.
+        services = {service for table in evaluator.counted_tables if (service := service_of(table))}
+        services |= {name for name, service in self._engine.config.inventory.services.items() if service.part_labels}
+        services |= evaluator.recorder.watched.traffic.keys()
+        return services
 
     async def _read_counts(self, ledgers: CombinedLedgers) -> None:
         """Read the ledger's intervals that are new or may have changed.
@@ -220,14 +251,8 @@ class LiveUptime:
         """
         evaluator = self._engine.evaluator
         inventory = self._engine.config.inventory
-        # A service counts as having checks if it has some now, or if the engine has recorded some in the past.
-        with_checks = {name for name, service in inventory.services.items() if service.checks}
-        with_checks |= evaluator.recorder.watched.services.keys()
-        # Requests are counted by "table", which names a service, a route, or a database table that is no service.
-        with_counters = {service for table in evaluator.counted_tables if (service := service_of(table))}
-        with_counters |= {name for name, service in inventory.services.items() if service.part_labels}
-        with_counters |= evaluator.recorder.watched.traffic.keys()
-        basis = _ReadingBasis(self._exclusions, has_counted_services=bool(with_counters))
+        with_checks = self._services_with_checks()
+        basis = _ReadingBasis(self._exclusions, has_counted_services=bool(self._services_with_traffic()))
         # These are the past times whose requests were read afterwards from a log or Prometheus. New ones force a read.
         read_back = deepcopy(evaluator.recorder.watched.read_back)
         is_unchanged = basis == self._basis and self._shares is not None and read_back == self._shares.read_back

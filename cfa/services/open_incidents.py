@@ -66,11 +66,13 @@ def is_note(incident: Incident) -> bool:
 
 
 def _works_despite(incident: Incident, affected: AffectedService) -> bool:
+    """Return whether one service works: neither its traffic nor its checks show a failure that counts."""
     if traffic := affected.traffic:
         if traffic.has_stopped and not is_of_whole_service(traffic):
             return True
         if not traffic.lone_client:
             return False
+        # Only one small client fails, so the checks decide.
         if not affected.checks:
             return True
     is_of_one_location = "observer_zone" in affected.scope

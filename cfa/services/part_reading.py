@@ -59,7 +59,9 @@ async def add_period(
     """Add the sums and the failures of the intervals that a period touches, and return the sums in order."""
     counts.read_at = ceil(book.at)
     sums = []
-    cuts: list[int] = []  # a day on which many parts have failed is read in several pieces
+    # The sums are read first. They show on which days many parts have failed, and the failing intervals of such a day
+    # are then read in several pieces, which begin at the ``cuts``.
+    cuts: list[int] = []
     for since, until in chunks_of_parts(book.inventory, start, end):
         summed = await ledger.totals("tables", since, until, "summed")
         sums.append(counts.add_sums((since, until), summed))
@@ -82,7 +84,10 @@ async def add_volumes(volumes: Volumes, ledger: LedgerSource, book: UptimeBook, 
 async def _find_total_outages(
     counts: PartCounts, ledger: LedgerSource, book: UptimeBook, service: str, period: Span
 ) -> None:
-    """Note the runs in which enough tenants failed that had worked before. Those count for every tenant."""
+    """Note the service's *total outages*, which count for every tenant, also for an idle one.
+
+    A run of the whole service is one if at least ``WITNESSES`` tenants fail in it that had worked in the hour before.
+    """
     start, end = period
     traffic = book.traffic(service)
     for source, own in traffic.sources.items():
@@ -99,7 +104,10 @@ async def _find_total_outages(
 async def _failing_tenants(
     ledger: LedgerSource, book: UptimeBook, counted_by: tuple[str, int], runs: Sequence[Span]
 ) -> dict[Span, dict[str, Requests]]:
-    """Return the tenants that fail in each run of a service at a source. All count, whoever is reported on."""
+    """Return the tenants that fail in each run. ``counted_by`` is the service and the number of a source.
+
+    All tenants are read afresh, because the caller's counts may be limited to those of one customer.
+    """
     service, source = counted_by
     everybody = PartCounts([service], book.inventory.renames)
     for chunk in chunks_of_parts(book.inventory, runs[0][0], runs[-1][1]):
@@ -115,6 +123,7 @@ async def _failing_tenants(
 async def _had_enough_worked(
     ledger: LedgerSource, book: UptimeBook, counted_by: tuple[str, int], run: Span, failing: Mapping[str, Requests]
 ) -> bool:
+    """Return whether at least ``WITNESSES`` of the ``failing`` tenants had a success shortly before a run."""
     service, source = counted_by
     before = PartCounts([service], book.inventory.renames)
     for chunk in chunks_of_parts(book.inventory, *hour_before(run)):
@@ -124,4 +133,5 @@ async def _had_enough_worked(
         earlier = before.requests_of(service, part).get(source, Requests())
         return bool(clip(earlier.worked, *hour_before(run))) or has_worked_just_before(failing[part], run)
 
-    return len(list(islice(filter(had_worked, failing), WITNESSES))) == WITNESSES
+    witnesses = list(islice(filter(had_worked, failing), WITNESSES))  # the search stops once there are enough
+    return len(witnesses) == WITNESSES

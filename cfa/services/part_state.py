@@ -23,6 +23,7 @@ def part_state(evaluator: Evaluator, facts: ServiceFacts, part: str, *, has_requ
     fault = evaluator.traffic.fault_of_part(facts.service, part) if evaluator.traffic else None
     if fault is None and _has_stopped_alone(evaluator, facts.service, part):
         fault = "unknown"
+    # The worse of the two states counts.
     if fault and STATES.index(fault) > STATES.index(state):
         return fault
     return state

@@ -33,6 +33,8 @@ KEPT_SECONDS = 1_800.0
 
 
 class _Settled(NamedTuple):
+    """The ``counts`` up to the midnight ``until``, as they were at ``read_at`` and with the ledger's ``exclusions``."""
+
     until: float
     exclusions: list[LedgerExclusion]
     counts: PartCounts
@@ -49,8 +51,9 @@ class PublishedCounts:
         self._counts: PartCounts | None = None
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
         self._read_at = -inf
+        """When the latest read ended, by the monotonic clock."""
         self.counted_at: float | None = None
-        """The time of day until which the latest counts reach."""
+        """The Unix time up to which the latest counts reach."""
 
     async def get(self) -> PartCounts | None:
         """Start a read if one is due, and return the latest counts, or None if there are no recent ones."""
@@ -88,7 +91,7 @@ class PublishedCounts:
         book = self._uptime.book()
         until = (book.at - LOOK_BACK_SECONDS) // DAY_SECONDS * DAY_SECONDS
         if self._settled and self._uptime.counts_valid_until(self._settled.read_at) < until:
-            self._settled = None
+            self._settled = None  # old counts have arrived since
         if self._settled is None or self._settled.until != until or self._settled.exclusions != exclusions:
             settled = PartCounts({part.service for part in self._parts}, book.inventory.renames, only=self._parts)
             inside = await add_period(settled, ledger, book, book.record.since, until)

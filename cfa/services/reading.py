@@ -72,7 +72,9 @@ async def read_surroundings(
 ) -> None:
     """Add the time around a period, so that its runs of failures and its gaps are the same in any period.
 
-    The book may already have the intervals from ``known_from`` to the period's start.
+    A run or a silence that crosses the period's edge can be judged only as a whole. A few hours on each side are always
+    read, and more only where the counts so far call for it. The book may already have the intervals from ``known_from``
+    to the period's start.
     """
     services = [service for service in book.services() if book.counts_traffic(service)]
     if not services:
@@ -82,18 +84,21 @@ async def read_surroundings(
     await read_intervals(book, ledger, end, until)
     await read_intervals(book, ledger, earliest, known_from)
     since = min(earliest, known_from)
+    # From here on, ``since`` and ``until`` are the edges of the time that has been read.
 
-    # A service with a success in every interval has neither a silence nor a run that goes further.
+    # A silence is compared with the weeks around it, in which a run may also go on. A service with a success in every
+    # interval has neither.
     if not all(_has_always_worked(book, service, (earliest, until)) for service in services):
-        earliest, compared_until = compared_time((start, end), book.at)
-        await read_intervals(book, ledger, earliest, since)
+        compared_from, compared_until = compared_time((start, end), book.at)
+        await read_intervals(book, ledger, compared_from, since)
         await read_intervals(book, ledger, until, compared_until)
-        since = min(earliest, since)
+        since = min(compared_from, since)
         until = max(until, compared_until)
     if any(_may_have_open_run(book, service, (end, until)) for service in services):
         await read_intervals(book, ledger, *whole_intervals(until, min(end + REACH_SECONDS, book.at)))
 
-    # Whether a run is a total outage depends on the hour before it, however long ago that was.
+    # A run is a *total outage*, which counts for every tenant, if enough of them worked in the hour before it. So go
+    # back until that hour has been read, however long ago the run began.
     while any(_has_run_through(book, service, since + MINUTES.max_silence_seconds, start) for service in services):
         twice_as_far = since - (start - since)
         await read_intervals(book, ledger, twice_as_far, since)
@@ -109,7 +114,7 @@ def _has_always_worked(book: UptimeBook, service: str, span: Span) -> bool:
     finished = clip([span], watched[0][0], interval_of(watched[-1][1]))
     by_source = [source.requests.worked for source in traffic.sources.values()]
     if not by_source:
-        return not finished
+        return not finished  # it has no counts at all, so any finished interval lacks a success
     return not any(subtract(finished, worked) for worked in by_source)
 
 

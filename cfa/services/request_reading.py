@@ -20,12 +20,13 @@ from fivenines_core.wire.totals import Totals, merge_totals
 
 async def add_requests(book: UptimeBook, ledger: LedgerSource, tables: Totals, start: int, end: int) -> None:
     """Add the services' requests to the book, given the totals by service (``tables``) of a time."""
-    if not book.shares.has_failed_requests(tables):
+    if not book.shares.has_failed_requests(tables):  # the further reads below are made only for failures
         book.shares.add_requests(Counted.without_slots(tables))
         return
     for since, until in split(start, end, chunk_seconds(book.inventory, "checks")):
         totals = tables.take((since <= tables.start) & (tables.start < until))
         if has_own_probes(totals, book.inventory):
+            # Servers count our probes as requests. Only the larger totals by check say how many to take off each route.
             totals = await ledger.totals("checks", since, until, "large")
         slots = await ledger.totals("slots", since, until, "large")
         book.shares.add_requests(Counted(totals, _real_requests(book, totals), slots))
@@ -68,7 +69,10 @@ async def read_all_requests(book: UptimeBook, ledger: LedgerSource, start: int, 
 
 
 def _with_probes(failing: Totals, by_check: Totals) -> Totals:
-    """Add the canaries' rows. All keys of ``by_check`` are kept, as they show which probed routes the servers count."""
+    """Return the ``failing`` rows together with the canaries' rows of ``by_check``, so that probes can be taken off.
+
+    All keys of ``by_check`` are kept, even without a row, because they show which probed routes the servers count.
+    """
     is_of_canary = np.array([key.vantage is Vantage.CANARY for key in by_check.keys], np.bool_)
     return merge_totals([replace(failing, kind="checks"), by_check.take(is_of_canary[by_check.key])])
 
@@ -80,7 +84,8 @@ def _real_requests(book: UptimeBook, totals: Totals) -> Totals:
     if book.exclusions or not any(key.excluded for key in totals.keys):
         return totals
 
-    # History files flag the excluded counts, but lack the exclusions that would mask them.
+    # Excluded failures are usually left in, and the book's exclusions apply to them later. History files flag those
+    # counts but lack the exclusions, so the flagged failures are turned into successes here.
     is_flagged = np.array([key.excluded for key in totals.keys])[totals.key]
     counts = totals.counts.copy()
     for outcome in BAD:

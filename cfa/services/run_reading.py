@@ -2,6 +2,8 @@
 
 That is how a run goes on beyond the period, and whether a part was idle or healthy between two failures. Both are read
 coarsely first, and only where they can change a figure. A part's counts by one source are a *line*.
+
+Both matter for *lasting* runs (:mod:`cfa.uptime.requests.runs`), in which the time between failures is downtime too.
 """
 
 import asyncio
@@ -26,7 +28,10 @@ Unknown = dict[int, list[Span]]
 
 
 class RunReader:
-    """Completes the ``counts`` of a period, whose sums are ``inside``. Its edges are whole intervals."""
+    """Adds to the ``counts`` of a period what is needed from before and after it.
+
+    ``inside`` holds the lines' sums for each chunk of the period, in order. The period's edges are whole intervals.
+    """
 
     def __init__(self, counts: PartCounts, ledger: LedgerSource, book: UptimeBook, inside: Sequence[Summed]) -> None:
         self._counts = counts
@@ -58,9 +63,15 @@ class RunReader:
         await _read_successes(self._counts, self._ledger, walk.unsettled_lines(), unknown_of)
 
     async def _walk(self, inside: Sequence[Summed], margin: Sequence[Span], further: Sequence[Span]) -> EdgeWalk:
-        """Go outwards through these times. The failing intervals of the ``margin`` have been read for all lines."""
+        """Read sums outwards from one edge until no run can go further, then the failures of the runs that cross it.
+
+        All three lists begin at that edge. ``margin`` holds the chunks next to the period, whose failing intervals have
+        already been read for all lines, and ``further`` holds the chunks beyond those.
+        """
         counts = self._counts
-        # A run ends with a failure, so none can bridge a period that reaches to the present.
+        # A line without requests in the period was down in it if a run has failures on both sides. The silence between
+        # them is limited, so they are looked for only that far out. If the period reaches to the present, there is no
+        # later failure, and no such run.
         seconds_for_idle_lines: float = 0
         if self._end < self._book.at:
             seconds_for_idle_lines = DAYS.max_silence_seconds - (self._end - self._start)
@@ -106,11 +117,12 @@ async def _read_successes(
             summed = counts.by_line(span, await ledger.totals("tables", *span, "summed"))
             for line in own:
                 counts.successes.add_sum(line, span, has_success=bool(summed.good[line]))
-        unknown = await _unknown(unknown, unknown_of)
+        unknown = await _unknown(unknown.keys(), unknown_of)
     await _read_intervals(counts, ledger, unknown)
 
 
 async def _read_intervals(counts: PartCounts, ledger: LedgerSource, unknown: Unknown) -> None:
+    """Read the ``unknown`` times interval by interval. Times that are close together are read in one go."""
     together: list[Span] = []
     for span in union(span for times in unknown.values() for span in times):
         insert(together, *span, max_gap=DETAILED_CHUNK_SECONDS / 4)
@@ -120,6 +132,7 @@ async def _read_intervals(counts: PartCounts, ledger: LedgerSource, unknown: Unk
 
 
 async def _unknown(lines: Iterable[int], unknown_of: Callable[[int], list[Span]]) -> Unknown:
+    """Return the times that ``unknown_of`` gives for each line, without the lines that have none."""
     unknown = {}
     for line in lines:
         if times := unknown_of(line):

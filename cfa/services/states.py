@@ -68,6 +68,7 @@ class ServiceStates:
         self._names = list(catalogue.numbers)
         self._configured_count = len(evaluator.config.listed_services)  # that list is built anew for each use
         self._checked = catalogue.checked - counts.only_counted
+        """The services that have had results of checks, except those that now have only their traffic."""
         # ``counts.shown`` holds a service's probes if it has any, and else its requests.
         self._has_counts: list[bool] = counts.shown[LONGEST].any(axis=1).tolist()
         self._recent_good_requests: list[int] = counts.requests[SHORTEST, :, GOOD].tolist()
@@ -105,7 +106,10 @@ class ServiceStates:
         return {number for number in candidates if alerts.is_passing(self._names[number], self._at)}
 
     def facts_of(self, number: int) -> ServiceFacts:
-        """Return what a service's state rests on. For a plainly healthy service, this may be newer than its state."""
+        """Return what a service's state rests on.
+
+        A plainly healthy service's facts are gathered only at this call, so they may be newer than its state.
+        """
         if number not in self._facts:
             self._facts[number] = self._gather_facts(number)
         return self._facts[number]
@@ -307,7 +311,11 @@ class _Windows:
 
 
 def _stopped_since(evaluator: Evaluator, service: str, incidents: Iterable[OpenIncident]) -> float | None:
-    """Return since when a whole service's good requests have been missing. None if it is known to be down."""
+    """Return since when a whole service's good requests have been missing, or None if they are not.
+
+    A stop only says that the service's state is unknown. So the result is also None if the service is known to be down,
+    because it fails in another paging incident, or an alert of its checks has fired with the severity of a page.
+    """
     since = None
     for each in incidents:
         affected = each.incident.affected_service(service)

@@ -52,12 +52,14 @@ def _was_idle(evaluator: Evaluator, service: str) -> bool:
         return False
     sources = _writers_by_source(evaluator, service).values()
     writers = [writer for source in sources for writer in source.by_name.values()]
-    # If fivenines was away, nobody knows what happened between the last reading and the first that failed.
+    # This is how long each unreadable writer is known to have been readable. If fivenines was away, nobody knows what
+    # happened between the last reading and the first that failed, so it ends at most a tick after the last reading.
     read_until = [min(each.unread_since, each.heard_at + TICK_SECONDS) for each in writers if each.unread_since]
     if not read_until:
         return False
+    # The service is known to have been quiet only since its last request, and only while it was read without a gap.
     quiet_since = max(*(each.counted_until for each in writers), *(source.read_since for source in sources))
-    if any(each.is_instance for each in writers):
+    if any(each.is_instance for each in writers):  # a process behind a Prometheus
         quiet_since += PROMETHEUS_LOOKBACK_SECONDS
     return min(read_until) - quiet_since >= thresholds.IDLE_SECONDS
 

@@ -41,7 +41,9 @@ class ActionRows:
     def _delete_actions_before(self, cutoff: float) -> None:
         """Delete old actions, except those that created a notice or a repeating window still in force at ``cutoff``."""
         expired = []
-        lasting: dict[str, list[int]] = {}  # a team's window has a further action for each revision
+        # By the id of a notice or a repeating window, the numbers of the actions that created and revised it. They
+        # expire only once an action that ends it is old enough too.
+        lasting: dict[str, list[int]] = {}
         for row in self._db.execute("SELECT * FROM actions WHERE at < ? ORDER BY number", (cutoff,)).fetchall():
             recorded = _decode_action(row)
             action = recorded.action

@@ -263,6 +263,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         )
 
     def _save_snapshot(self, snapshot: Snapshot) -> None:
+        # The column ``notices`` is no longer used, but must not be NULL. It gets an empty blob.
         self._db.execute(
             "INSERT INTO snapshots (cursor, received_at, judgement, notices, answered) VALUES (?, ?, ?, x'', ?)",
             (
@@ -286,7 +287,10 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         return 0.0 if row is None else float(row[0])
 
     def mark_restored(self, now: float) -> None:
-        """Record that this database came from a backup. End all sessions and links: users may have left since."""
+        """Record that this database came from a backup. End all sessions and links: users may have left since.
+
+        The key ``restore_unseen`` stays set until a commit says that it ``has_seen_restore``.
+        """
         self._end_all_access()
         self._db.executemany("INSERT OR REPLACE INTO meta VALUES (?, ?)", [("restored_at", now), ("restore_unseen", 1)])
 

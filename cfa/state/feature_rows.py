@@ -105,6 +105,7 @@ class FeatureRows:
         action_ticks = self._db.execute(
             "SELECT number, at FROM tables_placed WHERE number > ? ORDER BY number", (number,)
         )
+        # The causes begin with the last row at or before ``at``, which was still in force at the checkpoint.
         causes = self._db.execute(
             "SELECT at, body FROM tables_causes WHERE at >= (SELECT COALESCE(MAX(at), 0) FROM tables_causes WHERE at <= ?) "
             "ORDER BY at",
@@ -112,7 +113,7 @@ class FeatureRows:
         )
         last_tick_row = self._db.execute("SELECT value FROM meta WHERE key = 'tables_at'").fetchone()
         return TableInputs(
-            placed=tuple((n, after) for n, after in action_ticks),
+            placed=tuple((action_number, tick) for action_number, tick in action_ticks),
             causes=tuple((tick, msgspec.json.decode(body, type=tuple[PossibleCause, ...])) for tick, body in causes),
             reached=0.0 if last_tick_row is None else float(last_tick_row[0]),
         )

@@ -60,7 +60,12 @@ def complete_older(notification: Notification) -> Notification:
 
 
 def _with_entries(notification: Notification) -> Notification:
-    """Return a notification whose open alerts are under the key and the labels that its release has sent."""
+    """Fill in the fields that releases up to 0.2.0 lacked, from the keys and the labels that those releases sent.
+
+    Each alert that is open in the pager gets one of its ``entries``, which names its key. ``ended`` has the entry that
+    this notification closes, if it is an end. ``latest_page`` is the number of the latest key that was used for a page,
+    and those releases had only one.
+    """
     told = []
     for each in notification.told:
         suffix = TICKET_SUFFIX if each.stage == "ticket" else FIRST_PAGE_SUFFIX

@@ -64,7 +64,11 @@ def _from_incidents(database: sqlite3.Connection) -> Iterator[RecordedOutage]:
 
 
 def _total_outages(incident: Incident, last_at: float) -> Iterator[RecordedOutage]:
-    """Yield each service's first outage if it was total. Other shares, and the healthy times of a return, are unknown."""
+    """Yield the first outage of each service in an incident of release 0.1.0, if all of the service was down.
+
+    The incident does not say what share failed in a partial outage, nor when a flapping service was healthy, so those
+    are left out. ``last_at`` is when the engine received its latest result.
+    """
     episode = incident.episodes[0]
     reason = incident.timeline[0].reason if incident.timeline else incident.reason
     if reason not in ("down", BLIP, LEARNED_LATE) or episode.closed_reason == CENTRE_CUT_OFF:
@@ -72,7 +76,7 @@ def _total_outages(incident: Incident, last_at: float) -> Iterator[RecordedOutag
     for affected in episode.affected:
         # Any other key, such as a zone, means that only some of the service's addresses have failed.
         if affected.since is not None and affected.scope.keys() <= {"service", "endpoint"}:
-            if affected.earlier:
+            if affected.earlier:  # the service has failed several times in this incident
                 start, end = affected.earlier[0]
             else:
                 start = affected.since

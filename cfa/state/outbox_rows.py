@@ -4,6 +4,9 @@ A ``trigger`` notification starts a page; ``update`` and ``resolve`` follow it. 
 
 ``notify`` is a notification's kind, and ``n`` numbers those of one kind for one incident and destination. Incidents
 whose id begins with ``t-`` are fire drills. In queries, 9e18 stands for the closing time of an incident that is open.
+
+Several queries select ``MAX(number)`` beside plain columns. SQLite then takes those columns from the row that has the
+maximum, which is the latest one of its group (https://www.sqlite.org/lang_select.html#bareagg).
 """
 
 import sqlite3
@@ -103,8 +106,9 @@ class OutboxRows:
         )
         counts: dict[str, Counter[str]] = {}
         for destination, kind, n in rows:
-            highest = counts.setdefault(destination, Counter(dict.fromkeys(get_args(NotificationKind), lowest)))
-            highest |= Counter({kind: n})  # ``|`` keeps the higher number
+            if destination not in counts:
+                counts[destination] = Counter(dict.fromkeys(get_args(NotificationKind), lowest))
+            counts[destination] |= Counter({kind: n})  # ``|`` keeps the higher number
         return counts
 
     def waiting(self, destination: str, limit: int = 200) -> list[PendingNotification]:
@@ -175,10 +179,10 @@ class OutboxRows:
         )
 
     def last_delivered(self, destination: str, since: float) -> list[tuple[float, Notification]]:
-        """Return the last notification delivered to ``destination`` about each incident, unless it ended by ``since``.
+        """Return the last notification delivered to ``destination`` about each incident, with its delivery time.
 
-        The items are pairs of delivery time and notification. One is left out if its address has since been notified
-        under another name, as after a reload.
+        A notification that ends its incident is included if it dates from ``since`` or later, and any other while its
+        incident is open. One is left out if its address has later been notified under another name, as after a reload.
         """
         # ``INDEXED BY`` and ``CROSS JOIN`` make SQLite begin with the few recent incidents, and not with the outbox.
         rows = self._db.execute(
@@ -191,13 +195,13 @@ class OutboxRows:
         latest = []
         for body, number, closed_at, delivered_at in rows.fetchall():
             notification = decode_notification(body)
-            # An all-clear matters for a while after it was sent, and any other message while its incident is open.
             is_current = notification.at >= since if notification.is_end else closed_at is None
             if is_current and not self._is_superseded(notification, number):
                 latest.append((delivered_at, notification))
         return latest
 
     def _is_superseded(self, notification: Notification, number: int) -> bool:
+        """Return whether a later row about the same incident has the same address, but another destination's name."""
         later = self._db.execute(
             "SELECT 1 FROM outbox WHERE incident = ? AND number > ? AND destination != ? "
             "AND json_extract(CAST(body AS TEXT), '$.address') = ?",
