@@ -87,6 +87,7 @@ class RecentAttempts:
         self._rows: Rows = np.zeros(4096, ROW)
         self._start = self._end = 0
         self.sequence = self.failed_sequence = 0
+        """The sequence numbers of the latest row, and of the latest row with a failure."""
         self.failures: list[FailedAttempt] = []
 
     def add(

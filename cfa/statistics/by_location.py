@@ -23,7 +23,9 @@ def figures_by_location(
 
     ``service`` is None if the counts are those of all services. ``slow_ms`` is its latency limit.
     """
-    assigned, bounds, rows = _assigned(inventory, service, counts), latency_bounds(slow_ms), []
+    assigned = _assigned(inventory, service, counts)
+    bounds = latency_bounds(slow_ms)
+    rows = []
     for location in {*inventory.locations, *counts}:
         own = counts.get(location, np.zeros(WIDTH, np.int64))
         good, bad = own[:2].tolist()

@@ -215,8 +215,10 @@ def significant_mask(log_e: Floats) -> NDArray[np.bool_]:
     significant = log_e >= 0
     weak = np.flatnonzero(~significant)
     order = weak[np.argsort(-log_e[weak], kind="stable")]
-    first = len(log_e) - len(weak) + 1
-    enough = np.flatnonzero(log_e[order] + np.log(np.arange(first, first + len(order))) >= 0)
+    # The weak rows are ranked from the highest e-value down, after the significant ones. The row with rank k has enough
+    # if its e-value times k is at least 1. The last such row and all before it are significant.
+    first_rank = len(log_e) - len(weak) + 1
+    enough = np.flatnonzero(log_e[order] + np.log(np.arange(first_rank, first_rank + len(order))) >= 0)
     if len(enough):
         significant[order[: int(enough[-1]) + 1]] = True
     return significant
@@ -225,6 +227,10 @@ def significant_mask(log_e: Floats) -> NDArray[np.bool_]:
 def _apply_failures(
     r: Floats, last_failed: NDArray[np.bool_], n: Counts, factors: LikelihoodFactors, levels: NDArray[np.uint16]
 ) -> tuple[Floats, NDArray[np.bool_]]:
+    """Return the states ``r`` and the flags ``last_failed`` after each row has had ``n`` failures in a row.
+
+    ``levels`` selects each row's ``factors``. The first failure has a factor of its own if it follows a success.
+    """
     has_failures = n > 0
     if not has_failures.any():
         return r, last_failed
@@ -238,6 +244,7 @@ def _apply_failures(
 def _apply_successes(
     r: Floats, last_failed: NDArray[np.bool_], n: Counts, factors: LikelihoodFactors, levels: NDArray[np.uint16]
 ) -> tuple[Floats, NDArray[np.bool_]]:
+    """Like :func:`_apply_failures`, for ``n`` successes. The first has a factor of its own if it follows a failure."""
     has_successes = n > 0
     if not has_successes.any():
         return r, last_failed

@@ -10,4 +10,7 @@ PAUSES_VANISHED = 5
 """With sparse traffic, the time without requests must also be this many times the average gap between requests."""
 MIN_CONFIRMING_FAILURES = 3
 MIN_CONFIRMING_FRACTION = 0.25
-"""The other vantage sees a failure too if it counts that many failures, at this fraction of the failure ratio or more."""
+"""Servers confirm a failure that clients see, or the reverse, if they count ``MIN_CONFIRMING_FAILURES`` failures too.
+
+Their failure ratio must also be at least ``MIN_CONFIRMING_FRACTION`` of that of the failure.
+"""

@@ -103,16 +103,21 @@ def nodes_of(path: AttemptPath, region: str, via: Mapping[str, str]) -> list[Nod
         nodes += [("zone_service", (zone, service)) for zone in zones]
     if path.table != service:
         nodes.append(("table", (path.table,)))
-    for endpoint in dict.fromkeys(filter(None, (path.endpoint, via.get(path.endpoint or "")))):
+    reached_via = via.get(path.endpoint or "")
+    for endpoint in dict.fromkeys(filter(None, (path.endpoint, reached_via))):  # those that are known, each once
         nodes.append(("endpoint", (endpoint,)))
         nodes += [("zone_endpoint", (zone, endpoint)) for zone in zones]
     if path.partition:
         nodes.append(("partition", (path.table, path.partition)))
-    nodes += [("router", (path.router,))] if path.router else []
-    nodes += [("node", (path.node,))] if path.node else []
+    if path.router:
+        nodes.append(("router", (path.router,)))
+    if path.node:
+        nodes.append(("node", (path.node,)))
     # The kind "path" is the network between a router's zone and a storage node, and not an ``AttemptPath``.
-    nodes += [("path", (path.router_zone, path.node))] if path.router_zone and path.node else []
-    nodes += [("version", (path.version,))] if path.version else []
+    if path.router_zone and path.node:
+        nodes.append(("path", (path.router_zone, path.node)))
+    if path.version:
+        nodes.append(("version", (path.version,)))
     return [*nodes, ("observer", (path.host,)), ("observer_zone", (path.observer_zone,))]
 
 

@@ -9,10 +9,13 @@ def current_cells(cells: list[dict[str, Any]], config: CfaConfig) -> list[dict[s
     """Leave out removed checks and endpoints, and the locations that their ``from`` no longer names."""
     inventory = config.inventory
     checks = (check for service in inventory.services.values() for check in service.checks.values())
-    chosen = {**inventory.endpoints, **{check.id: check.locations for check in checks if check.locations}}
-    return [
-        cell
-        for cell in cells
-        if f"endpoint={cell['endpoint']}" not in config.removed
-        and (not (locations := chosen.get(cell["endpoint"])) or cell["zone"] in locations)
-    ]
+    # A cell's ``endpoint`` is an endpoint's name or a check's id. One without chosen locations is probed from all.
+    chosen_locations = {**inventory.endpoints, **{check.id: check.locations for check in checks if check.locations}}
+    current = []
+    for cell in cells:
+        if f"endpoint={cell['endpoint']}" in config.removed:
+            continue
+        locations = chosen_locations.get(cell["endpoint"])
+        if not locations or cell["zone"] in locations:
+            current.append(cell)
+    return current

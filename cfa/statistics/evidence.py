@@ -66,6 +66,7 @@ def shared_threshold(log_evidence: Floats, log_threshold: float) -> float:
     meets its objective therefore still alarms at most once in A updates. While k scopes really fail, the guarantee
     bounds the *fraction* of reports that are false.
     """
+    # Only scopes with at least A / (number of all scopes) can be among the k. The k-th highest of them needs A / k.
     high = log_evidence[log_evidence >= log_threshold - log(max(1, log_evidence.size))]
     descending = np.sort(high)[::-1]
     passed = np.nonzero(descending >= log_threshold - np.log(np.arange(1, descending.size + 1)))[0]
@@ -207,26 +208,26 @@ class SequentialTest:
         failed = _by_row(self._failed)[:, host]
         after_failure = failed.take(rows)[:, None]
         n = flat.take(rows).astype(np.float64)[:, None]
-        good = self._success_factor.take(nodes, axis=0)
+        q = self._success_factor.take(nodes, axis=0)
         # The first success after a failure has a factor of its own. The ``left`` others have the usual one.
         if after_failure.any():
             first_factor = self._success_after_failure_factor.take(nodes, axis=0)
             after_first = np.where(after_failure, (1 + before) * first_factor, before)
             left = n - after_failure
-            states[rows] = np.where(left > 0, _repeat_update(after_first, good, left), after_first)
+            states[rows] = np.where(left > 0, _repeat_update(after_first, q, left), after_first)
             failed[rows] = False
         else:
-            states[rows] = _repeat_update(before, good, n)
+            states[rows] = _repeat_update(before, q, n)
         path = _by_row(self._path).take(rows, axis=0)
         if not path.any():  # steady state: no CUSUM path can fall and no success is late
             return
         if requested_at is not None and (late := self._late_mask(rows, path, n, requested_at)).any():
             # A late success happened before the failures began. It should therefore shrink only the part of the score
             # that had built up before them. With q as the success factor, that part is estimated as q/(1 − q), which
-            # accounts for a fraction q of the score.
-            states[rows] = np.where(late, before * (1 - good + good ** (n + 1)), states[rows])
+            # accounts for a fraction q of the score. So the fraction 1 − q stays, and the fraction q shrinks by qⁿ.
+            states[rows] = np.where(late, before * (1 - q + q ** (n + 1)), states[rows])
             n = np.where(late, 0, n)
-        self._update_cusum(rows, n * np.log(good), bad=0, good=n, at=at if np.ndim(at) == 0 else at.ravel().take(rows))
+        self._update_cusum(rows, n * np.log(q), bad=0, good=n, at=at if np.ndim(at) == 0 else at.ravel().take(rows))
 
     def _late_mask(self, rows: Any, path: Floats, n: Floats, requested_at: float) -> NDArray[np.bool_]:
         """Return a mask of the alternatives for which these ``n`` successes are assumed to precede the failures.
@@ -237,7 +238,11 @@ class SequentialTest:
         return np.asarray(began & (path > 0) & (self._pk.take(rows // 2, axis=0) >= self.c) & (n <= MAX_LATE_SUCCESSES))
 
     def _update_cusum(self, rows: Any, rise: Floats, *, bad: int, good: Any, at: Any) -> None:
-        """Advance the CUSUM paths. A path that falls to 0 restarts, because any change must be later than ``at``."""
+        """Add ``rise``, the log likelihood ratio of ``bad`` failures and ``good`` successes, to the CUSUM paths.
+
+        A path that leaves 0 notes ``at`` as the start of the failures. One that falls to 0 forgets its start and its
+        counts, because any change must then be later than ``at``.
+        """
         paths, dates = _by_row(self._path), _by_row(self._since)
         path, since = paths.take(rows, axis=0), dates.take(rows, axis=0)
         np.copyto(since[:, :, _BEGAN_AT], np.asarray(at, np.float64).reshape(-1, 1), where=path <= 0)

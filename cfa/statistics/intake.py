@@ -129,8 +129,8 @@ class CanaryStatistics:
         """Mark counts that were excluded in the ledger as excluded in the windows too; negative counts undo that."""
         groups = [group for reading in readings for group in self._split_reading(reading)]
         self.reserve()
-        for start in sorted({int(p.at) for p in groups}):
-            self.windows.exclude(start, self._counts_by_node([p for p in groups if int(p.at) == start]))
+        for start in sorted({int(group.at) for group in groups}):
+            self.windows.exclude(start, self._counts_by_node([group for group in groups if int(group.at) == start]))
 
     def _split_reading(self, reading: Reading) -> list[AttemptGroup]:
         """Split a reading into one group per individually reported failure, on its own path, and one for the rest."""
@@ -207,6 +207,8 @@ class CanaryStatistics:
         if len(self.cube.nodes) <= MAX_DENSE_NODES:
             self.windows.add(at, self._counts_by_node(groups))
             return
+        # With many scopes, only those that the groups belong to get a row. ``members`` lists each group's scopes, and
+        # ``rows`` has their positions in ``nodes``.
         members = self.cube.membership.take([group.path_index for group in groups], axis=0)
         nodes = np.unique(members[members != NO_NODE]).astype(np.intp)
         rows = np.where(members == NO_NODE, NO_NODE, np.searchsorted(nodes, members))
@@ -218,10 +220,13 @@ class CanaryStatistics:
         return self._sum_into_rows(groups, members, len(self.cube.nodes))
 
     def _sum_into_rows(self, groups: list[AttemptGroup], rows: NDArray[Any], size: int) -> Counts:
-        """Add each group to its ``rows`` of a new array that is indexed by row, side and kind."""
+        """Return an array of ``size`` rows, indexed by row, side and kind, to which each group's counts are added.
+
+        ``rows[n]`` lists the rows that group ``n`` is added to, one for each scope, padded with ``NO_NODE`` (-1).
+        """
         counts = np.zeros((size + 1, 2, KINDS), np.int64)
         path_indices, *by_kind = zip(*[(p.path_index, p.good, p.bad, p.excluded) for p in groups], strict=True)
-        # ``rows`` lists all scopes of each group. With rows and sides as one axis, row 3 has its reads at 6, writes at 7.
+        # With rows and sides as one axis, row 3 has its reads at 6, writes at 7.
         flat_indices = (2 * rows + self.cube.side.take(path_indices)[:, None]).ravel()
         for kind, values in enumerate(by_kind):
             if any(values):  # add.at is fast only in one dimension
@@ -229,6 +234,7 @@ class CanaryStatistics:
         return counts[:-1]  # the last row collected the NO_NODE padding
 
     def _update_matrix(self, entry: FeedEntry, readings: list[Reading], *, trusted: bool) -> None:
+        # The matrix takes its counts as (good, bad, excluded, unobserved).
         for reading in (each for each in readings if trusted or is_check(each.series.operation)):
             series = reading.series
             cell = self._matrix_cell(series.zone, series.endpoint, str(series.operation), series.connection)
@@ -264,7 +270,8 @@ class CanaryStatistics:
     def _count_successes(self, groups: list[AttemptGroup], host_index: int, at: float, *, dated: bool = False) -> int:
         """Add successes to the evidence of every scope they belong to, and return the number of updates.
 
-        ``dated`` means that each group's ``at`` is the time of the request rather than of its arrival.
+        ``at`` is when they arrived. ``dated`` means that each group's own ``at`` is the time of its requests, as it is
+        for new results. When the evidence is rebuilt, it is the time of arrival instead.
         """
         if not groups:
             return 0
@@ -296,12 +303,12 @@ class CanaryStatistics:
         """Rebuild the evidence from the last minute's trusted rows after the set of trusted hosts has changed."""
         self.evidence.reset(np.zeros(self.evidence.size, np.bool_))
         hosts = [self.cube.paths[path_index].host for path_index in rows["place"].tolist()]
-        groups = sorted({(int(r), h) for r, h in zip(rows["received"].tolist(), hosts, strict=True)})
+        # The rows are replayed second by second in their order of arrival, and within a second host by host.
+        arrivals = {(int(received), host) for received, host in zip(rows["received"].tolist(), hosts, strict=True)}
         row_hosts = np.array(hosts)
-        for second, host in groups:
-            self._add_host_evidence(
-                rows.compress((rows["received"].astype(np.int64) == second) & (row_hosts == host)), host
-            )
+        for second, host in sorted(arrivals):
+            is_of_arrival = (rows["received"].astype(np.int64) == second) & (row_hosts == host)
+            self._add_host_evidence(rows.compress(is_of_arrival), host)
 
     def _add_host_evidence(self, rows: Rows, host: str) -> None:
         host_index = self.evidence.host_index(host)

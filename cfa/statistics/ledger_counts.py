@@ -28,13 +28,19 @@ class LedgerCounts:
     def __init__(self, statistics: CanaryStatistics) -> None:
         self._statistics = statistics
         self._paths: dict[tuple[str | None, ...], int] = {}
+        """By zone, endpoint, operation and table, the index of the first path that has them."""
         self._indexed = 0
+        """The number of the cube's paths that have been entered in ``_paths``."""
 
     def unknown_starts(self, totals: Totals) -> list[int]:
-        """Return intervals whose series :meth:`add_paths` needs, because the engine has never seen their probes."""
+        """Return the start of one interval for each key of ``totals`` whose probes the engine has never seen.
+
+        Such a key has no path yet. The caller reads the series of these intervals and passes them to :meth:`add_paths`.
+        """
         is_unknown = np.array([_is_usable(key) and self._path_of(key) is None for key in totals.keys], np.bool_)
-        numbers, first_rows = np.unique(totals.key, return_index=True)
-        return sorted(set(totals.start[first_rows[is_unknown[numbers]]].tolist()))
+        key_numbers, first_row_of_keys = np.unique(totals.key, return_index=True)
+        rows = first_row_of_keys[is_unknown[key_numbers]]
+        return sorted(set(totals.start[rows].tolist()))
 
     def add_paths(self, all_series: Iterable[Series]) -> None:
         """Create the scopes of these series."""
@@ -54,7 +60,8 @@ class LedgerCounts:
         by_kind[is_excluded] = by_kind[is_excluded].sum(axis=1, keepdims=True) * (np.arange(KINDS) == EXCLUDED)
         paths = [self._path_of(key) if _is_usable(key) else None for key in totals.keys]
         path_of_row = np.array([-1 if path is None else path for path in paths], np.intp)[totals.key]
-        is_restorable = np.array([kind in SCOPES for kind, _ in cube.nodes] + [False])  # the last is for the padding
+        # This is indexed by scope. A path's list of scopes is padded with -1, which selects the extra False at the end.
+        is_restorable = np.array([kind in SCOPES for kind, _ in cube.nodes] + [False])
         # The first ring is skipped, because its buckets are shorter than the ledger's intervals.
         for ring, resolution in enumerate(RESOLUTIONS[1:], start=1):
             buckets = totals.start // resolution.seconds

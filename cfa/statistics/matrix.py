@@ -102,15 +102,19 @@ class StatusMatrix:
 
     def _record_zone_activity(self, zone: str, at: float) -> None:
         last, since = self._zone_activity.get(zone, (at, at))
-        self._zone_activity[zone] = (max(last, at), at if at - last > RETURN_SECONDS else since)
+        if at - last > RETURN_SECONDS:  # the zone was absent, and has just returned
+            since = at
+        self._zone_activity[zone] = (max(last, at), since)
 
     def _due_in(self, index: int, at: float) -> float:
         """Return the seconds left for a rarely probed cell to report, or 0 if it is overdue or its zone is silent."""
         zone, _, operation, _ = self.cells[index]
-        cadence, (last, since) = self._rare_operations.get(operation), self._zone_activity.get(zone, (0.0, 0.0))
-        if cadence is None or at - last > RETURN_SECONDS:
+        cadence = self._rare_operations.get(operation)
+        zone_reported_at, zone_returned_at = self._zone_activity.get(zone, (0.0, 0.0))
+        if cadence is None or at - zone_reported_at > RETURN_SECONDS:
             return 0.0
-        return max(0.0, max(since, self.last_at[index] or 0.0) + 2 * cadence + GRACE_SECONDS - at)
+        waiting_since = max(zone_returned_at, self.last_at[index] or 0.0)
+        return max(0.0, waiting_since + 2 * cadence + GRACE_SECONDS - at)
 
     @property
     def responding_cells(self) -> int:
@@ -127,6 +131,7 @@ class StatusMatrix:
 
     def _sum_minute(self, last: int, cells: list[int]) -> NDArray[np.int64]:
         """Return the counts and latency buckets of each of ``cells`` in the minute that ends with the second ``last``."""
+        # ``positions`` maps a cell's index, the first value of a row, to its row in the result, or else to -1.
         positions = np.full(len(self.cells), -1)
         positions[cells] = np.arange(len(cells))
         sums = np.zeros((len(cells), ROW_WIDTH - 1), np.int64)

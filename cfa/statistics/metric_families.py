@@ -11,8 +11,10 @@ Values = Mapping[Any, float | None] | float | None
 
 
 def _build_family(kind: str, name: str, text: str, values: Values, *labels: str) -> Metric:
-    family, sample = Metric(name, text, kind), f"{name}_total" if kind == "counter" else name
-    for key, value in values.items() if isinstance(values, Mapping) else [((), values)]:
+    family = Metric(name, text, kind)
+    sample = f"{name}_total" if kind == "counter" else name
+    values_by_key = values if isinstance(values, Mapping) else {(): values}  # a single value has no labels
+    for key, value in values_by_key.items():
         if value is not None:
             label_values = key if isinstance(key, tuple) else (key,)
             family.add_sample(sample, dict(zip(labels, map(str, label_values), strict=True)), float(value))

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from cfa.statistics.attempts import Rows
-from cfa.statistics.cube import Cube
+from cfa.statistics.cube import NO_NODE, Cube
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.series import Health
 
@@ -121,10 +121,14 @@ class ObserverTrust:
     def trusted_rows(self, cube: Cube, rows: Rows) -> Rows:
         """Return only the rows that count, as defined by :meth:`is_trusted`."""
         for host in sorted({*self.untrusted, *self.returned_at}):
-            node, until = cube.node_index(("observer", (host,))), self.returned_at.get(host, 0.0)
-            if node >= 0 and len(rows):
-                doubted = rows["received"] <= (np.inf if host in self.untrusted else until)
-                rows = rows.compress(~(doubted & cube.node_mask(node, rows["place"]))) if doubted.any() else rows
+            node = cube.node_index(("observer", (host,)))
+            if node == NO_NODE or not len(rows):
+                continue
+            untrusted_until = np.inf if host in self.untrusted else self.returned_at[host]
+            is_in_untrusted_time = rows["received"] <= untrusted_until
+            if is_in_untrusted_time.any():
+                is_of_host = cube.node_mask(node, rows["place"])
+                rows = rows.compress(~(is_in_untrusted_time & is_of_host))
         return rows
 
     def view(self) -> list[dict[str, object]]:

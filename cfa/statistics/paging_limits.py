@@ -1,6 +1,9 @@
 """The limits at which the failed requests of a service, or of one of its parts, call for a page (pure).
 
-A service's limit is its :func:`serious_share`. A part has two: ``DOWN_SHARE``, and a *lower limit* with more failures.
+A limit is a share of failed requests that must be reached within one of the ``WINDOWS``. A service's limit is its
+:func:`serious_share`. A part has two limits: ``DOWN_SHARE``, and a *lower limit*, which applies only if the part has
+``LOWER_LIMIT_FACTOR`` times the window's number of failures. :mod:`cfa.detectors.traffic.failures.paging_rule` applies
+them.
 """
 
 from typing import NamedTuple
@@ -36,10 +39,11 @@ DOWN_SHARE = 0.5
 LOWER_LIMIT_FACTOR = 5
 """With so many times the failed requests, a part fails at its lower limit."""
 DEAD_SHARE, DEAD_FAILURES = 0.9, 10
-"""These are enough within the hour, so that a quiet service pages too."""
+"""A service also fails with this share and this many failures within the hour, so that a quiet one pages too."""
 UNUSUAL_FACTOR = 5
+"""Where some requests always fail, a limit is raised to so many times that usual share."""
 NEVER_USUAL_SHARE = 0.1
-"""A failure has so many times the usual share. For the service, that never requires more than a tenth."""
+"""The usual share never raises the limit of a whole service above this."""
 
 
 def serious_share(allowed: float, seconds: Numbers) -> Numbers:

@@ -82,24 +82,33 @@ class RunTally(msgspec.Struct, kw_only=True):
             self.late_until = late_until
 
     def between(self, start: float, end: float) -> tuple[int, int] | None:
-        """Return the runs on time and all runs, or None without any. Times in the past move to the nearest midnight."""
-        first, stop = self._day(start + HALF_DAY_SECONDS), self._day(end + HALF_DAY_SECONDS)
+        """Return the runs on time and all runs in a period, or None if it has none.
+
+        Runs are known only by day, so the period's edges are rounded to the nearest midnight. If it reaches up to the
+        latest run, its end is rounded up instead.
+        """
+        first = self._day(start + HALF_DAY_SECONDS)
+        stop = self._day(end + HALF_DAY_SECONDS)
         if end >= self.counted_at:  # today counts, even before noon
             stop = max(stop, self._day(end - 1) + 1)
         on_time = runs = 0
         for entry in self.days:
             if entry.stop > first and (days := min(stop, entry.stop) - max(first, entry.first)) > 0:
-                on_time, runs = on_time + days * entry.on_time, runs + days * entry.runs
+                on_time += days * entry.on_time
+                runs += days * entry.runs
         return (on_time, runs) if runs else None
 
     def _mark_overdue(self, run_id: str) -> None:
-        self.overdue = [*self.overdue[1 - MAX_RUNS :], run_id]
+        self.overdue = [*self.overdue, run_id][-MAX_RUNS:]
 
     def _day(self, at: float) -> int:
         return dt.datetime.fromtimestamp(at, ZoneInfo(self.zone)).toordinal()
 
     def _add(self, at: float, *, on_time: bool) -> None:
-        days, day, self.counted_at = self.days, self._day(at), at
+        """Count one run on the day of ``at``. The last entry always holds a single day, so that it can be changed."""
+        days = self.days
+        day = self._day(at)
+        self.counted_at = at
         if not days or days[-1].first != day:
             # Before a new day begins, join the last two entries if they are adjacent and their counts are equal.
             if len(days) > 1:

@@ -74,7 +74,7 @@ class VersionHistory:
     """Sparse request counts by service, observer and version.
 
     Most cells are empty, so each observer has a sorted array of integers, with the cell number in the high bits and its
-    count in the low bits.
+    count in the low bits. The slots in these cell numbers are counted from 1970, so sorting puts the oldest first.
     """
 
     stored_type = _StoredVersions
@@ -95,9 +95,11 @@ class VersionHistory:
         if entry.vantage is not Vantage.CUSTOMER:
             for reading in entry.readings_with_totals():
                 if reading.series.level is Level.ATTEMPT:
-                    self._count(reading, int(max(0, min(reading.at, at)) // SLOT_SECONDS) * COLUMNS)
+                    slot = int(max(0, min(reading.at, at)) // SLOT_SECONDS)  # a future time counts as now
+                    self._count(reading, slot * COLUMNS)
 
     def _count(self, reading: Reading, first_cell: int) -> None:
+        """Add a reading to the slot whose column 0 is the cell ``first_cell``."""
         series = reading.series
         source = NODES if series.node else SERVERS
         if series.vantage is Vantage.CANARY:
@@ -146,7 +148,8 @@ class VersionHistory:
             if in_range := cells[_position(cells, oldest) : _position(cells, oldest + SLOTS)]:
                 packed = np.array(in_range)
                 counts = by_source.setdefault(observer.source, defaultdict(no_counts))[observer.version]
-                counts.ravel()[(packed >> _COUNT_BITS) - oldest * COLUMNS] += packed & _MAX_COUNT
+                cells_in_grid = (packed >> _COUNT_BITS) - oldest * COLUMNS
+                counts.ravel()[cells_in_grid] += packed & _MAX_COUNT
         return by_source
 
     def set_back(self, seconds: int) -> None:
@@ -163,7 +166,9 @@ class VersionHistory:
             self.services.items(), key=lambda item: not any(observer.version for observer in item[1])
         )
         saved = [
-            (service, *item) for service, observers in versioned_first[:SAVED_SERVICES] for item in observers.items()
+            (service, observer, cells)
+            for service, observers in versioned_first[:SAVED_SERVICES]
+            for observer, cells in observers.items()
         ]
         joined = np.frombuffer(b"".join(cells for *_, cells in saved), np.int64)
         return {
@@ -189,6 +194,7 @@ def _position(cells: "array[int]", slot: int) -> int:
 
 
 def _add(cells: "array[int]", cell: int, count: int) -> None:
+    """Add to the count of a cell, which is inserted if it is new. A count stops at ``_MAX_COUNT``."""
     if count <= 0:
         return
     empty = cell << _COUNT_BITS

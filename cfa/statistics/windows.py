@@ -7,6 +7,9 @@ A *bucket* holds the counts of one short period. The buckets are stored in three
 5 min buckets for a day and 1 h buckets for 30 days. Each window uses one of these rings, and its edge is as precise as
 that ring's buckets: 10 s for the 5 min window.
 
+A bucket's number is its start divided by its length, and its *slot* in the ring is that number modulo the ring's size.
+In the code, ``i`` is the index of a ring, ``w`` that of a window, and ``now`` the number of the ring's current bucket.
+
 Each window also has a running sum. New counts are added to the sum, and a bucket is subtracted when it becomes too old
 for the window. Starting a bucket therefore costs O(scopes), adding counts costs only the scopes that they concern, and a
 query costs O(1).
@@ -92,7 +95,9 @@ class RollingWindows:
         self._columns_used = 1
 
     def _columns_for(self, nodes: NDArray[np.intp] | slice, needed: NDArray[np.bool_] | np.bool_) -> NDArray[np.intp]:
-        """Return the ``[row, side, kind]`` columns of ``nodes``, adding those that are ``needed``.
+        """Return the numbers of the rings' columns for ``nodes``, indexed by ``[position in nodes, side, kind]``.
+
+        ``needed`` has the same shape. Where it is true and there is no column yet, a new one is assigned.
 
         This may replace the rings with wider arrays, so take a view of a ring only afterwards.
         """
@@ -184,7 +189,8 @@ class RollingWindows:
 
     def overwrite(self, ring: int, bucket: int, counts: Counts) -> None:
         """Set a bucket that the ring :meth:`holds` to ``counts[node, side, kind]``, for the scopes that have any."""
-        nodes, resolution = np.flatnonzero(counts.any(axis=(1, 2))), RESOLUTIONS[ring]
+        nodes = np.flatnonzero(counts.any(axis=(1, 2)))
+        resolution = RESOLUTIONS[ring]
         columns = self._columns_for(nodes, counts[nodes] != 0)
         held = self._bucket_to_change(ring, bucket)
         for w in resolution.windows:
@@ -208,6 +214,7 @@ class RollingWindows:
                 continue
             first, last = start // resolution.seconds, (start + INTERVAL_SECONDS - 1) // resolution.seconds
             buckets = np.arange(max(first, now - resolution.slots + 1), min(last, now) + 1)
+            # This shape makes ``held`` a copy of the counts that is indexed by [bucket, node, side, kind].
             slots = (buckets % resolution.slots).reshape(-1, 1, 1, 1)
             held = self._rings[i][slots, self._columns[nodes]].astype(np.int64)
             before = held.copy()
@@ -252,7 +259,8 @@ class RollingWindows:
         """
         finest, now = RESOLUTIONS[FINEST], self._current_buckets[FINEST] or 0
         buckets = np.arange(starts.start // finest.seconds, starts.stop // finest.seconds)
-        counts = self._rings[FINEST][:, self._columns[nodes]].sum(axis=(1, 2), dtype=np.int64)[buckets % finest.slots]
+        by_slot = self._rings[FINEST][:, self._columns[nodes]].sum(axis=(1, 2), dtype=np.int64)  # [slot, kind]
+        counts = by_slot[buckets % finest.slots]
         counts[(buckets > now) | (buckets <= now - finest.slots)] = 0
         steps: Counts = np.maximum(counts.reshape(len(starts), -1, KINDS).sum(axis=1), 0)
         return steps
@@ -265,11 +273,15 @@ class RollingWindows:
         The search goes backwards from ``at``. It stops at a bucket with a timely attempt, at a bucket with only
         successes, or after a minute without results.
         """
-        width, slots, since = RESOLUTIONS[FINEST].seconds, RESOLUTIONS[FINEST].slots, at
+        width = RESOLUTIONS[FINEST].seconds
+        slots = RESOLUTIONS[FINEST].slots
+        since = at
         timely_buckets = set(np.unique(timely // width).tolist())
         for bucket in range(int(at // width) - 1, (self._current_buckets[FINEST] or 0) - slots, -1):
             counts = self._rings[FINEST][bucket % slots, self._columns[node]].sum(axis=0)
-            if bucket in timely_buckets or (counts[GOOD] and not counts[BAD]) or since - (bucket + 1) * width > 60:
+            has_only_successes = counts[GOOD] and not counts[BAD]
+            seconds_without_results = since - (bucket + 1) * width
+            if bucket in timely_buckets or has_only_successes or seconds_without_results > 60:
                 break
             if counts[BAD]:
                 since = float(bucket * width)
@@ -307,6 +319,7 @@ class RollingWindows:
         }
 
     def _pack_ring(self, i: int) -> list[dict[str, Any]]:
+        """Return the packed blocks of ring ``i``, each indexed by ``[slot, node, side, kind]``."""
         ring, blocks = self._rings[i], self._packed_blocks
         starts = range(0, len(ring), BLOCK_SLOTS)
         empty: dict[str, Any] = {}  # most blocks of a new engine are empty, and compress to the same bytes
@@ -316,7 +329,9 @@ class RollingWindows:
                 if block.any():
                     blocks[i, number] = pack(block.take(self._columns, axis=1))
                 else:
-                    blocks[i, number] = empty = empty or pack(block.take(self._columns, axis=1))
+                    if not empty:
+                        empty = pack(block.take(self._columns, axis=1))
+                    blocks[i, number] = empty
         return [blocks[i, number] for number in range(len(starts))]
 
     def load(self, state: dict[str, Any]) -> None:
@@ -346,5 +361,6 @@ def _apportion(held: Counts, wanted: Counts) -> Counts:
     running = np.cumsum(np.maximum(held, 0), axis=0)
     if not len(running):
         return running
+    # The running total is scaled and rounded down, and not each bucket, so that the portions add up exactly.
     taken = running * np.clip(wanted, 0, running[-1]) // np.maximum(running[-1], 1)
     return np.asarray(np.diff(taken, axis=0, prepend=0))
