@@ -3,6 +3,13 @@
 Every setting has a working default, so the file is optional. Loading reads files; the models do no other I/O. An error
 names the file, the line, the key and the valid values. The section ``cfa`` configures the alarm engine, and
 ``cluster`` the bundled demo store.
+
+:func:`parse` merges the included files, expands the shorthand and validates the models. It then adds what users do not
+write, above all the *inventory*: the list of all services with their checks and locations. Last, it looks for errors
+and warnings that involve several sections.
+
+A *saved configuration* is the ``resolved.json`` that ``fivenines up`` writes. It is loaded in the same way, but its
+shorthand is already expanded, and it has the derived values.
 """
 
 import json
@@ -122,7 +129,10 @@ class Config(Watched):
     joined_locations: SkipJsonSchema[tuple[str, ...]] = ()
     """The locations that `fivenines locations add` has registered. Users do not write it."""
     unfilled: SkipJsonSchema[Unfilled] = Unfilled()
-    """It is derived when the file is loaded, and written only in ``resolved.json``."""
+    """The settings with a ``${VARIABLE}`` or ``~``, as written, so that a joined canary can fill them in itself.
+
+    It is derived when the file is loaded, and written only in ``resolved.json``.
+    """
 
     _origin: Origin = PrivateAttr(Origin())
     _share_entries: EntryCache = PrivateAttr(default_factory=EntryCache)
@@ -153,6 +163,7 @@ class Config(Watched):
         inventory = build_inventory(self.canary, self.collector, self.cfa, self.joined_locations, tenants)
         inventory = replace(inventory, is_private=self.console.private, sample_until=self.collector.sample_until)
         shares = self.shares(inventory)
+        # Without services the inventory lists no locations, but the zones may still probe DynamoDB endpoints.
         locations = inventory.locations or (self.canary.zones if inventory.endpoints else ())
         return replace(inventory, digests={name: shares.digest(name) for name in locations})
 
@@ -192,12 +203,15 @@ class Config(Watched):
         return self.collector.model_copy(update=derived)
 
     def _console_proxy_url(self) -> str | None:
-        """Return ``cfa.console_url`` unless it is a default. On a visitor's machine, loopback is some other site."""
+        """Return ``cfa.console_url``, from whose pages the console accepts requests, or None if it is a default.
+
+        A default must not be trusted, because on a visitor's machine a loopback address is some other site.
+        """
         defaults = (CfaConfig.model_fields["console_url"].default, listener_url(self.console.host, self.console.port))
         return None if self.cfa.console_url in defaults else self.cfa.console_url
 
     def shares(self, inventory: Inventory) -> Shares:
-        """Return the locations' shares of the checks."""
+        """Return the object that works out which checks and settings each location gets (its "share")."""
         return Shares(self.canary, inventory, self.unfilled, self.state_dir, self._share_entries)
 
     def with_joined_locations(self, names: Iterable[str]) -> Self:
@@ -289,7 +303,10 @@ def remembered_renames(state_dir: Path) -> dict[str, str]:
 
 
 def with_renames(config: _Config) -> _Config:
-    """Fill in the former names of services. A saved configuration has no ``services``, and has them already."""
+    """Return the configuration with the former names of services filled in for the collector and the console.
+
+    A saved configuration is returned unchanged: it has no ``services``, and the former names are in it already.
+    """
     renamed = current_names(remembered_renames(config.state_dir), config.services) if config.services else None
     if renamed is None or renamed == config.collector.renamed:
         return config
@@ -356,6 +373,7 @@ def _location_warnings(config: Config) -> tuple[str, ...]:
     locations = (*config.canary.zones, *joined)
     named_by_checks = {name for check in config.canary.checks for name in check.locations or ()}
     on_other_machines = named_by_checks.union(locations).difference(config.canary.zones)
+    # A check is withheld from other machines if its credential is written in the file, which is never sent to them.
     withheld = config.shares(inventory).withheld(on_other_machines)
     check_paths = check_locations(tree)  # where each check is written in the file
     written_at = dict(zip((check.name for check in config.canary.checks), check_paths, strict=False))
@@ -391,7 +409,11 @@ def _service_names(values: dict[str, Any]) -> list[str]:
 
 
 def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
-    """Move a location within a check that was derived from ``services`` to where that check is written."""
+    """Translate an error's path of keys in the expanded settings to the path in the user's file.
+
+    The shorthand turns a check under ``services.shop`` into an entry of ``canary.checks``, where pydantic reports its
+    errors. ``checks`` has the path at which each entry of ``canary.checks`` is written.
+    """
     match location:
         case ("canary", "checks", int(index), *keys) if index < len(checks):
             return (*checks[index], *keys)
@@ -423,7 +445,7 @@ def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
     inventory = config.cfa.inventory
     problems = alert_problems(config.cfa.alerts, inventory.services, has_store=has_store)
     for service, key, message in (*problems, *uptime_problems(inventory)):
-        is_shorthand = getattr(config.services.get(service), key, None)
+        is_shorthand = bool(getattr(config.services.get(service), key, None))
         location = ("services", service) if is_shorthand else ("cfa", "alerts", "services", service)
         yield _error((*location, key), message)
 
@@ -437,6 +459,7 @@ def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
     only_probed -= {counters.service for counters in config.collector.service_counters if counters.duration}
     only_probed -= {log.service for log in config.collector.logs}
     only_probed -= {source.service for source in config.collector.customers.pushed_sources}
+    # ``table`` is the name of a DynamoDB table, a service, or a part such as api/acme, whose owner is the service api.
     for table, objective in config.cfa.objectives.slow.items():
         try:
             if table not in only_probed:

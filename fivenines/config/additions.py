@@ -3,6 +3,10 @@
 ``watch`` and ``import`` use this. Existing text is replaced only where a setting or a service's form changes. The
 result is parsed again and must equal the old content plus the additions, so a file in an unsupported YAML style is
 rejected instead of damaged.
+
+Each edit parses the text into PyYAML's nodes, whose ``start_mark`` and ``end_mark`` give their offsets in the text, and
+splices the new text in there. A collection has either flow style (``[a, b]`` or ``{key: value}``) or block style (one
+entry on each line), and is extended in the style that it has.
 """
 
 import re
@@ -108,7 +112,10 @@ def add_sections(text: str, sections: Mapping[str, Any]) -> str:
 def _expected_values(
     before: dict[str, Any], services: Services, notify: Notify, settings: ServiceSettings
 ) -> dict[str, Any]:
-    """Return the values that the edited file must have. ``before`` is not mutated: YAML aliases share objects."""
+    """Return the values that the edited file must have. ``before`` is not mutated: YAML aliases share objects.
+
+    A service is written as one URL, as a list of checks, or as a mapping that has those under ``checks``.
+    """
     expected = dict(before)
     if services or settings:
         expected["services"] = dict(before.get("services") or {})
@@ -135,7 +142,7 @@ def _set_service_key(text: str, name: str, key: str, value: Any) -> str:
     services = _find_node(yaml.compose(text, Loader=yaml.SafeLoader), ("services",))
     service = _find_node(services, (name,))
     newline = "\r\n" if "\r\n" in text else "\n"
-    if old := _find_node(service, (key,)):
+    if old := _find_node(service, (key,)):  # the key exists, so only its value is replaced
         # A key without a value needs a blank after its colon.
         gap = " " if text[old.start_mark.index - 1] == ":" else ""
         return f"{text[: old.start_mark.index]}{gap}{_inline([value])}{text[old.end_mark.index :]}"
@@ -145,9 +152,11 @@ def _set_service_key(text: str, name: str, key: str, value: Any) -> str:
         lines = (*_dump({key: value}).splitlines(), "checks:", text[start:])
         return text[:start] + f"{newline}{' ' * service.start_mark.column}".join(lines)
     if isinstance(service, yaml.SequenceNode | yaml.ScalarNode) and service.value:
+        # The service is one URL or a list in brackets. ``shop: URL`` first becomes ``shop: {checks: URL}``, and the
+        # key is then inserted into that mapping.
         start, end = service.start_mark.index, service.end_mark.index
         checks = text[start:end] if isinstance(service, yaml.SequenceNode) else _inline([service.value])
-        # A mapping of settings would not fit on the service's line.
+        # A mapping of settings would not fit on the service's line, so ``checks:`` gets a line of its own instead.
         if isinstance(value, dict) and isinstance(services, yaml.MappingNode) and not services.flow_style:
             indent = " " * (services.start_mark.column + 2)
             text = f"{text[:start].rstrip()}{newline}{indent}checks: {checks}{text[end:]}"
@@ -185,7 +194,8 @@ def _insert(text: str, path: tuple[str, ...], addition: dict[str, Any] | list[An
         inner = _inline(addition)
         at = _content_end(text, node.value[-1]) if node.value else node.start_mark.index + 1
         return f"{text[:at]}{', ' if node.value else ''}{inner}{text[at:]}"
-    if node is root:
+    # In block style, the addition is indented to ``column``, and goes below the line that contains the offset ``at``.
+    if node is root:  # both are None in an empty file
         column, at = (node.start_mark.column if node else 0), len(text)
     elif isinstance(node, yaml.CollectionNode):
         # A mapping with an anchor starts at the anchor, and not at its first key.
@@ -204,7 +214,8 @@ def _insert(text: str, path: tuple[str, ...], addition: dict[str, Any] | list[An
 
 def _insert_lines(text: str, at: int, lines: str, *, blank_line: bool) -> str:
     """Insert ``lines`` below the line that contains offset ``at``, using the file's own line endings."""
-    below = text.find("\n", at) + 1 or len(text)
+    line_end = text.find("\n", at)
+    below = len(text) if line_end == -1 else line_end + 1
     before = text[:below]
     gap = "\n" if before and not before.endswith("\n") else ""
     gap += "\n" if blank_line and before.strip() else ""
@@ -214,7 +225,7 @@ def _insert_lines(text: str, at: int, lines: str, *, blank_line: bool) -> str:
 
 def _content_end(text: str, node: yaml.Node | tuple[yaml.Node, yaml.Node]) -> int:
     """Return the offset where a node's content ends; PyYAML's end mark includes trailing space and comments."""
-    last = node[1] if isinstance(node, tuple) else node
+    last = node[1] if isinstance(node, tuple) else node  # an entry of a mapping is a pair of a key and a value
     if isinstance(last, yaml.CollectionNode) and not last.flow_style and last.value:
         return _content_end(text, last.value[-1])
     return len(text[: last.end_mark.index].rstrip())

@@ -34,7 +34,8 @@ def changed_keys(old: Any, new: Any, key: str = "") -> list[str]:
 def edited_keys(old: Config, new: Config, changed: list[str]) -> list[str]:
     """Return the keys that the user edited, such as ``services.shop``, given the keys of the ``changed`` settings.
 
-    ``changed`` also has what is derived from the shorthand sections (``Watched``), such as ``canary.checks``.
+    An edit of ``services.shop`` shows in ``changed`` under derived keys, such as ``canary.checks``. So the two files
+    are compared as they are written: in the sections that have a change, and in all shorthand sections (``Watched``).
     """
     if not changed:
         return []
@@ -73,18 +74,23 @@ def renamed_destination_problems(old: Config, new: Config) -> list[str]:
     that the incident has ended.
     """
     before, after = destinations_by_name(old.cfa.destinations), destinations_by_name(new.cfa.destinations)
-    return [
-        f"the destination {old_name} would be called {name} and miss the end of its open pages; "
-        f"add new ones after it, or give it 'name: {old_name}'"
-        for name, destination in after.items()
-        for old_name, old_destination in before.items()
-        # The same destination has left its old name, and did not have the new one before.
-        if _same_except_name(destination, old_destination)
-        and not _same_except_name(destination, after.get(old_name))
-        and not _same_except_name(destination, before.get(name))
-        # Only a name that passes from one destination to another is refused. A change to an unused name is allowed.
-        if old_name in after or name in before
-    ]
+    problems = []
+    for name, destination in after.items():
+        for old_name, old_destination in before.items():
+            # The same destination has left its old name, and did not have the new one before.
+            is_renamed = (
+                _same_except_name(destination, old_destination)
+                and not _same_except_name(destination, after.get(old_name))
+                and not _same_except_name(destination, before.get(name))
+            )
+            # Only a name that passes from one destination to another is refused. A change to an unused name is allowed.
+            is_name_reused = old_name in after or name in before
+            if is_renamed and is_name_reused:
+                problems.append(
+                    f"the destination {old_name} would be called {name} and miss the end of its open pages; "
+                    f"add new ones after it, or give it 'name: {old_name}'"
+                )
+    return problems
 
 
 def _same_except_name(destination: Destination, other: Destination | None) -> bool:
