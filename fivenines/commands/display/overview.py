@@ -90,7 +90,11 @@ def render_service_detail(
     about_parts: Iterable[Text] = (),
     below_verdict: Iterable[Text] = (),
 ) -> RenderableType:
-    """Render one service with its open incidents, paging rule, blips, probe results by zone and availability."""
+    """Render one service with its open incidents, paging rule, blips, probe results by zone and availability.
+
+    The caller renders two groups of lines from other responses: ``about_parts`` sums up the service's parts, and
+    ``below_verdict`` names its gaps and recorded times.
+    """
     incidents = _incident_lines(row.incidents, len(row.incidents), row.at)
     tables = [] if row.job_only else [*(render_matrix(row.matrix) if row.matrix else ()), breakdown_table(row)]
     return Group(
@@ -194,8 +198,9 @@ def _line(text: str, style: str = "") -> Text:
 def _summary_line(overview: Services, *, monitoring_ok: bool) -> Text:
     counts = {state: n for state, n in overview.counts.items() if n}
     open_count = overview.incidents_open
-    # Tickets for standing errors (steady failures that are no outage) do not count. The list may be cut off, but they
-    # come last, so if it has one, it has all other incidents.
+    # Tickets for standing errors (steady failures that are no outage) do not count as incidents here. The engine may
+    # cut ``overview.incidents`` short, but it lists those tickets last. So if one of them is in the list, all other
+    # open incidents are in it too, and can be counted.
     if any(each.is_about_standing_errors for each in overview.incidents):
         open_count = sum(not each.is_about_standing_errors for each in overview.incidents)
     # The alarm engine lists the states worst first.

@@ -37,7 +37,10 @@ def recorded_in_short(recorded: Iterable[RecordedTime], zone: str) -> Iterator[s
 
 
 def undo_command(record_id: str, names: Sequence[str]) -> str:
-    """Return the command that undoes a record. The names spare what others have recorded for the same time."""
+    """Return the command that undoes a record.
+
+    It lists the ``names``, so that it does not also undo what was recorded for other names at the same time.
+    """
     words = ["fivenines", "downtime", "undo", record_id]
     for name in names:
         words += ["--for", name]

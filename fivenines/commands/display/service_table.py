@@ -24,6 +24,8 @@ def service_lines(services: Sequence[Service], at: float, width: int, time_zone:
     need its room, and then that of the periods. A service that is only a job shows its runs instead of figures.
     """
     measured = [service for service in services if not service.job_only]
+    # ``headings``, ``widths`` and each service's entry in ``figures`` have a key for each column of figures.
+    # ``headings`` and ``widths`` leave out the columns that are not shown.
     if any(service.has_uptime for service in measured):
         headings = {"ratio": "uptime", "objective": "objective", "down": "downtime", "budget": "budget"}
     else:
@@ -36,21 +38,28 @@ def service_lines(services: Sequence[Service], at: float, width: int, time_zone:
     states = [_state(service, at) for service in services]
     state_width = max(map(len, ["state", *states]))
     name_width = max(map(len, ["service", *(service.name for service in services)]))
-    # The sign and its blank take two characters, as does each gap between columns.
+    # This is the room for the names. The sign and its blank take two characters, as does each gap between columns.
     room = width - 4 - state_width - sum(size + 2 for size in widths.values())
     for key in ("objective", "period"):
         if room < name_width and key in widths:
             room += widths.pop(key) + 2
     name_width = max(len("service"), min(name_width, room))  # the heading must fit
 
-    def line(sign: str, name: str, state: str, rest: dict[str, str] | str) -> str:
-        text = rest if isinstance(rest, str) else "  ".join(rest[key].rjust(size) for key, size in widths.items())
-        return f"{sign} {_shorten(name, name_width):<{name_width}}  {state:<{state_width}}  {text}"
+    def in_columns(cells: dict[str, str]) -> str:
+        return "  ".join(cells[key].rjust(size) for key, size in widths.items())
 
-    lines = [(line(" ", "service", "state", "runs" if services and not measured else headings), "dim")]
+    def line(sign: str, name: str, state: str, rest: str) -> str:
+        return f"{sign} {_shorten(name, name_width):<{name_width}}  {state:<{state_width}}  {rest}"
+
+    has_only_jobs = bool(services) and not measured
+    lines = [(line(" ", "service", "state", "runs" if has_only_jobs else in_columns(headings)), "dim")]
     for service, state in zip(services, states, strict=True):
         sign, style = STATES[service.state]
-        rest = figures.get(service.name) or _runs(service, at, width - len(line(sign, "", "", "")))
+        if service.name in figures:
+            rest = in_columns(figures[service.name])
+        else:
+            room_for_runs = width - len(line(sign, name="", state="", rest=""))
+            rest = _runs(service, at, room_for_runs)
         lines.append((line(sign, service.name, state, rest), style))
     return [*lines, (_caption(measured, periods), "dim")] if measured else lines
 

@@ -51,9 +51,10 @@ def _overview(trends: Trends, width: int) -> Iterator[Text]:
     if trends.response is not None:
         yield Text()
         yield from _facts(trend_wording.response_times(trends.response), width)
-    warned = [
-        (trend, warnings) for trend in trends.services if (warnings := list(trend_wording.warnings(trend, trends)))
-    ]
+    warned = []
+    for trend in trends.services:
+        if warnings := list(trend_wording.warnings(trend, trends)):
+            warned.append((trend, warnings))
     for trend, warnings in warned[:MAX_WARNED_SERVICES]:
         yield Text()
         yield from _wrap(
@@ -77,13 +78,13 @@ def _table(trends: Trends, width: int) -> Iterator[Text]:
     widths = [max(cell.cell_len for cell in column) for column in zip(*rows, strict=True)]
     gap = "  " if sum(widths) + 2 * len(widths) <= width else " "
     name_width, *figure_widths = widths
-    room_for_names = width - sum(own + len(gap) for own in figure_widths)
+    room_for_names = width - sum(column_width + len(gap) for column_width in figure_widths)
     name_width = min(name_width, max(MIN_NAME_WIDTH, room_for_names))
     for name, *figures in rows:
         name.truncate(name_width, overflow="ellipsis")
         name.align("left", name_width)
-        for cell, own, label in zip(figures, figure_widths, labels[1:], strict=True):
-            cell.align("left" if label == "By week" else "right", own)
+        for cell, column_width, label in zip(figures, figure_widths, labels[1:], strict=True):
+            cell.align("left" if label == "By week" else "right", column_width)
         yield Text(gap).join([name, *figures])
 
 
@@ -119,7 +120,8 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
             continue
         style = _warning_style(week, trend.objective)
         # The bar gets the room that the columns before it leave. Their 56 characters include the gaps.
-        bar = "█" * ceil(_burn(week, trend.objective) / max_burn * max(0, min(width, 80) - 56))
+        room_for_bar = max(0, min(width, 80) - 56)
+        bar = "█" * ceil(_burn(week, trend.objective) / max_burn * room_for_bar)
         lost = trend_wording.downtime(week.downtime_seconds) if trend.has_uptime else f"{week.bad:,}"
         line.append(f"{_figure(week, week.former_objective or trend.objective):>10}", style)
         line.append(f" {lost:>11} {_count([week.pages]):>6} {_count([week.blips]):>6}")

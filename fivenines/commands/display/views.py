@@ -46,6 +46,7 @@ _VERDICTS = {
 _BANNER_STYLES = {"healthy": "green", "warn": "yellow", "failing": "bold red", "unknown": "bold yellow"}
 _SEVERITIES = {"page": "bold red", "ticket": "yellow", "watch": "dim"}
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+"""Control characters except tab and newline, and Unicode's line separators and overrides of the text's direction."""
 
 
 def escape_for_terminal(text: str) -> str:
@@ -94,10 +95,13 @@ def render_status(status: Status, incidents: list[Incident]) -> RenderableType:
 
 def describe_slow_detection(status: Status) -> str:
     """List the services and tables with so few requests that an outage would be detected late, as the console does."""
-    rows = (row for row in (*status.availability, *status.seen_late) if set(row.scope) in ({"service"}, {"table"}))
-    return "; ".join(
-        f"{next(iter(row.scope.values()))} {row.side}s, {delay}" for row in rows if (delay := late_detection_note(row))
-    )
+    notes = []
+    for row in (*status.availability, *status.seen_late):
+        is_whole_service_or_table = set(row.scope) in ({"service"}, {"table"})
+        if is_whole_service_or_table and (delay := late_detection_note(row)):
+            (name,) = row.scope.values()
+            notes.append(f"{name} {row.side}s, {delay}")
+    return "; ".join(notes)
 
 
 def overload_lines(health: Health) -> list[Text]:
@@ -165,8 +169,12 @@ def _store_table(probed: list[Cell]) -> Table:
     operations = [name for name in OPERATIONS if name in present] + sorted(present.difference(OPERATIONS))
     for zone in sorted({cell.zone for cell in probed}):
         for operation in operations:
-            cell_pairs = ([cells.get((zone, operation, e, c)) for c in ("fresh", "pooled")] for e in endpoints)
-            table.add_row(zone, operation.replace("_", " "), *(_format_cell_pair(*pair) for pair in cell_pairs))
+            columns = []
+            for endpoint in endpoints:
+                fresh = cells.get((zone, operation, endpoint, "fresh"))
+                pooled = cells.get((zone, operation, endpoint, "pooled"))
+                columns.append(_format_cell_pair(fresh, pooled))
+            table.add_row(zone, operation.replace("_", " "), *columns)
         table.add_section()
     return table
 
@@ -244,8 +252,9 @@ def _describe_times(incident: Incident) -> str:
     if incident.state == "open":
         # A service that is up again has ``recovered_at`` before its state becomes "recovered". In between, it is
         # watched for another failure.
-        ends = [each.recovered_at for each in incident.affected if each.state != "recovered"]
-        return f"open since {began}" + (", recovered; watching" if ends and all(ends) else "")
+        recovery_times = [each.recovered_at for each in incident.affected if each.state != "recovered"]
+        are_all_up_again = bool(recovery_times) and all(recovery_times)
+        return f"open since {began}" + (", recovered; watching" if are_all_up_again else "")
     seconds, cost = incident.duration_seconds, incident.evidence.budget_burned
     lasted = "closed" if seconds is None else f"lasted {duration(seconds)}"
     if seconds is not None and incident.closed_reason in UNCONFIRMED_ENDS:

@@ -36,6 +36,7 @@ def build(
     if not prometheus.startswith(("http://", "https://")) or "@" in prometheus:
         fail(f"--prometheus: write an address without a login, such as {PROMETHEUS_URL}")
     out = out.expanduser()
+    # The package's own folder of generated dashboards must not get one installation's addresses and tokens.
     needs_provisioning = out.resolve() != GENERATED.resolve()
     settings = load_effective_config(config) if needs_provisioning else None
     with writing_to("dashboards build", out, "provisioning"):

@@ -18,6 +18,7 @@ from fivenines_core.io.secret_file import read_token
 def write_provisioning(config: Config, boards: Path, prometheus_url: str) -> Iterator[Path]:
     """Write the files that ``boards/provisioning`` lacks, and yield their paths. Users may have edited the others."""
     config, folder = _as_started(config), boards / "provisioning"
+    # These are the further keys of each job in prometheus.yml: its TLS settings, and the file with its token.
     access: dict[str, dict[str, object]] = {"collector": _collector_tls(config)}
     tokens = {}
     for job, file in _token_files(config).items():
@@ -29,7 +30,8 @@ def write_provisioning(config: Config, boards: Path, prometheus_url: str) -> Ite
             print_warnings([f"{name} is not written: {error}. Build again as the user of a running fivenines."])
     scraping = prometheus_config(_scrape_targets(config), access, region=config.cfa.region)
     folder.mkdir(exist_ok=True)
-    for name, text in (provisioning_files(boards, prometheus_url) | {"prometheus.yml": scraping} | tokens).items():
+    texts_by_name = provisioning_files(boards, prometheus_url) | {"prometheus.yml": scraping} | tokens
+    for name, text in texts_by_name.items():
         if not (path := folder / name).exists():
             replace_durably(path, [text.encode()], 0o600 if name in tokens else 0o666)
             yield path
@@ -74,7 +76,8 @@ def _collector_tls(config: Config) -> dict[str, object]:
     if not config.collector.tls_certificate_file:
         return {}
     cfa = config.cfa
-    tls = cfa.collector_tls if any(dict(cfa.collector_tls).values()) else config.canary.collector_tls
+    engine_has_tls_settings = any(dict(cfa.collector_tls).values())
+    tls = cfa.collector_tls if engine_has_tls_settings else config.canary.collector_tls
     files = {"ca_file": tls.ca_file, "cert_file": tls.certificate_file, "key_file": tls.key_file}
     settings = {key: str(file.absolute()) for key, file in files.items() if file}
     # Prometheus scrapes the listening address, which the certificate may not name. So it verifies the name under which

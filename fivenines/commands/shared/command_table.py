@@ -97,10 +97,13 @@ RENDER_DEMO_REGIONS = "practice.commands.region_status:render_regions"
 
 def is_for_joined_canary(arguments: Sequence[str]) -> bool:
     """Return True if a command's arguments name no centre, and their state folder is that of a joined canary."""
-    words = [word for each in arguments for word in (each.split("=", 1) if each.startswith("--") else [each])]
+    words = []
+    for argument in arguments:
+        words += argument.split("=", 1) if argument.startswith("--") else [argument]  # --state-dir=DIR is two words
     if any(word in ("--config", "--cfa") or word.startswith("-c") for word in words):
         return False
-    state_dir = dict(itertools.pairwise(words)).get("--state-dir", DEFAULT_STATE_DIR)
+    word_after = dict(itertools.pairwise(words))
+    state_dir = word_after.get("--state-dir", DEFAULT_STATE_DIR)
     try:
         return (Path(state_dir) / "joined" / "membership.json").exists()
     except PermissionError:  # only the canary's user may look inside; its command says so
@@ -108,7 +111,11 @@ def is_for_joined_canary(arguments: Sequence[str]) -> bool:
 
 
 class LazyCommands(Mapping[str, Any]):
-    """The commands of one group by name, each built when it is first looked up."""
+    """The commands of one group by name, each built when it is first looked up.
+
+    ``places`` maps names to ``MODULE:NAME``, as ``COMMANDS`` does. A name with a blank, such as "locations add", is not
+    a command of this group. It joins the subcommands of "locations" when that is built, and is just as lazy there.
+    """
 
     def __init__(self, places: Mapping[str, str]) -> None:
         self._places = places

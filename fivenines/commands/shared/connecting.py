@@ -26,7 +26,8 @@ def find_instance(path: Path | None, state_dir: Path | None = None, *, warn_of_e
         if warn_of_edit:
             warn_of_unapplied_edit(running)
         return running.instance
-    # Separate components leave no note, and only the configuration says which regions there are.
+    # Only a running ``up`` notes in its state directory how to reach it; separate components do not. And only the
+    # configuration says which regions there are.
     from fivenines.commands.shared.options import load_effective_config  # noqa: PLC0415 - slow to import
 
     return Instance.from_config(load_effective_config(path, state_dir))

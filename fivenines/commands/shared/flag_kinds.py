@@ -96,9 +96,9 @@ class Time(_Typed):
         if re.fullmatch(r"\d{4}[-/]\d\d?[-/]\d\d?", self.text.strip()):
             warn(self.flag, f"{self.text} is read as the start of that day, which is not included; add a time of day")
         end = self._parse(now, after=start)
-        # After a start at 23:30, nobody means the afternoon by 1:00.
-        is_next_such_hour = start < end < start + _HALF_DAY
-        if not is_next_such_hour:
+        # An end within twelve hours needs no warning: after a start at 23:30, nobody means the afternoon by 1:00.
+        is_within_half_day = start < end < start + _HALF_DAY
+        if not is_within_half_day:
             self._warn_of_small_hour()
         clock = self.text.strip()
         if _HOUR_OF_EITHER_HALF.fullmatch(clock) and end > start + _HALF_DAY:
@@ -117,6 +117,7 @@ class Time(_Typed):
         return at
 
     def _with_ago(self) -> str:
+        """Return the text, with " ago" added if it is a bare duration and the flag allows that."""
         if self.may_be_age:
             with contextlib.suppress(ValueError):
                 parse_duration(self.text)
@@ -207,6 +208,7 @@ def _split_value(flag: str, value: str) -> list[str]:
     if any("/" in name and not _START_OF_PART.match(following) for name, following in pairwise(names)):
         names = [value]
     for name in names:
+        # The name still holds a separator, or a blank before what looks like another part, as in "api/a api/b".
         if re.search(r"[,;\n]|\s[\w.-]+/", name):
             warn(flag, f"{name!r} is read as one name; if these are several, give each separately")
     return names

@@ -16,7 +16,7 @@ from fivenines_core.model.spans import Span, length, union
 from fivenines_core.wire.part import ServiceOrPart
 
 MAX_LISTED = 20
-"""The limit where gaps are the subject. Beside a verdict, only the ``MAX_NAMED`` longest are shown."""
+"""The most gaps that a command shows when listing them is its purpose. Others show only the ``MAX_NAMED`` longest."""
 _REMEDY = (
     "A gap does not count as downtime. If the service was down, record that with the command below. "
     "If it was only idle, write idle instead of record."

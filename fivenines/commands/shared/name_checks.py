@@ -65,15 +65,18 @@ def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], cli
         names = known.get(key, set())
         if key not in SCOPE_KEYS or _matches_any(pattern, names):  # the alarm engine itself rejects unknown keys
             continue
+        # A service or table that nobody probes may still have request counts. The alarm engine keeps those of a service
+        # under a table's name too.
         tables = table_names(client, pattern) if key in ("table", "service") else set()
         names_with_counts = {service for table in tables if (service := service_of(table))}
-        names_with_counts |= tables if key == "table" else set()
+        if key == "table":
+            names_with_counts |= tables
         in_incidents = {incident.scope[key] for incident in client.incidents() if key in incident.scope}
         if not _matches_any(pattern, names_with_counts | in_incidents):
             # A router may be named by its address, which the lists of names need not have.
             is_address = key == "router" and any(sign in pattern for sign in ".:")
             is_list_complete = key in known and not is_address and len(tables) < MAX_TABLES
-            _report_unknown(key, pattern, names | names_with_counts if is_list_complete else None)
+            _report_unknown(key, pattern, (names | names_with_counts) if is_list_complete else None)
 
 
 def table_names(client: AlarmEngineClient, name: str) -> set[str]:
@@ -114,7 +117,11 @@ def _names_in_ledger(client: LedgerClient, key: str, start: float, end: float) -
 
 
 def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set[str]]:
-    """Return the known names for each scope key, from the alarm engine's status and from the configuration."""
+    """Return the known names for each scope key, from the alarm engine's status and from the configuration.
+
+    A key is absent if nothing is known about its names, so that an unknown name is only worth a warning. A key with an
+    empty set certainly has no names.
+    """
     status = client.status()
     scopes = [{"region": status.region}, *(row.scope for row in status.availability)]
     scopes += [{"zone": cell.zone, "endpoint": cell.endpoint, "operation": cell.operation} for cell in status.matrix]
@@ -122,7 +129,8 @@ def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set
     scopes += [{"service": name} for name in instance.services]
     scopes += [{"endpoint": name} for name in instance.endpoints]
     known: dict[str, set[str]] = defaultdict(set)
-    if status.matrix:  # it has the recent probe results
+    has_probe_results = bool(status.matrix)
+    if has_probe_results:
         known |= {key: set() for key in ALWAYS_LISTED}
     else:
         known["zone"] = set(instance.zones)
@@ -130,6 +138,7 @@ def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set
         for key, name in with_table_alias(scope).items():
             if name:
                 known[key].add(name)
+    # These two keys name the zone from which a failure was seen.
     return {**known, "observer_zone": known["zone"], "from": known["zone"]}
 
 

@@ -81,9 +81,12 @@ def load_effective_config(path: Path | None, state_dir: Path | None = None) -> C
 
 def load_instance_config(path: Path | None, state_dir: Path | None = None) -> Config:
     """Return the settings of the running instance, whatever its file says by now. If none runs, load the file."""
-    if not (running := find_running(path, state_dir)):
+    running = find_running(path, state_dir)
+    if not running:
+        # The first search only guessed the state directory, which may come from a variable or an included file.
         config = load_config_or_exit(path, state_dir)
-        if not (running := find_running(path, config.state_dir)):  # it may come from a variable or an included file
+        running = find_running(path, config.state_dir)
+        if not running:
             return config
     warn_of_unapplied_edit(running)
     return _load_running(running)
@@ -94,10 +97,14 @@ def _load_running(running: Running) -> Config:
 
 
 def load_region_configs(path: Path | None, state_dir: Path | None = None) -> dict[str, Config]:
-    """Return the configuration of each region as :func:`load_effective_config` does, or only of the one given by ``--region``."""
+    """Return the configuration of each region, with the values that ``fivenines up`` filled in.
+
+    With ``--region``, return only that one. Only the demo has several regions; the first is the configuration itself.
+    """
     first, selected = load_instance_config(path, state_dir), REGION.get()
     configs = region_configs(first)
     for name, config in configs.items():
+        # For the first region, ``load_instance_config`` has already looked for a running instance.
         running = None if config is first else running_in(config.state_dir)
         configs[name] = _load_running(running) if running else read_resolved(config)
     if selected is None:

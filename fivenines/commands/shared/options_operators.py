@@ -59,13 +59,17 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
     scope: dict[str, str] = {}
     for pair in pairs or ():
         key, _, value = (part.strip() for part in pair.partition("="))
-        if not key.isidentifier() or not value or re.search(r"[,;\s]\w+=", value):
+        has_second_pair = re.search(r"[,;\s]\w+=", value)  # as in service=shop,zone=az1
+        if not key.isidentifier() or not value or has_second_pair:
             fail(f"Each --scope is one key=value, for example --scope service=shop --scope zone=berlin, not {pair!r}")
-        if key in ("service", "team") and "[" not in value:  # within a pattern's brackets, a comma is a character
+        takes_list = key in ("service", "team")
+        if takes_list and "[" not in value:  # within a pattern's brackets, a comma is a character
             value = ",".join(split_names(value)) or value
-        if key in ("service", "team") and scope.get(key, value) != value:
+        if key not in scope or scope[key] == value:
+            scope[key] = value
+        elif takes_list:
             scope[key] += f",{value}"
-        elif scope.setdefault(key, value) != value:
+        else:
             hint = "Run the command once for each, or use a pattern such as zone=az[12]."
             fail(f"--scope names {key} twice: {scope[key]} and {value}. {hint}")
     try:
@@ -100,7 +104,8 @@ def parse_time_span(lasts: Duration | None, start: Time | None, end: Time | None
 def _read_end(end: Time, now: datetime, begins: datetime) -> float:
     """Return the time of ``--end``. Warn if it would be another time in the zone that ``--start`` names."""
     ends = end.read_as_end(now, begins.astimezone(now.tzinfo))
-    if parse_time(end.text, now, after=begins, zone_of_dates=begins.tzinfo).timestamp() != ends.timestamp():
+    in_zone_of_start = parse_time(end.text, now, after=begins, zone_of_dates=begins.tzinfo)
+    if in_zone_of_start.timestamp() != ends.timestamp():
         warn(end.flag, f"{end.text} is read in {now.tzinfo}, unlike --start; add its zone, or use --for")
     return ends.timestamp()
 

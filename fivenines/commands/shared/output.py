@@ -40,6 +40,7 @@ def print_json(value: Any) -> None:
 
 def align_columns(rows: list[tuple[str, ...]]) -> list[str]:
     """Return the rows as the lines of a plain table. The last cell of a short row runs on through the other columns."""
+    # The last cell of a row is not padded, so it does not count towards the width of its column.
     columns = zip_longest(*(row[:-1] for row in rows), fillvalue="")
     widths = [*(max(map(len, column)) for column in columns), 0]
     return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]

@@ -12,6 +12,7 @@ _DAYS_FROM_TODAY = {"yesterday": -1, "today": 0, "tomorrow": 1}
 _UNIX_TIME = re.compile(r"[1-9]\d{9}(\.\d+)?")
 _UNIX_MILLISECONDS = re.compile(r"[1-9]\d{12}")
 _DAY = r"(?P<day>\d{4}[-/]\d\d?[-/]\d\d?|\d{8}|(?!noon|midnight|[ap]m\b)[a-z]{2,}\.?)"
+"""A date such as ``2026-11-24`` or ``20261124``, or a word such as ``tomorrow`` or ``sun.`` that is no time of day."""
 _DAY_FIRST = re.compile(rf"{_DAY}(?:,? (?P<clock>.+))?")
 _DAY_LAST = re.compile(rf"(?P<clock>.+?),? {_DAY}")
 _TWELVE_HOUR_TIME = re.compile(r"^[\d:.]+ ?[ap]\.?m\b\.?")
@@ -65,7 +66,7 @@ def _split_zone(words: str, now: dt.datetime) -> tuple[str, dt.tzinfo | None]:
     rest, _, name = words.rpartition(" ")
     if name in ("utc", "gmt", "z"):
         return rest, dt.UTC
-    if re.match(r"[a-z]+/", name):
+    if re.match(r"[a-z]+/", name):  # such as europe/berlin
         from fivenines_core.model.time_zones import canonical_time_zone  # noqa: PLC0415 - imports pydantic
 
         return rest, ZoneInfo(canonical_time_zone(name))
@@ -102,12 +103,13 @@ def _parse_iso(words: str, zone: dt.tzinfo | None) -> dt.datetime:
     """Parse ISO 8601, or a looser form like ``2026/11/24 9.30``. ``zone`` applies unless there is an offset."""
     iso = words.upper().replace("/", "-")
     iso = re.sub(r"(UTC|GMT)$", "Z", iso)
-    # Pad single digits with a zero, and then turn a time such as 09.30 into 09:30.
+    # Pad single digits with a zero (2026-1-5 9.30 becomes 2026-01-05 09.30), and then turn 09.30 into 09:30.
     iso = re.sub(r"(?<=[- T+])(\d)(?!\d)", r"0\1", iso)
     iso = re.sub(r"(?<=[ T])\d\d(\.\d\d){1,2}(?!\d)", lambda clock: clock[0].replace(".", ":"), iso)
     if _MISPLACED_FRACTION.search(iso):
         raise ValueError("only seconds may have a fraction")  # Python would read 14,30 as 14:00:00.30
-    parsed = dt.datetime.fromisoformat(re.sub(r" (?=[-+Z])", "", iso))
+    iso = re.sub(r" (?=[-+Z])", "", iso)  # 13:00 +01:00 becomes 13:00+01:00
+    parsed = dt.datetime.fromisoformat(iso)
     if not 1970 <= parsed.year < 9999:
         raise ValueError("the year is out of range")
     return parsed.replace(tzinfo=parsed.tzinfo or zone)
@@ -133,7 +135,7 @@ def _parse_clock(clock: str) -> dt.time:
 
 def _nearest(weekday: str, clock: str, origin: dt.datetime, *, is_forwards: bool) -> dt.datetime:
     """Return the nearest such time after or before ``origin``. An empty ``weekday`` means any day."""
-    if not weekday and re.fullmatch(r"\d[\d.hmsd]*", clock):
+    if not weekday and re.fullmatch(r"\d[\d.hmsd]*", clock):  # such as 1430, 14.30 or 5m
         raise ValueError("a time of day needs a colon, and a duration needs a unit and 'ago' or 'in'")
     weekdays = [parse_weekday(weekday)] if weekday else range(7)
     first = dt.datetime.combine(origin.date(), _parse_clock(clock), origin.tzinfo)

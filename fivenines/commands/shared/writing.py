@@ -9,12 +9,12 @@ from fivenines.commands.shared.output import fail
 
 
 def rewrite(path: Path, text: str, mode: int = 0o666) -> None:
-    """Write a file in place, or create it with ``mode``. After an ``OSError``, such as a full disk, it is as it was.
+    """Write a file in place, or create it with ``mode``. After an ``OSError``, such as a full disk, it is restored.
 
-    A new file cannot take its place: it may be a link, a mount of its own, or another user's.
+    It is not replaced by renaming a temporary file, because it may be a link, a mount of its own, or another user's.
     """
     former = path.read_bytes() if path.exists() else None
-    os.close(os.open(path, os.O_WRONLY | os.O_CREAT, mode))
+    os.close(os.open(path, os.O_WRONLY | os.O_CREAT, mode))  # creates the file if it is missing
     try:
         _overwrite(path, text.encode())
     except OSError:
