@@ -50,7 +50,10 @@ def _token_placeholder(file: Path | None) -> str:
 
 def welcome_lines(config: Config) -> list[str]:
     """Return the lines with which ``up`` says how its first few jobs ping, and which cannot."""
-    jobs = sorted(check_jobs(config), key=lambda job: job.error is None)
-    lines = [f"{job.name}: {f'cannot ping: {job.error}' if job.error else job.command}" for job in jobs[:MAX_LISTED]]
-    lines += [f"and {len(jobs) - MAX_LISTED} more jobs"] if len(jobs) > MAX_LISTED else []
-    return [f"  {'' if number else 'Ping':<10}{line}" for number, line in enumerate(lines)]
+    jobs = sorted(check_jobs(config), key=lambda job: job.error is None)  # those with an error come first
+    lines = []
+    for job in jobs[:MAX_LISTED]:
+        lines.append(f"{job.name}: cannot ping: {job.error}" if job.error else f"{job.name}: {job.command}")
+    if len(jobs) > MAX_LISTED:
+        lines.append(f"and {len(jobs) - MAX_LISTED} more jobs")
+    return [f"  {'Ping' if number == 0 else '':<10}{line}" for number, line in enumerate(lines)]

@@ -25,7 +25,12 @@ from fivenines_core.model.subject import owner_of
 def check_log(
     log: LoggedRequests, config: Config, new_checks: Iterable[Kind] = (), spell: Spelling = as_yaml
 ) -> CounterCheckResult:
-    """Sample a log's files. Its service has the settings in ``config``, if any, and the ``new_checks``."""
+    """Sample a log's files, and return how their lines count or why they cannot be counted.
+
+    The doubts depend on the service's checks: those in ``config``, and the ``new_checks`` that ``watch`` will add.
+    ``spell`` writes a suggested setting, either as YAML or as an option of the command.
+    """
+    # The remaining arguments are the message, and then a code for the problem if there is one.
     result = partial(CounterCheckResult, log.name, ", ".join(map(str, log.files)))
     try:
         sample = sample_log(log, time.time())

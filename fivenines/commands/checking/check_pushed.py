@@ -55,7 +55,8 @@ async def check_pushed(config: Config) -> list[CounterCheckResult]:
             subject = source.service_name or ", ".join(customers.service_hosts.get(source.service, ()))
             advice = f"send OTLP to {ledger.url}/v1/otlp/v1/metrics"
         message = _describe(source, own) if own else f"{why_none}; {advice} {token}"
-        result = CounterCheckResult(name, subject, message, problem, doubts=_doubts(source, own))
+        doubts = _doubts(source, own)
+        result = CounterCheckResult(server=name, counter=subject, message=message, problem=problem, doubts=doubts)
         state = next((state for state in states if state.target == name), None)
         results.append(_with_state(result, state) if state else result)
     return results
@@ -94,7 +95,8 @@ def _describe(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) 
 
 
 def _doubts(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) -> tuple[str, ...]:
-    # If OTHER is the only one, the ``part`` setting has matched no request.
+    # Requests that belong to no part are counted under the part OTHER. If that is the only part in the rows, the
+    # ``part`` setting has matched no request.
     if {without_owner(row.series.table) for row in rows} != {OTHER}:
         return ()
     noun = "field" if isinstance(source, LoggedRequests) else "attribute"

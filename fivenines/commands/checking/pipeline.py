@@ -80,7 +80,10 @@ def _targets(canary: CanarySection) -> list[Kind | EndpointConfig]:
 
 
 def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySection, list[Case]]:
-    """Return the configuration, the part to test and what is skipped. Only that part's variables must be set."""
+    """Return the configuration, the checks and endpoints to test, and a case for each that is skipped.
+
+    ``named`` has the services on the command line; none means all. Only the variables of those services must be set.
+    """
     # The file is loaded twice. The first load shows where each service is written, so that the second can do without
     # the variables of the services that are not tested.
     outline = load_config_or_exit(path, purpose=NO_COMPONENT)
@@ -104,20 +107,24 @@ def _load(path: Path | None, named: Collection[str]) -> tuple[Config, CanarySect
     everywhere = config.canary.model_copy(update={"checks": checks, "endpoints": endpoints}) if named else config.canary
     # Keep only what runs from this machine's locations.
     here = everywhere.share_of(*config.own_zones)
-    skipped = [Case(name, name, SKIPPED, "has no check; give it a url") for name in wanted if name not in owners] + [
-        Case(_service_of(target), target.name, SKIPPED, f"runs elsewhere; add {config.own_zones[0]} to its `from`")
-        for target in _targets(everywhere)
-        if not any(map(target.runs_at, config.own_zones))
-    ]
+    skipped = [Case(name, name, SKIPPED, "has no check; give it a url") for name in wanted if name not in owners]
+    for target in _targets(everywhere):
+        if not any(map(target.runs_at, config.own_zones)):
+            reason = f"runs elsewhere; add {config.own_zones[0]} to its `from`"
+            skipped.append(Case(_service_of(target), target.name, SKIPPED, reason))
     tested = set(map(_service_of, _targets(here)))
-    if not (tested and tested.issuperset(named)):
+    if not tested or not tested.issuperset(named):
         reasons = (f"\n  {case.name} {case.message}" for case in skipped if case.service not in tested)
         fail(f"fivenines test: a service has nothing to test here:{''.join(reasons)}")
     return config, here, skipped
 
 
 async def run_until_passing(config: Config, chosen: CanarySection, wait_seconds: float) -> PreflightResults:
-    """Return the latest results once each check has passed, one cannot run, or ``wait_seconds`` are over."""
+    """Return the latest results once each check has passed, one cannot run, or ``wait_seconds`` are over.
+
+    Each round repeats the checks that have not passed yet, and looks up all DynamoDB tables. Checks that may write data
+    take part in a round only every ``WRITING_RETRY_SECONDS``, and in the last one.
+    """
     now = asyncio.get_running_loop().time
     deadline = now() + wait_seconds
     next_write_at = next_progress_at = now()
@@ -125,20 +132,20 @@ async def run_until_passing(config: Config, chosen: CanarySection, wait_seconds:
     failing = list(chosen.checks)
     while True:
         is_last = now() >= deadline
-        may_write = is_last or now() >= next_write_at
-        due = [check for check in failing if may_write or not check.may_write]
+        is_writing_round = is_last or now() >= next_write_at
+        due = [check for check in failing if is_writing_round or not check.may_write]
         with spinner("running the checks"):
             probed, tables = await asyncio.gather(run_configured_checks(config, due), check_tables(chosen))
-        if may_write:
+        if is_writing_round:
             next_write_at = now() + WRITING_RETRY_SECONDS
-        latest |= {check.name: [] for check in due}
+        latest |= {check.name: [] for check in due}  # a check has one result for each of its addresses
         for result in probed:
             latest[result.check.name].append(result)
         failing = [check for check in failing if any(result.label == FAILS for result in latest[check.name])]
         awaited = [*(check.name for check in failing), *(table.endpoint for table in tables if table.error)]
         left = deadline - now()
         # After the deadline, stop only after a round that included the checks that write, so that each gets a last try.
-        if not awaited or (may_write and left <= 0) or any(result.label == SETUP for result in probed):
+        if not awaited or (is_writing_round and left <= 0) or any(result.label == SETUP for result in probed):
             return PreflightResults([result for results in latest.values() for result in results], tables)
         if now() >= next_progress_at and left > 0:
             typer.echo(f"Waiting up to {left:.0f} s for {shorten(', '.join(awaited), 200)}", err=True)

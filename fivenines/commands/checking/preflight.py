@@ -123,7 +123,13 @@ async def run_preflight(config: Config, by: str, running: RunningSettings) -> Pr
     pages = await send_test_pages(config.cfa.model_copy(update={"console_url": console_url(config)}), by)
     pages = list(_with_routing(pages, config.cfa, running))
     return PreflightResults(
-        checks, tables, counters, pages, check_jobs(config), dict(config.cfa.inventory.destinations), api_keys
+        checks=checks,
+        tables=tables,
+        counters=counters,
+        pages=pages,
+        jobs=check_jobs(config),
+        destination_titles=dict(config.cfa.inventory.destinations),
+        api_keys=api_keys,
     )
 
 

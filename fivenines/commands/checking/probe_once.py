@@ -55,7 +55,10 @@ async def run_checks(checks: Iterable[Kind], canary: CanaryConfig) -> list[Check
 
 
 def _marking_ipv6_failures(results: list[CheckResult]) -> list[CheckResult]:
-    """Mark the failures among one check's results, if ``ip: 4`` would leave exactly the addresses that passed."""
+    """Set ``fails_only_over_ipv6`` on the failures, if all IPv4 addresses of a check passed and no other did.
+
+    The remedy then suggests ``ip: 4``. An IPv6 address is recognised by its brackets, as in ``[::1]:443``.
+    """
     passed = [result for result in results if result.passed]
     over_ipv4 = [result for result in results if result.address and not result.address.startswith("[")]
     if not passed or passed != over_ipv4:
@@ -80,13 +83,15 @@ async def _run_check(check: Kind, problem: str, canary: CanaryConfig, slots: asy
         async def probe(turn: int, address: str | None) -> CheckResult:
             async with slots:
                 trace = await check.attempt(Probe(tools, turn, monotonic() + timeout, address))
-            return CheckResult(check, trace, trace.verdict or SUCCESS, address and (trace.address or address))
+            # A result names its address only if the check has addresses to choose from.
+            shown_address = (trace.address or address) if address else None
+            return CheckResult(check, trace, trace.verdict or SUCCESS, address=shown_address)
 
         async with slots:
-            turns = list(enumerate(await _addresses(check, tools, timeout)))
-        if check.may_write:  # one run could undo what another has written
-            return [await probe(*turn) for turn in turns]
-        return await asyncio.gather(*(probe(*turn) for turn in turns))
+            addresses = await _addresses(check, tools, timeout)
+        if check.may_write:  # one at a time, since one run could undo what another has written
+            return [await probe(turn, address) for turn, address in enumerate(addresses)]
+        return await asyncio.gather(*(probe(turn, address) for turn, address in enumerate(addresses)))
 
 
 async def _addresses(check: Kind, tools: HostTools, seconds: float) -> list[str | None]:

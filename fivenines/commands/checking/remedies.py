@@ -20,10 +20,16 @@ class Written(NamedTuple):
     is_shorthand: bool = True
 
     def name_of(self, setting: str) -> str:
-        """Return the user's own key for a setting that is given as ``within (deadline_seconds)``."""
-        return _SHORT_AND_FULL.sub(
-            lambda names: written_key(names[2], self.keys) or names[1 if self.is_shorthand else 2], setting
-        )
+        """Replace each pair of a short and a full name, such as ``within (deadline_seconds)``, with the one to use.
+
+        That is the key which the check has already, or else the one that suits its place in the file.
+        """
+
+        def choose(pair: re.Match[str]) -> str:
+            short_name, full_name = pair.groups()
+            return written_key(full_name, self.keys) or (short_name if self.is_shorthand else full_name)
+
+        return _SHORT_AND_FULL.sub(choose, setting)
 
 
 def redirect_of(trace: Trace) -> str | None:
@@ -32,10 +38,11 @@ def redirect_of(trace: Trace) -> str | None:
 
 
 def suggest_remedy(reason: str, trace: Trace, written: Written) -> str:
-    """Return the reason's first step, and the setting to correct if the service is right."""
+    """Return what to do first about this reason of failure, and which setting to correct if the check is at fault."""
     step, setting = step_of(reason, trace.status), REASONS[reason].setting
     if reason == "unexpected_status" and trace.status is not None:
         if location := redirect_of(trace):
             return f"It redirects to {location}: watch that address, or add follow: true."
         setting = "" if trace.status >= 500 else SETTINGS_BY_STATUS.get(trace.status, setting)
-    return f"{step[0].upper()}{step[1:]}{f'; or correct {written.name_of(setting)}' if setting else ''}."
+    alternative = f"; or correct {written.name_of(setting)}" if setting else ""
+    return f"{step[0].upper()}{step[1:]}{alternative}."

@@ -84,7 +84,11 @@ def _choose(listed: CustomerList, names: Sequence[str]) -> list[CustomerRow]:
 
 
 def _would_go(row: CustomerRow, *, is_named: bool) -> bool:
-    """Return whether a report would be sent. An address that was added later gets it only if its customer is named."""
+    """Return whether a report would be sent. ``is_named`` is True if the command line names the customer.
+
+    A report that was sent already can still have ``recipients``: addresses that were added since. They get it only if
+    their customer is named.
+    """
     return (is_named or row.state in SENDABLE) and bool(row.recipients)
 
 
@@ -111,7 +115,10 @@ def _print_plan(going: CustomerList, client: AlarmEngineClient) -> None:
 
 
 def _print_silences(rows: Sequence[CustomerRow], reading_past: Collection[str]) -> None:
-    """Print each silence once, since a service's customers share it. A service's gaps take its place."""
+    """Print the customers' longest times without requests, each once, since several customers may share one.
+
+    A service is left out if it has gaps, which are printed instead, or if its past is still being read.
+    """
     with_gaps = gaps_by_service(line for row in rows for line in row.lines)
     by_text = defaultdict(list)
     for row in rows:
@@ -155,5 +162,5 @@ def _print_outcome(rows: Sequence[CustomerRow], period: str) -> None:
 
 
 def _was_cancelled(row: CustomerRow) -> bool:
-    """Return whether the report was cancelled, or its correction, which leaves it outdated."""
+    """Return whether the report or its correction was cancelled. The latter leaves the sent report outdated."""
     return row.state == "cancelled" or (row.is_outdated and bool(row.withdrawn))

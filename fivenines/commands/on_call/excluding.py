@@ -81,8 +81,12 @@ def undo_exclusion(client: AlarmEngineClient, incident: str, body: ExcludeBody, 
 
 
 def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview) -> None:
-    """Exit if nothing would change, also for one name of several. A misspelt tenant must not pass for excluded."""
+    """Exit if the exclusion would change nothing at all, or nothing for one of the ``names``.
+
+    Otherwise an operator who misspells a tenant would believe that its downtime is excluded.
+    """
     changed = {change.service for change in preview.changes}
+    # A change for a part such as api/acme also counts as one for its service.
     changed |= {parse_name(name).service for name in changed}
     unchanged = [name for name in names if counted_form(name) not in changed]
     if unchanged or not changed:

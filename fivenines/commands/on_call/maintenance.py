@@ -95,6 +95,7 @@ def add(
         warn("--repeat", "weekdays are Monday to Friday, so there is no window on the day of --start")
     if exclude and not repeat:
         _refuse_past_work(request, zone)
+    # The ledger's exclusion is made first, because the window stores its id. It is undone if no window comes of it.
     try:
         if not anyway:
             check_scope(target, client, instance)
@@ -173,10 +174,11 @@ def _suggested_filters(scope: dict[str, str]) -> list[dict[str, str]]:
     """
     if _fits_ledger(scope):
         return [_ledger_filter(scope)]
-    # Without its tenant, check or zone, the exclusion would erase the downtime of the others too.
-    parts = [
-        part if _is_exact(part) else str(Part(owner_of(part), "NAME")) for part in parts_in(scope.get("table", ""))
-    ]
+    # The suggestions keep the scope's parts, check and zone, or they would also erase the downtime of the others.
+    # A scope holds parts under the key "table". A pattern such as api/ac* becomes api/NAME.
+    parts = []
+    for part in parts_in(scope.get("table", "")):
+        parts.append(part if _is_exact(part) else str(Part(owner_of(part), "NAME")))
     narrowing: dict[str, str] = {key: scope[key] for key in ("endpoint", "zone") if key in scope}
     return [{"service": name, **narrowing} for name in parts or ["NAME"]]
 
@@ -257,11 +259,15 @@ def _fits_ledger(scope: dict[str, str]) -> bool:
 
 
 def _is_exact(name: str) -> bool:
+    """Return whether this is one name, and not a pattern, a list or empty."""
     return bool(name) and set(name).isdisjoint("*?[,")
 
 
 def _ledger_filter(scope: dict[str, str]) -> dict[str, str]:
-    """Return the ledger filter for a maintenance scope: a service, a zone or one server."""
+    """Return the ledger filter for a maintenance scope: a service, a zone or one server.
+
+    For any other scope the filter's host is empty, by which :func:`_fits_ledger` rejects it.
+    """
     filters: dict[str, str] = {key: scope[key] for key in ("service", "zone") if key in scope}
     return filters or {"host": scope.get("router") or scope.get("node") or ""}
 

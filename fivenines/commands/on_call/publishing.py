@@ -21,7 +21,8 @@ def check_addressees(client: AlarmEngineClient, incident: str, text: str, to: Se
     try:
         preview = client.preview_update(incident)
     except RequestRejected:
-        return  # an older engine has no choices, and publishing reports an unknown incident
+        # An older engine has no preview. If the incident is unknown instead, the request to publish will say so.
+        return
     if to:
         try:
             client.preview_update(incident, to)

@@ -73,7 +73,10 @@ def _confirm_and_record(
 
 
 def _is_known(part: Part, preview: Preview, client: AlarmEngineClient) -> bool:
-    """Return False for a tenant that may be misspelt. It would get the downtime too, since an idle one can be down."""
+    """Return whether a part belongs to a customer, or has had requests that the alarm engine knows of.
+
+    Any other name may be misspelt. That is only worth a warning, since a tenant without requests can be down too.
+    """
     if any(change.customer and change.service == str(part) for change in preview.changes):
         return True
     try:

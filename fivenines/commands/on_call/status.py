@@ -105,7 +105,10 @@ def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, Scr
     from fivenines.commands.shared.options import load_region_configs  # noqa: PLC0415 - slow
 
     configs = load_region_configs(path)
-    return client, partial(definition_at(RENDER_DEMO_REGIONS), configs) if len(configs) > 1 else None
+    if len(configs) <= 1:
+        return client, None
+    render_regions = definition_at(RENDER_DEMO_REGIONS)  # this imports the function by its name
+    return client, partial(render_regions, configs)
 
 
 def render_screen(

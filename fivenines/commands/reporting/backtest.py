@@ -216,6 +216,7 @@ def _print_findings(
     out("\n\n")
     head = f"{'recorded incident':<46} {'recorded':>9}"
     out(head + "".join(f" {result.policy:>14}" for result in results) + "\n")
+    # Every result lists the same recorded incidents in the same order, so ``rows`` has one incident under each policy.
     for rows in zip(*(result.incidents for result in results), strict=True):
         first = rows[0]
         out(f"{first.incident[:46]:<46} {_format_delay(first.recorded_delay_seconds):>9}")

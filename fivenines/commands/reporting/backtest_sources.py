@@ -131,12 +131,13 @@ async def read_entries(source: BacktestSource, since: float, until: float) -> As
     """
     retained = await source.feed(0)
     feed_start = retained[0].received_at if retained else until
-    for start in range(interval_of(since), interval_of(min(feed_start, until)) + 1, INTERVAL_SECONDS):
-        if start >= min(feed_start, until):
+    rebuild_until = min(feed_start, until)
+    for start in range(interval_of(since), interval_of(rebuild_until) + 1, INTERVAL_SECONDS):
+        if start >= rebuild_until:
             break
         rows = await source.intervals(start)
         for entry in rebuild_interval(start, rows, await source.failures(start), await source.spans(start)):
-            if since <= entry.received_at < min(feed_start, until):
+            if since <= entry.received_at < rebuild_until:
                 yield entry, False
     while retained:
         for entry in retained:

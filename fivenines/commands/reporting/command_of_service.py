@@ -9,9 +9,11 @@ from fivenines.log_report.service_options import COUNTING_FLAGS, Options, option
 
 
 def print_commands_of_services(context: typer.Context, settings: Config, name: str | None) -> None:
-    """Print a command for each log that has customers and counts otherwise, unless an option said how to count.
+    """Suggest the command again, with the options that count requests as a configured service does.
 
-    ``name`` is that of ``--name``.
+    ``report --log`` ignores the services' settings, such as ``bad`` or ``excluded``. So a command is printed for each
+    configured log that has such settings, if its service has customers. Nothing is printed if the user has typed an
+    option that says how to count. ``name`` is that of ``--name``, and limits this to one service.
     """
     typed = _typed_options(context)
     if any(flag in typed for flag in COUNTING_FLAGS):

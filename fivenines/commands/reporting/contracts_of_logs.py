@@ -22,7 +22,7 @@ from fivenines_core.model.contracts import Sla
 
 
 def load_contracts(path: Path | None, *, is_needed: bool) -> Config:
-    """Return the configuration. One that merely lies in this folder may be invalid. Raises ``ValueError``."""
+    """Return the configuration. An invalid one raises ``ValueError`` if it ``is_needed``, and else is ignored."""
     try:
         return load(path, NO_COMPONENT)
     except (ConfigError, OSError) as error:

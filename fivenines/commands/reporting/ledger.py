@@ -205,13 +205,15 @@ def exclude(
 
 def _check_filters(settings: "Config", filters: dict[str, str], start: float, end: float) -> None:
     """Exit with status 2 if a filter names a service that is not configured, or anything else that the ledger lacks."""
-    counted = dict(filters)
-    service = counted.pop("service", None)
+    other_filters = dict(filters)
+    service = other_filters.pop("service", None)
     services = settings.cfa.inventory.services
     if service is not None and service not in services:
         fail(f"No service is called {service!r}. {suggest_names(service, services)} For a former one, add --anyway.")
     try:
-        check_exclusion_filters(counted, start, end, LedgerClient.from_config(settings), settings.collector.data_dir)
+        check_exclusion_filters(
+            other_filters, start, end, LedgerClient.from_config(settings), settings.collector.data_dir
+        )
     except OSError as error:
         fail(f"fivenines ledger exclude: {error}")
 

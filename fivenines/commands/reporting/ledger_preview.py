@@ -73,6 +73,10 @@ async def _exclusions(records: Records) -> list[LedgerExclusion]:
 
 
 async def _changes(records: Records, changed: LedgerExclusion, proposed: Sequence[LedgerExclusion]) -> list[Change]:
+    """Return the figures that would change if the ledger's exclusions were ``proposed``.
+
+    ``proposed`` is the whole list after the command, and ``changed`` is the entry in it that is new or undone.
+    """
     config = records.config
     inventory = config.inventory
     now = time.time()

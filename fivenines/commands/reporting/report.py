@@ -105,6 +105,7 @@ def report(
     from cfa.reports.generating.files import check_formats  # noqa: PLC0415
 
     format_names = " ".join(formats or ["html", "csv"]).lower().split()
+    # The period depends on the report's time zone, which is not known yet. ``period_in(zone)`` parses it later.
     period_in = partial(
         period_options.parse_period,
         {"week": week, "month": month, "quarter": quarter, "year": year},
@@ -172,7 +173,7 @@ def _write_report_of_logs(
     from fivenines.log_report.statement_files import safe_name, write_statements  # noqa: PLC0415
     from fivenines.log_report.wording import downtime_and_divisor  # noqa: PLC0415
 
-    key = options.name or "log"
+    key = options.name or "log"  # it becomes part of the files' names
     try:
         check_formats(formats)
         settings = load_contracts(config, is_needed=config is not None or options.sla is not None)
@@ -221,14 +222,15 @@ def _report_on_demand(cfa: CfaConfig, services: list[str], *, public: bool) -> R
 
 
 def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportConfig:
-    """Return the report that ``--report`` names, or else the default one. Raise ``ValueError`` unless exactly one fits.
+    """Return the report that ``--report`` names. Raise ``ValueError`` unless exactly one fits.
 
-    The default is never a public report or one of only some services. Those are the ones whose ``content`` is set.
+    Without that option, return the default report, or with ``send`` the configured full report that has recipients.
     """
     if choice is None and not send:
         return cfa.default_report
     numbered = {str(number): each for number, each in enumerate(cfa.all_reports, 1)}
     if choice is None:
+        # ``content`` is set for a public report and for one of only some services, which must be chosen explicitly.
         found = [each for each in cfa.all_reports if each.to and not each.content]
     else:
         found = [each for number, each in numbered.items() if choice == number or _has_title(each, choice)]
@@ -256,6 +258,10 @@ def _last_final_period(chosen: ReportConfig) -> Period:
 def _load_report(
     settings: Config, chosen: ReportConfig, given: Period | None, history: str | None, services: list[str]
 ) -> Report:
+    """Return the report of the ``given`` period, or else of the last final one.
+
+    If the latter unexpectedly has no results, as in a new installation, exit and suggest the running period instead.
+    """
     period = given or _last_final_period(chosen)
     with spinner(f"Reading the ledger for {period.name}"):
         if history is not None:
@@ -301,7 +307,11 @@ def _print_gaps_and_records(content: Report) -> None:
 def _write_files(
     content: Report, key: str, formats: list[str], out: Path, logo_file: Path | None = None, basis: str = ""
 ) -> None:
-    """Save a report, and print its summary. A ``basis`` is added to that."""
+    """Save a report, and print its summary and the paths of its files.
+
+    ``key`` is the part of the files' names that sets this report apart from others. ``basis`` is appended to the
+    summary, and says what the uptime follows from, such as "down 3 min in 12 d of watched time".
+    """
     from cfa.reports.publishing.saving import save_files  # noqa: PLC0415
     from cfa.reports.rendering.layout import counted_until, one_line_summary  # noqa: PLC0415
 
@@ -322,8 +332,8 @@ async def _send(settings: Config, chosen: ReportConfig, content: Report) -> bool
     with tempfile.TemporaryDirectory() as folder, spinner("Sending"):
         edition = save_edition(chosen, content, Path(folder), logo_file=settings.cfa.supplier.logo_file)
         for receiver, names in list_receivers(settings.cfa, chosen):
-            # ``deliver`` returns only the failures, so a name that keeps None was reached.
-            errors |= dict.fromkeys(names) | await deliver(edition, Path(folder), receiver, names, time.time())
+            failures = await deliver(edition, Path(folder), receiver, names, time.time())
+            errors |= dict.fromkeys(names) | failures  # a name that keeps None was reached
     for name, error in errors.items():
         typer.echo(f"Sent to {name}" if error is None else f"Not sent to {name}: {error}", err=True)
     return not any(errors.values())

@@ -1,4 +1,12 @@
-"""The option ``--log`` of ``fivenines report``: read access logs, say what they hold, and return their report (shell)."""
+"""The option ``--log`` of ``fivenines report``: read access logs, say what they hold, and return their report (shell).
+
+The options are first turned into a made-up configuration with one service, which is called ``config`` here, so that the
+lines are judged as the collector would judge them. ``settings`` is the user's real configuration, which supplies the
+customers and their contracts. ``given`` has the times of ``--downtime`` and ``--idle``.
+
+Each ``_with_…`` function prints notes on standard error, and returns the report with the same notes added. The report
+keeps notes on its method in ``accounting``, and warnings about its figures in ``missing``.
+"""
 
 import asyncio
 import json
@@ -112,6 +120,7 @@ def report_under_sla(
         statements = asyncio.run(statements_of(log, list(contracts_of_tenants(log, sla, period)), settings, now))
     report = report_of_tenants(log, sla, config.collector.logs[0].part or "", statements)
     report = _with_notes(report, reading, config, given, now)
+    # The options alone decide which requests have failed. Say so if a configured service's log has another rule.
     services = settings.inventory.services.values()
     if any(each.failure_rules[source] != log.failure_rule for each in services for source in each.logged_sources):
         typer.echo(wording.SETTINGS_IGNORED, err=True)
@@ -134,7 +143,16 @@ def _counted(
     unreadable = reading.tally.unreadable
     of_customers = names_of({customer.name: customer for customer in customers})
     rule = failure_rule(log, tenants=[*reading.judge.parts, *of_customers])
-    return CountedLog(log.service, parts, reading.sums, rule, unreadable, watched, given, reading.real_parts)
+    return CountedLog(
+        service=log.service,
+        parts=parts,
+        sums=reading.sums,
+        failure_rule=rule,
+        unreadable_lines=unreadable,
+        watched=watched,
+        given=given,
+        real_parts=reading.real_parts,
+    )
 
 
 def _require_requests_in(period: Period, reading: LogReading) -> None:
@@ -144,7 +162,7 @@ def _require_requests_in(period: Period, reading: LogReading) -> None:
 
 
 def _with_notes(report: Report, reading: LogReading, config: Config, given: Sequence[GivenTime], now: float) -> Report:
-    """Print the notes on the lines, and add them to the operator's report. Its summary shows what is ``missing``."""
+    """Print how the log's lines were counted and what may distort the figures, and add that to the report."""
     method = (*remarks(reading, report.span, config.cfa.report_zone, now), *describe_given(given, report.span))
     missing = (*caveats(reading, report.span), *_counted_health_checks(reading, config, now), *report.missing)
     for note in (*method, *missing):
@@ -155,7 +173,10 @@ def _with_notes(report: Report, reading: LogReading, config: Config, given: Sequ
 def _with_doubtful_kinds(
     report: Report, statements: Sequence[Statement], reading: LogReading, log: CountedLog
 ) -> Report:
-    """Print what the missed verdicts and the credits rest on, and add that to the operator's report."""
+    """Print a note if a missed verdict or a credit rests mostly on one doubtful kind of request, and add it.
+
+    The route of a suspected robot gets no such note, because :func:`_with_routes` has pointed it out.
+    """
     robot = report.failing_routes.robot if report.failing_routes else None
     reports = [report, *(each.report for each in statements)]
     notes = what_results_rest_on(reports, reading.kinds, log, robot.matcher if robot else None)
@@ -202,7 +223,7 @@ def _counted_health_checks(reading: LogReading, config: Config, now: float) -> I
 
 
 def _as_config(options: LogOptions) -> Config:
-    """Return a configuration with one service, to which this command gives the lines."""
+    """Return the options as a configuration with one service. Its log is "pushed": this command reads the files."""
     clients = {
         "log": "pushed",
         "format": options.log_format,
@@ -220,6 +241,7 @@ def _as_config(options: LogOptions) -> Config:
     try:
         return parse(json.dumps(settings), "")
     except ConfigError as error:
+        # The user wrote no file, so a prefix such as ".:1: services.api.clients.skip: " is cut off each line.
         raise ValueError(re.sub(r"(?m)^\S+ (services\S+ )?", "", str(error))) from None
 
 

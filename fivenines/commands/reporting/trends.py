@@ -114,6 +114,8 @@ async def _compute(settings: Config, until: int, weeks: int, progress: Callable[
     except OSError as error:
         record = UptimeRecord()
         typer.echo(f"fivenines trends: uptime is estimated: {error}", err=True)
+    # The incidents are read while the counts are filled in. The task is awaited even if that fails, and an error of its
+    # own is handled afterwards.
     reading = asyncio.create_task(records.read_incidents(counts.since, until, titled=False))
     try:
         book = await fill_counts(records, counts, record, now, progress)

@@ -1,6 +1,7 @@
 """The command ``fivenines health`` (shell).
 
-A container runs it every few seconds, so it loads the configuration only if it finds no process without that.
+A container runs it every few seconds, and loading the configuration is slow. So it first guesses the state directory
+from the file's text, and loads the configuration only if the guess has no folder of health sockets.
 """
 
 import os
@@ -51,6 +52,7 @@ def health(config: ConfigOption = None, state_dir: StateDirOption = None, as_jso
 
 def _find_state_dir(config: Path | None) -> Path:
     file = config or next(filter(os.path.exists, DEFAULT_FILES), None)
+    # The variable names the folder of the sockets directly, so the state directory does not matter then.
     if file is None or os.environ.get(FOLDER_VARIABLE):
         return DEFAULT_STATE_DIR
     guess = written_state_dir(file)

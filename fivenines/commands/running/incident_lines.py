@@ -31,11 +31,13 @@ async def print_incident_changes(
     silent_rounds = 0
 
     def note_change(_: logging.LogRecord) -> bool:
+        """Notice that the engine has logged something. As a filter of its log, this lets every record through."""
         nonlocal silent_rounds
         silent_rounds = 0
         return True
 
-    sees_changes = bool(reloader.config.services) and _ENGINE_LOG.isEnabledFor(logging.INFO)
+    is_demo = not reloader.config.services
+    sees_changes = not is_demo and _ENGINE_LOG.isEnabledFor(logging.INFO)
     _ENGINE_LOG.addFilter(note_change)
     try:
         while not stop.is_set():

@@ -123,6 +123,7 @@ def join(
         permissions_of(membership, folder)
         with folder.lock():
             if no_run or saved is None or (saved.url, saved.token) != (membership.url, membership.token):
+                # A URL that was typed must be reachable now. One from the environment, as in a container, need not be.
                 _first_contact(folder, membership, may_wait=not no_run and url is None)
             folder.save_membership(membership)
             if no_run:
@@ -176,7 +177,8 @@ def _health_address(text: str) -> tuple[str, int]:
 def _first_contact(folder: JoinedFolder, membership: Membership, *, may_wait: bool) -> None:
     """Test the address and the token, and save the assignment.
 
-    A container may start before its centre, so with ``may_wait`` an unreachable centre is left to the running canary.
+    A container may start before its centre. So with ``may_wait``, an unreachable centre is no error, and the canary
+    keeps trying once it runs.
     """
     keep_heap_small()
     centre = Centre(membership, LastContact(), os.environ, say)

@@ -32,7 +32,8 @@ async def show_live_status(reloader: Reloader, stop: asyncio.Event) -> None:
                     else partial(render_screen, client)
                 )
                 view, _ = await asyncio.to_thread(build_screen, live.console.width)
-                live.update(view, refresh=not is_behind(live.console.file))  # or a pause would replay old tables
+                # While the terminal takes no output, redrawn tables would queue up, and all be shown when it resumes.
+                live.update(view, refresh=not is_behind(live.console.file))
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), 1.0)
 
@@ -46,7 +47,8 @@ def live_area(console: Console) -> Iterator[Live]:
         console.print(Segments([Segment(lines)]), crop=False)
         return len(data)
 
-    # Rich's own redirection lays out each line and the whole area in the thread that prints, which may run the probes.
+    # Rich's own redirection is turned off: it lays out each line and the whole area in the thread that prints, which
+    # could delay the probes.
     above = text_stream(DescriptorWriter(console.file.fileno(), print_above), console.encoding)
     with (
         Live(console=console, auto_refresh=False, redirect_stdout=False, redirect_stderr=False) as live,

@@ -153,7 +153,7 @@ def watch(
 
     try:
         notify_entries = [_parse_notify(value, mail_server) for value in notify or ()]
-        options = _parse_service_options(page_after, objective)
+        service_options = _parse_service_options(page_after, objective)
         with spinner("waiting for the first responses"):
             targets = asyncio.run(try_urls(urls or [], name, loaded, ca_file and ca_file.expanduser()))
     except ValueError as error:
@@ -164,7 +164,7 @@ def watch(
         fail("Nothing is written. Fix the URL, or add --anyway to monitor it as it is.", FINDING)
 
     checks, services = new_checks(targets, loaded, version_header, ca_file)
-    settings = service_settings(services, checks, options, loaded)
+    settings = service_settings(services, checks, service_options, loaded)
     if addresses:
         from fivenines.commands.running.watch_sources import SourceOptions, source_settings  # noqa: PLC0415 -- most runs need none of it
 
@@ -181,7 +181,8 @@ def watch(
             anyway=anyway,
             command=typed_command(context, without=("counters", "clients", "total")),
         )
-        settings[service] = settings.get(service, options) | source_settings(service, source_options, loaded)
+        # A service without a URL in this command has no entry yet, and gets --page-after and --objective here.
+        settings[service] = settings.get(service, service_options) | source_settings(service, source_options, loaded)
 
     write_additions(config, loaded, targets, checks, notify_entries, settings)
     if start:
@@ -238,10 +239,11 @@ def _describe_version(result: CheckResult, header: str) -> str:
 def _parse_notify(value: Recipients, mail_server: str | None) -> dict[str, Any]:
     """Convert a ``--notify`` value to an entry of the ``notify`` section; raise ``ValueError`` if it is invalid."""
     text = value.text
+    # This finds a second destination, as in "webhook:URL,slack:FILE" or "webhook:https://a.example mailto:ADDRESS".
     if re.search(r"[,;\s](webhook|alertmanager|slack):|://.*[,;\s]mailto:", text):
         raise ValueError("--notify takes one destination; repeat it for each")
     kind, _, address = text.partition(":")
-    if "@" in kind:
+    if "@" in kind:  # a bare mail address
         kind = "mailto"
     match kind:
         case "webhook" | "alertmanager" if address:

@@ -21,7 +21,9 @@ def new_checks(
     services = []
     for target in targets:
         check = target.result.check
-        service, existing = next((entry for entry in known if target.is_probed_by(entry[1])), (target.service, None))
+        matching = ((service, known_check) for service, known_check in known if target.is_probed_by(known_check))
+        service, existing = next(matching, (target.service, None))
+        # --ca-file is written only on a check that was probed with it. Some kinds of check have no such setting.
         uses_ca_file = ca_file and getattr(check, "ca_file", None) == ca_file.expanduser()
         own_ca_file = ca_file if uses_ca_file else None
         if existing is None:

@@ -24,7 +24,8 @@ def write_additions(
     settings: ServiceSettings,
 ) -> None:
     """Add the checks, destinations and settings to the file, or exit. ``config`` is what the file holds so far."""
-    _refuse_included_services([*checks, *filter(settings.get, settings)], config, path)
+    with_new_settings = [service for service, values in settings.items() if values]
+    _refuse_included_services([*checks, *with_new_settings], config, path)
     has_password = any(holds_password(target.url) for target in targets)
     _update_config_file(path, checks, notify, settings, is_private=has_password)
     if has_password:

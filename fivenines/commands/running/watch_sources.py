@@ -81,27 +81,29 @@ def _check_options(options: SourceOptions) -> None:
 
 
 def _new_settings(service: str, options: SourceOptions, config: Config) -> dict[str, Any]:
+    """Try each source, and return the settings of the new ones under their keys, "counters" or "clients"."""
     found = {key: _find(key, options) for key in options.addresses}
     _require_the_part(options.part, list(found.values()))
     new = {}
     for key, source in found.items():
         settings = _as_literal_text(source.settings | _part_settings(source, options))
-        alone = _parse(service, key, settings)
+        trial_config = _parse(service, key, settings)
         existing = getattr(config.services.get(service), key, None)
         # ``watch`` chooses these settings itself, so a source that differs only in them counts as the same.
-        proposed = {"past"}
-        if alone.collector.logs:
-            proposed |= {"excluded", "parts_max"}
-            settings |= further_settings(alone.collector.logs[0])
-            _try_log(source, _parse(service, key, settings).collector.logs[0], config, options)
+        ignored_keys = {"past"}
+        if trial_config.collector.logs:
+            ignored_keys |= {"excluded", "parts_max"}
+            settings |= further_settings(trial_config.collector.logs[0])
+            log = _parse(service, key, settings).collector.logs[0]  # parsed again, to include the further settings
+            _try_log(source, log, config, options)
             if existing is None and "excluded" in settings:
                 typer.echo(f"Health checks are left out with excluded, because {HEALTH_CHECKS_HARM}.")
         else:
-            _try_counters(source, alone, anyway=options.anyway)
-        typed = getattr(alone.services[service], key)
+            _try_counters(source, trial_config, anyway=options.anyway)
+        requested = getattr(trial_config.services[service], key)
         if existing is None:
             new[key] = settings
-        elif existing.model_dump(exclude=proposed) == typed.model_dump(exclude=proposed):
+        elif existing.model_dump(exclude=ignored_keys) == requested.model_dump(exclude=ignored_keys):
             typer.echo(f"{service} has these {key} already.")
         else:
             # Replacing them would change what the service's past and present figures mean.
@@ -206,10 +208,10 @@ def _try_log(source: FoundSource, log: LoggedRequests, config: Config, options: 
     typer.echo(f"Cannot see: {source.cannot_see}.")
 
 
-def _try_counters(source: FoundSource, alone: Config, *, anyway: bool) -> None:
+def _try_counters(source: FoundSource, trial_config: Config, *, anyway: bool) -> None:
     """Read a source as the collector will, and show the result."""
     with spinner("trying the settings"):
-        results = asyncio.run(check_counters(alone.collector))
+        results = asyncio.run(check_counters(trial_config.collector))
     if results:
         typer.echo("\n".join(_describe(source, results)))
     else:

@@ -54,11 +54,14 @@ def configured_timeout(config: Config, service: str) -> float | None:
 async def try_urls(urls: list[str], name: str | None, config: Config, ca_file: Path | None = None) -> list[TriedUrl]:
     """Probe each URL with the settings that it would have in ``config``. Raises ``ValueError`` if one is invalid."""
     candidates = [candidate_urls(typed) for typed in urls]
-    return await asyncio.gather(*(_try_candidates(urls, name, config, ca_file) for urls in candidates))
+    return await asyncio.gather(*(_try_candidates(of_one_url, name, config, ca_file) for of_one_url in candidates))
 
 
 async def _try_candidates(urls: tuple[str, ...], name: str | None, config: Config, ca_file: Path | None) -> TriedUrl:
-    """Return the first URL at which a server responds, or else the first URL."""
+    """Try the URLs that one typed address may mean, such as https:// and then http:// for a bare host name.
+
+    Return the first at which a server responds, or else the first of all.
+    """
     targets = []
     for url in urls:
         targets.append(target := await _try(url, name or service_name_from_url(url), config, ca_file))
@@ -72,21 +75,25 @@ async def _try_candidates(urls: tuple[str, ...], name: str | None, config: Confi
 
 
 async def _try(url: str, service: str, config: Config, ca_file: Path | None, **settings: Any) -> TriedUrl:
+    """Probe one URL with the further ``settings``, and with those that it would inherit in ``service``."""
     try:
-        (own,) = parse(json.dumps({"services": {"new": [{"url": url, **settings}]}}), "").services["new"].checks
+        (bare_check,) = parse(json.dumps({"services": {"new": [{"url": url, **settings}]}}), "").services["new"].checks
     except ConfigError as error:
         # The line and the key are cut off, because they refer to the made-up file above.
         raise ValueError(re.sub(r"(?m)^\S+ services\S+ ", "", str(error))) from None
-    inherited = inherited_settings(own, config.services.get(service) or Service.model_construct(), config.defaults)
+    inherited = inherited_settings(
+        bare_check, config.services.get(service) or Service.model_construct(), config.defaults
+    )
     inherited["deadline_seconds"] = configured_timeout(config, service) or parse_seconds(TIMEOUT)
-    if ca_file and "ca_file" in inheritable_settings(own):
+    if ca_file and "ca_file" in inheritable_settings(bare_check):
         inherited["ca_file"] = ca_file
-    check = own.model_copy(update=inherited)
+    check = bare_check.model_copy(update=inherited)
     results = await run_checks([check], config.canary)
     result = next((result for result in results if not result.passed), results[0])
     if result.setup_problem:
         raise ValueError(f"{check.target}: {result.setup_problem}")
-    return TriedUrl(service, url, _settings(own, own.model_fields_set - {"name", *settings}), result)
+    keys_from_url = bare_check.model_fields_set - {"name", *settings}
+    return TriedUrl(service=service, url=url, identity=_settings(bare_check, keys_from_url), result=result)
 
 
 def _settings(check: Kind, keys: set[str]) -> dict[str, Any]:

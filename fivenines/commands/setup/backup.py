@@ -138,7 +138,7 @@ def _restore(
     try:
         files.create_missing()
         # Variables that this machine lacks are taken from the values in the backup.
-        purpose = Purpose((), lambda _: saved_variables(unpacked / STATE))
+        purpose = Purpose(needs=(), saved_variables=lambda _state_dir: saved_variables(unpacked / STATE))
         config = (load(main, purpose) if main.exists() else Config()).with_state_dir(state_dir)
         layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
         with stopped(layout):
@@ -176,7 +176,7 @@ def _people_brought_back(restored: Restored) -> Iterator[str]:
 
 
 def _former_listen_option(layout: Layout) -> ListenAddress | None:
-    """Return the address at which locations joined, unless the configuration names it."""
+    """Return the ``--listen`` address that the gateway last had, or None if ``gateway.listen`` makes that needless."""
     is_configured = saved_settings(layout.state_dir).get("gateway", {}).get("listen")
     return None if is_configured else GatewayFolder(layout.folders[GATEWAY]).last_address()
 
@@ -212,7 +212,11 @@ def _restore_scratch_parent(path: Path | None, state_dir: Path | None) -> Path:
 def _open(
     file: str | None, schedule: BackupConfig | None, endpoint_url: str | None, region: str | None
 ) -> tuple[Storage, str | None]:
-    """Return the storage and the file's name in it. The schedule's endpoint and region apply to its own bucket."""
+    """Return the storage and the file's name in it, or None for the name if only a folder is given.
+
+    ``schedule`` is the section ``backup`` of the configuration. Its ``to`` is the default for ``file``. Its endpoint
+    and region are the defaults for those options, but only if the storage is in the same bucket as ``to``.
+    """
     if file is not None:
         folder, name = split_location(checked_location(file))
     elif schedule:

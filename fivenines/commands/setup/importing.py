@@ -64,6 +64,7 @@ def import_checks(
         fail("\n".join(map(one_line, (*findings.problems, *findings.notes, _NOTHING_FOUND))))
     _check_apprise_urls(findings)
     additions = plan_additions(findings, existing, _find_problem, secrets.path_for)
+    # Among all the values that would be added are the paths of secret files, and references such as ${TOKEN}.
     values = [str(value) for _, value in scalars(additions)]
     findings.notes.extend(_secret_notes(additions))
     secret_files = secrets.missing(values)

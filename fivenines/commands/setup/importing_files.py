@@ -64,16 +64,18 @@ class SourceFiles:
         """
         parts = PurePosixPath(pattern).parts
         for start in range(len(parts)):
-            end = PurePosixPath(*parts[start:])
-            has_lost_all_folders = start > 0 and len(end.parts) == 1
-            if has_lost_all_folders and end.name.startswith("*"):
+            tail = PurePosixPath(*parts[start:])
+            has_lost_all_folders = start > 0 and len(tail.parts) == 1
+            if has_lost_all_folders and tail.name.startswith("*"):
                 break  # without its folder, *.yml would match unrelated files
-            folder = Path(near).parent / end.parent
+            folder = Path(near).parent / tail.parent
             matches = []
             with suppress(OSError, ValueError):
-                matches = sorted(file for file in folder.iterdir() if fnmatch(file.name, end.name) and file.is_file())
-            given = (*map(Path, self.named), *self._in_folders)
-            if matches := matches or [file for file in given if file.absolute().match(str(end))]:
+                matches = sorted(file for file in folder.iterdir() if fnmatch(file.name, tail.name) and file.is_file())
+            if not matches:
+                given = (*map(Path, self.named), *self._in_folders)
+                matches = [file for file in given if file.absolute().match(str(tail))]
+            if matches:
                 return list(dict.fromkeys(map(self._spelling, matches)))
         return []
 
@@ -125,12 +127,16 @@ class SecretFiles:
         self._pending: dict[str, bytes] = {}
 
     def path_for(self, secret: Secret) -> str:
-        """Return the path of a file that holds the secret, or will."""
+        """Return the path of a file that holds the secret, or reserve a path for :meth:`write` to create.
+
+        The names NAME, NAME-2, NAME-3 and so on are tried, until one is free or already stands for the same secret.
+        """
         stem, content = service_name(secret.name), f"{secret.value}\n".encode(errors="replace")
         for number in count(1):
             path = self._folder / (stem if number == 1 else f"{stem}-{number}")
             if not os.path.lexists(path):
-                if self._pending.setdefault(str(path), content) == content:
+                reserved_for = self._pending.setdefault(str(path), content)
+                if reserved_for == content:
                     break
             elif path.is_file() and os.access(path, os.R_OK) and path.read_bytes() == content:
                 break

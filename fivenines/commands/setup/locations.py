@@ -67,8 +67,8 @@ def add(
         left_behind = f"\n{token_file} may hold a token that is not valid; run this again." if token_file else ""
         fail(f"fivenines locations add: {error}{left_behind}")
     folder, settings = loaded.gateway_folder, loaded.gateway
-    # --listen may have overridden the file, so the address last used wins, unless the gateway is stopped and the file
-    # names one.
+    # The gateway may have been started with --listen, which overrides gateway.listen, so its last address is preferred.
+    # The setting wins only while the gateway is stopped.
     last_address = folder.last_address() if folder.is_listening() or not settings.listen else None
     address = last_address or settings.address
     url = public_url(settings, address)
@@ -104,6 +104,7 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
     token = JoinToken(secrets.token_urlsafe(SECRET_BYTES), Certificate(config.gateway, config.gateway_folder).pin)
 
     def change(registry: Registry) -> Registry:
+        """Run under the registry's lock. ``token`` keeps its new secret, unless ``token_file`` has a valid one."""
         nonlocal token
         saved = _read_token(token_file) if token_file else None
         owner = registry.location_of(saved.secret) if saved else None

@@ -53,8 +53,9 @@ def reload(
             "state_dir cannot change while running."
         )
     failed = bool(unconfirmed) or any(outcome.problems for outcome in outcomes)
-    for outcome in () if as_json else outcomes:
-        typer.echo(str(outcome), err=bool(outcome.problems))
+    if not as_json:
+        for outcome in outcomes:
+            typer.echo(str(outcome), err=bool(outcome.problems))
     for line in unconfirmed:
         typer.echo(line, err=True)
     rollout = None if failed else wait_for_rollout(config, state_dir, {outcome.process for outcome in outcomes})

@@ -45,6 +45,7 @@ def wait_for_rollout(path: Path | None, state_dir: Path | None, processes: Colle
     except ConfigError:  # this shell may lack a variable that the processes have
         return None
     inventory = config.cfa.inventory
+    # ``processes`` has "cfa" only if the alarm engine runs as a component of its own, and "up" if all run together.
     # A separately run alarm engine may have other locations that read their own copy of the file. Otherwise, only the
     # locations that joined through the gateway count as others.
     has_others = len(inventory.locations) > 1 if "cfa" in processes else bool(inventory.joined)
