@@ -44,6 +44,7 @@ def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, s
     known = {name for name, _ in modules}
     targets = []
     for target in find_targets(nodes, files, environ, findings.notes):
+        # An exporter with an unusual address still counts as blackbox_exporter if the job asks for one of its modules.
         if is_other_exporter(target) and target.module not in (known or _STOCK_MODULES):
             findings.notes.append(f"{target.node.file}: the job {target.job} is taken to be another exporter's")
         else:
@@ -87,7 +88,8 @@ def _translate(entry: Entry, target: RequestedProbe, module: Section, rules: Seq
     address = _DEFAULT_VALUE.sub(r"\1:-", target.address)
     entry.changes += [f"${name} is taken to be a variable" for name in _SHELL_VARIABLE.findall(address)]
     address = _SHELL_VARIABLE.sub(r"${\1}", address)
-    if with_scheme(address) == address and address.startswith("${") and prober == "http":
+    has_scheme_in_variable = address.startswith("${") and with_scheme(address) == address
+    if has_scheme_in_variable and prober == "http":
         entry.notes.append("the variable that begins its URL must include http:// or https://")
     module.ignore("http", *_PROBERS)  # only the prober's own section counts
     if prober == "http":

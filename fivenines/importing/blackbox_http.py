@@ -33,9 +33,12 @@ def tls_settings(prober: Section, files: Files) -> Settings:
     """Return the settings for ``tls_config``."""
     tls = prober.section("tls_config")
     settings: Settings = {"verify": False} if tls.flag("insecure_skip_verify") else {}
-    tls.ignore("ca_file")  # without verification, it has no effect
-    for key, setting in (("ca_file", "ca_file"), ("cert_file", "certificate_file"), ("key_file", "key_file")):
-        if key in tls and not (key == "ca_file" and "verify" in settings):
+    if "verify" in settings:
+        tls.ignore("ca_file")  # without verification, it has no effect
+    elif "ca_file" in tls:
+        settings["ca_file"] = local_file(files, tls, "ca_file")
+    for key, setting in (("cert_file", "certificate_file"), ("key_file", "key_file")):
+        if key in tls:
             settings[setting] = local_file(files, tls, key)
     return settings | ({"server_name": name} if (name := tls.text("server_name")) else {})
 
@@ -43,6 +46,7 @@ def tls_settings(prober: Section, files: Files) -> Settings:
 def http_check(entry: Entry, http: Section, target: str, files: Files, hostname: str) -> Settings:
     """Return the check for ``target``. ``hostname`` is the job's parameter of that name."""
     url = with_scheme(target)
+    # An empty Host header is left out. Other headers are sent even if they are empty.
     headers = {name: value for name, value in http.pairs("headers").items() if value or name.lower() != "host"}
     for name in (extra := http.section("http_headers")).node.mapping():
         if values := extra.section(name).texts("values"):
@@ -83,7 +87,10 @@ def _check_versions(entry: Entry, versions: list[str]) -> None:
 
 
 def _secret(section: Section, key: str, setting: str, name: str, files: Files) -> Settings:
-    """Return the setting for a secret that the source has under ``key`` or in ``key_file``."""
+    """Return our ``setting`` for a secret that the module has under ``key``, or in the file that ``<key>_file`` names.
+
+    ``name`` suggests the name of the file to which a secret that is written out will be moved.
+    """
     if f"{key}_file" in section:
         return {f"{setting}_file": local_file(files, section, f"{key}_file")}
     return secret_setting(setting, section.text(key), name)

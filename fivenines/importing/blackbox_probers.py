@@ -17,6 +17,7 @@ _SEND, _EXPECT, _START_TLS = range(3)
 
 def tcp_check(_entry: Entry, tcp: Section, target: str, files: Files) -> Settings:
     """Return a TCP check, or a TLS check if the module only shakes hands."""
+    # The target must be HOST:PORT, HOST:${PORT} or ${ADDRESS}.
     if not re.search(r":(\d+|\$\{.*\})$|^\$\{.*\}$", target) or "://" in target:
         raise ValueError("its target is not HOST:PORT, so the probe always fails")
     talk, uses_tls = _dialogue(tcp), tcp.flag("tls")
@@ -53,6 +54,8 @@ def _dialogue(tcp: Section) -> list[Settings]:
     talk: list[Settings] = []
     previous = _START_TLS  # nothing can follow it within a step, so the first action begins one
     for position, key, value in actions:
+        # An action joins the current step if it comes later in a step's order, and otherwise begins a new one.
+        # So expect, send, expect becomes [{expect}, {send, expect}].
         if position <= previous:
             talk.append({})
         talk[-1][key] = value
@@ -95,6 +98,7 @@ def _record_patterns(entry: Entry, rules: Section) -> Settings:
         return [from_go(pattern) for pattern in rules.texts(f"fail_if_{key}_regexp")]
 
     required = [any_of(patterns("none_matches"))] if patterns("none_matches") else []
+    # "All records match" is written as "no record fails to match", with a negative lookahead.
     forbidden = patterns("matches") + [f"^(?!.*{grouped(pattern)})" for pattern in patterns("all_match")]
     if patterns("all_match"):
         entry.notes.append("as in blackbox_exporter, fail_if_all_match_regexp fails unless all records match")
@@ -119,7 +123,7 @@ def grpc_check(_entry: Entry, grpc: Section, target: str, files: Files) -> Setti
     """Return a gRPC health check."""
     uses_tls, service = grpc.flag("tls"), grpc.text("service")
     address = re.sub(r"^https?://", "", target)
-    if not re.search(r":\d+$|\}$", address):
+    if not re.search(r":\d+$|\}$", address):  # it ends neither with a port nor with a variable, which may hold one
         address += ":443" if uses_tls else ":80"
     check: Settings = {"url": f"{'grpcs' if uses_tls else 'grpc'}://{address}" + (f"/{service}" if service else "")}
     metadata = grpc.section("metadata")

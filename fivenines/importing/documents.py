@@ -34,6 +34,7 @@ def parse_source(text: str, file: str) -> list[Node]:
     """Parse the YAML documents in ``text``, even a template such as ``{url: ${URL}}``.
 
     That is valid YAML only once the variable is filled in, so its braces are hidden from the parser on a second try.
+    A tag ``!!binary`` is replaced by the character ``_BINARY`` before its base64 text, for :meth:`Section.binary`.
     """
     text = re.sub(r"""!!binary +["']?([A-Za-z0-9+/=]+)["']?""", rf"{_BINARY}\1", text)
     try:
@@ -196,6 +197,7 @@ class Section:
         return node.value
 
     def _filled(self, key: str) -> str:
+        """Return the text with its variables filled in. If one has no value, note that and return an empty text."""
         text = self.text(key)
         if unset := [name for name, default in VARIABLE.findall(text) if name not in self._environ and not default]:
             self._unset.append(f"{self._path}{key} has its default, because {unset[0]} was not set during the import")

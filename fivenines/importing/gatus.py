@@ -33,7 +33,7 @@ _NOT_IMPORTED = {
 
 @dataclass(frozen=True, slots=True)
 class _Setup:
-    """State shared by the entries of a configuration. ``tokens`` are those of the heartbeats so far."""
+    """State shared by the entries of a configuration. ``tokens`` has the tokens of the heartbeats translated so far."""
 
     alerting: Alerting
     files: Files
@@ -63,9 +63,13 @@ def _providers(node: Node) -> dict[str, Node]:
 
 
 def import_gatus(nodes: Sequence[Node], files: Files, environ: Mapping[str, str], findings: Findings) -> None:
-    """Add the checks of all Gatus configurations among ``nodes``. As in a folder, they share their providers."""
+    """Add the checks of all Gatus configurations among ``nodes`` to ``findings``.
+
+    The configurations share their alerting providers, as they do when Gatus merges the files of a folder.
+    """
     in_kubernetes = any(has_key(node, "apiVersion") for node in nodes)
-    suites = {id(suite) for node in nodes for suite in children(node, "suites")}  # they have endpoints too
+    # ``nodes`` has the mappings at every depth. A suite has ``endpoints`` too, but is no configuration of its own.
+    suites = {id(suite) for node in nodes for suite in children(node, "suites")}
     found = (node for node in nodes if id(node) not in suites and is_gatus(node))
     configs = [_with_variables(node, findings, escaped=in_kubernetes) for node in found]
     shared = {kind: provider for config in configs for kind, provider in _providers(config).items()}
@@ -114,6 +118,7 @@ def _with_variables(config: Node, findings: Findings, *, escaped: bool) -> Node:
 
 
 def _identify(entry: Entry, section: Section) -> None:
+    """Name the entry, and read the keys that every kind of entry has. Raises ``ValueError`` if it is to be left out."""
     name, group = section.text("name").strip(), section.text("group").strip()
     if not name:
         raise ValueError("it has no name, which Gatus refuses too")
@@ -161,7 +166,7 @@ def _suite(entry: Entry, suite: Section, setup: _Setup) -> None:
     values = {".".join(map(str, keys)): leaf.text() for keys, leaf in context.leaves()} if context else {}
     suite.ignore("context", "endpoints")
     steps: list[Settings] = []
-    journey: Settings = {}
+    shared_connection: Settings = {}
     timeouts = []
     for node in children(suite.node, "endpoints"):
         endpoint = suite.wrap(_with_context(node, values))
@@ -169,20 +174,22 @@ def _suite(entry: Entry, suite: Section, setup: _Setup) -> None:
         # Later steps refer to a value that this one stores as {{name}}.
         values |= {key: "{{" + _kept_name(key) + "}}" for key in endpoint.pairs("store")}
         connection = {key: step.pop(key) for key in _JOURNEY_KEYS if key in step}
-        if steps and connection != journey:
-            entry.changes.append(f"all steps share these settings: {', '.join(journey | connection)}")
-        journey |= connection
+        if steps and connection != shared_connection:
+            entry.changes.append(f"all steps share these settings: {', '.join(shared_connection | connection)}")
+        shared_connection |= connection
         steps.append(step)
         timeouts.append(timeout)
         setup.alerting.apply(entry, endpoint, interval)
         entry.changes += endpoint.leftovers()
     entry.notes.append("the steps share cookies, and one timeout, which is the sum of theirs")
     within = min(suite.seconds("timeout", SUITE_TIMEOUT_SECONDS), sum(timeouts))
-    entry.checks = [journey | {"steps": steps}]
+    entry.checks = [shared_connection | {"steps": steps}]
     entry.settings |= {"every": duration_text(interval), "within": duration_text(within)}
 
 
 def _with_context(node: Node, values: Mapping[str, str]) -> Node:
+    """Return the endpoint with each ``[CONTEXT].KEY`` replaced by ``values[KEY]``."""
+
     def value(match: re.Match[str]) -> str:
         if match[1] not in values:
             raise ValueError(f"{match[0]} is neither in its context nor stored by an earlier endpoint")

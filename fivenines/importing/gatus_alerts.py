@@ -57,6 +57,7 @@ class Alerting:
         return alert
 
     def _destination(self, kind: str, group: str, alert: Node) -> Destination:
+        """Return the destination of an alert of the type ``kind``, for an endpoint of ``group``."""
         provider = self._providers.get(kind)
         if provider is None or not isinstance(provider.value, dict):
             missing = Destination(
@@ -64,12 +65,14 @@ class Alerting:
             )
             return self._known.setdefault(kind, missing)
         overrides = (node for node in children(provider, "overrides") if Section(node, {}).text("group") == group)
-        settings = _overlay(_overlay(provider, next(overrides, None)), alert.get("provider-override"))
+        for_group = _overlay(provider, next(overrides, None))
+        settings = _overlay(for_group, alert.get("provider-override"))
         section = Section(settings, self._environ)
         section.ignore("default-alert", "overrides", "group", *_APPEARANCE)
         destination = Destination("gatus", kind, origin(settings))
         with destination.translating():
             translate_provider(destination, kind, section)
+        # Alerts whose settings differ only in their group or in how messages look share one destination.
         identity = [leaf.text() for keys, leaf in settings.leaves() if keys[0] not in ("group", *_APPEARANCE)]
         return self._known.setdefault(repr((kind, identity)), destination)
 

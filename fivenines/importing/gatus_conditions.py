@@ -14,6 +14,7 @@ _ORDER = {"<": lt, ">": gt, "<=": le, ">=": ge}
 # For len([BODY].items), the groups are len, BODY and .items. The closing parenthesis is required only after a function.
 _PLACEHOLDER = re.compile(r"(?s)(?:(len|has)\()?\[([A-Za-z_]+)\]((?:[.\[].*?)?)(?(1)\))")
 _WITHOUT_RESPONSE = {"STATUS": "0", "CONNECTED": "false", "RESPONSE_TIME": "0", "CERTIFICATE_EXPIRATION": "0"}
+"""The values that the placeholders have if the target cannot be reached."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +101,10 @@ def whole_number(text: str) -> int:
 
 
 def json_path(path: str) -> str:
-    """Translate Gatus' path after ``[BODY]`` into the JSON path that a check's ``require`` or ``keep`` takes."""
+    """Translate Gatus' path after ``[BODY]`` into the JSON path that a check's ``require`` or ``keep`` takes.
+
+    ``.items[0].id`` becomes ``items[0].id``, ``[0].id`` becomes ``$[0].id``, and ``.a b`` becomes ``$["a b"]``.
+    """
     steps = []
     for step in re.findall(r"\[\d+\]|[^.\[]+", path):
         if re.fullmatch(r"\[\d+\]", step):

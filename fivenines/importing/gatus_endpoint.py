@@ -126,16 +126,19 @@ def _connection(entry: Entry, endpoint: Section, kind: str, url: str, expected: 
     if kind == "ssh":
         if any(endpoint.pairs("ssh").values()):
             entry.changes.append("only the server's greeting is checked; fivenines does not log in over SSH")
-        return {"url": f"tcp://{address if ':' in address else f'{address}:22'}", "expect": "."}
+        host_and_port = address if ":" in address else f"{address}:22"
+        return {"url": f"tcp://{host_and_port}", "expect": "."}  # this pattern accepts any greeting
     if kind == "starttls":
         check = {"url": f"tls://{address}", "starttls": "smtp"}
+    # A tls:// check cannot send text or expect a reply, so such an endpoint becomes a tcp:// check with ``tls: true``.
+    tcp_check: Settings = {"url": f"tcp://{address}"}
+    if kind == "tls":
+        tcp_check["tls"] = True
     if kind in ("tcp", "tls") and (body := _body(entry, endpoint)):
         # Without a condition on the reply, any reply that is not empty passes.
-        reply = all_of(expected.reply_patterns or ["(?s)."])
-        check = {"url": f"tcp://{address}", **({"tls": True} if kind == "tls" else {}), "send": body, "expect": reply}
+        check = tcp_check | {"send": body, "expect": all_of(expected.reply_patterns or ["(?s)."])}
     elif expected.reply_patterns:
-        check = {"url": f"tcp://{address}", **({"tls": True} if kind == "tls" else {})}
-        check["expect"] = all_of(expected.reply_patterns)
+        check = tcp_check | {"expect": all_of(expected.reply_patterns)}
         entry.changes.append("without a body to send, Gatus reads no reply; [BODY] is compared with the greeting")
     if kind in ("tls", "starttls", "grpcs") and client.flag("insecure"):
         check["verify"] = False

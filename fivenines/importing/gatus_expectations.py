@@ -1,4 +1,9 @@
-"""Turn the conditions of one Gatus endpoint into the expectations of a check (pure)."""
+"""Turn the conditions of one Gatus endpoint into the expectations of a check (pure).
+
+For example, ``[STATUS] == 200`` becomes ``status: 200``, and ``[BODY].state == UP`` becomes an entry of ``require``.
+The user is told of every difference: ``entry.changes`` gets those that affect what counts as healthy, and
+``entry.notes`` the others.
+"""
 
 import re
 from collections.abc import Sequence
@@ -19,7 +24,9 @@ from fivenines.importing.texts import (
 
 _RCODES = ("NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED")
 _JOINED = re.compile(r" (&&|\|\|) (?=(?:len\(|has\()?\[[A-Z_]+\])")
+"""The ``&&`` or ``||`` before a further condition, as in ``[STATUS] == 200 || [STATUS] == 404``."""
 _COLLECTION = re.compile(r"\[.+\]|\{\".+\}")
+"""A value that looks like a JSON list or object."""
 _PLAIN_RECORDS = ("A", "AAAA", "CNAME", "MX", "NS", "PTR", "TXT")
 """The types for which Gatus' ``[BODY]`` is the value that ends the record."""
 
@@ -37,6 +44,7 @@ class Expectations:
         self._statuses = _candidate_statuses(texts)
         self._rcodes = list(_RCODES)
         self._lists: dict[str, list[str]] = {}
+        """The settings to which several conditions can each add a value, such as ``require``."""
         self._settings: Settings = {}
         self.max_seconds = float("inf")
         self.addresses: list[str] = []
@@ -83,6 +91,7 @@ class Expectations:
         return conditions
 
     def _parse_unspaced(self, text: str) -> Condition | None:
+        """Parse a condition such as ``[STATUS]==200``, by putting spaces around its first operator."""
         if condition := parse_condition(re.sub(r"\s*([=!<>]=|[<>])(?!=)\s*", r" \1 ", text, count=1)):
             self._entry.changes.append(f"Gatus needs spaces around the operator in {text}; it is imported as meant")
         return condition
@@ -221,7 +230,10 @@ class Expectations:
         return self._order(condition, "len($)")
 
     def _order(self, condition: Condition, subject: str) -> bool:
-        """Compare numbers. Gatus cuts off fractions, so for it ``> 5`` begins at 6."""
+        """Require that the number at the JSON path ``subject`` meets the condition. ``$`` is the whole body.
+
+        Gatus cuts off fractions, so for it ``> 5`` begins at 6.
+        """
         operator, limit = condition.operator, number(condition.value)
         if limit is None:
             return False

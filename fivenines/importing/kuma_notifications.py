@@ -62,7 +62,7 @@ def _choose_ntfy_login(settings: Settings) -> None:
 
 
 def _choose_ntfy_priority(settings: Settings) -> None:
-    """Take the priority that Kuma gives to an outage: its own setting, or one above that of other messages."""
+    """Take the priority that Kuma gives to an outage: ``ntfyPriorityDown``, or one above that of other messages."""
     usual = int(settings.get("priority") or 4)
     settings["priority"] = settings.pop("ntfyPriorityDown", None) or usual + 1
 

@@ -19,16 +19,23 @@ _BOOKKEEPING = (
 
 
 def row_section(row: Settings, file: str, defaults: dict[str, str]) -> Section:
-    """Return a row as texts, under the database's names. A column with its default value counts as read."""
+    """Return a row as a section in which every value is a text, and every key has its name in Kuma's database.
+
+    A column that has its value in ``defaults``, or has no default and is empty, is never reported as not imported.
+    """
     texts = dict(defaults)
     for key, value in row.items():
         if value not in (None, ""):
+            # So true becomes 1, 60.0 becomes 60, and a backup's key retryInterval becomes retry_interval.
             plain = int(value) if isinstance(value, int | float) and value % 1 == 0 else value
             column = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", key).lower().replace("statuscodes_json", "statuscodes")
             texts[column] = plain if isinstance(plain, str) else json.dumps(plain, separators=(",", ":"))
     section = Section(Node(file, 1, {key: Node(file, 1, literal(text)) for key, text in texts.items()}), {})
-    unchanged = (key for key, text in texts.items() if text in ((defaults[key],) if key in defaults else _EMPTY))
-    section.ignore(*_BOOKKEEPING, *unchanged)
+    section.ignore(*_BOOKKEEPING)
+    for column, text in texts.items():
+        is_unchanged = (text == defaults[column]) if column in defaults else (text in _EMPTY)
+        if is_unchanged:
+            section.ignore(column)
     return section
 
 

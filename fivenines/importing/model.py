@@ -30,10 +30,10 @@ class Secret:
 
 @dataclass(slots=True, eq=False)
 class Item:
-    """A check or destination of the source.
+    """A check or destination of the source, which is the ``tool`` that is imported from.
 
-    ``changes`` are differences in what is sent or in what counts as healthy. ``notes`` are worth knowing, but change
-    neither.
+    ``origin`` is its place in that tool's files. ``changes`` are differences in what is sent or in what counts as
+    healthy. ``notes`` are worth knowing, but change neither. ``omission`` is the reason why it is left out, if it is.
     """
 
     tool: str

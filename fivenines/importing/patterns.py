@@ -60,7 +60,7 @@ def from_go(pattern: str, *, multiline_text: bool = False) -> str:
 
 
 def grouped(pattern: str) -> str:
-    """Return ``pattern`` as a group that can be part of a larger one."""
+    """Return ``pattern`` as a group that can be part of a larger one. For example, ``(?i)a`` gives ``(?i:a)``."""
     flags = _FLAGS.match(pattern)
     return f"(?{flags[1]}:{pattern[flags.end() :]})" if flags else f"(?:{pattern})"
 
@@ -76,7 +76,10 @@ def all_of(patterns: list[str]) -> str:
 
 
 def from_glob(glob: str, start: str = "^", end: str = "$") -> str:
-    """Return a regular expression in which the glob matches everything between the patterns ``start`` and ``end``."""
+    """Return a regular expression in which the glob matches everything between the patterns ``start`` and ``end``.
+
+    For example, ``a*b*c`` becomes ``(?s)^a(?>.*?b).*c$``. If the glob ends with a star, ``end`` is left out.
+    """
     # These are the patterns for the pieces between the glob's stars.
     parts = [""]
     for match in _GLOB_TOKEN.finditer(glob):

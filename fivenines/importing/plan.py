@@ -1,4 +1,7 @@
-"""Decide what to add to ``fivenines.yaml``: the services' names, what is there already, and what they share (pure)."""
+"""Decide what to add to ``fivenines.yaml``: the services' names, what is there already, and what they share (pure).
+
+An *entry* is one check of the tool that is imported from, and becomes one service. "The file" is ``fivenines.yaml``.
+"""
 
 import re
 from collections import Counter
@@ -24,7 +27,7 @@ _IMPLIED_KEYS = ("status", "expect_status", "expect", *_CONNECTION_KEYS)
 """An imported check without one of these needs its default value, so a service that sets another differs from it."""
 
 _IMPLIED_VALUES = (None, "200", "true")
-"""These keys have their default if they are absent, or are written as ``status: 200`` or ``verify: true``."""
+"""One of ``_IMPLIED_KEYS`` has its default if it is absent, or is written as ``status: 200`` or ``verify: true``."""
 _BUILT_IN_DEFAULTS = {"follow": "false"}
 Validate = Callable[[Settings], str | None]
 """Returns what is wrong with a configuration, or None."""
@@ -53,10 +56,11 @@ def plan_additions(findings: Findings, existing: Settings, validate: Validate, n
     new = dict(_new_services(valid, existing))
     if not new:
         return {}
-    is_first = not existing.get("services") and not existing.get("canary")
-    defaults = _common_settings(list(new.values())) if is_first and not existing.get("defaults") else {}
+    # New defaults and top-level destinations would also apply to whatever the file monitors already.
+    monitors_nothing_yet = not existing.get("services") and not existing.get("canary")
+    defaults = _common_settings(list(new.values())) if monitors_nothing_yet and not existing.get("defaults") else {}
     inherited = _BUILT_IN_DEFAULTS | (existing.get("defaults") or _as_text(defaults))
-    notify = _route(new, existing, findings.notes, is_first=is_first)
+    notify = _place_destinations(new, existing, findings.notes, may_extend_top_level=monitors_nothing_yet)
     if others := [key for key in existing.get("defaults") or {} if key not in (*SHARED_KEYS, *_HARMLESS_DEFAULTS)]:
         findings.notes.append(f"the file's defaults also apply to the new services: {', '.join(others)}")
     services = {entry.service: _shortened(service, inherited) for entry, service in new.items()}
@@ -106,17 +110,19 @@ def _new_services(definitions: Mapping[Entry, Settings], existing: Settings) -> 
     by_targets: dict[frozenset[str], list[str]] = {}
     for name, service in services.items():
         by_targets.setdefault(_targets(service), []).append(name)
-    wanted = {entry.service for entry in definitions}
-    claimed: set[str] = set()
+    imported_names = {entry.service for entry in definitions}
+    claimed: set[str] = set()  # the names that earlier entries have got
     for entry, service in definitions.items():
-        candidates = [name for name in by_targets.get(_targets(service), ()) if name not in claimed]
+        same_targets = [name for name in by_targets.get(_targets(service), ()) if name not in claimed]
         # Try shop, shop-2, shop-3 … until a name is free, or belongs to a service with the same targets.
         numbered = (entry.service if number == 1 else f"{entry.service}-{number}" for number in count(1))
-        name = next(name for name in numbered if name in candidates or (name not in claimed and name not in services))
+        name = next(name for name in numbered if name in same_targets or (name not in claimed and name not in services))
         if name not in services:
             # The user may have renamed the service since an earlier import.
-            renamed = (other for other in candidates if other not in wanted)
-            name = next((other for other in renamed if not _differences(service, services[other], defaults)), name)
+            for other in same_targets:
+                if other not in imported_names and not _differences(service, services[other], defaults):
+                    name = other
+                    break
         entry.service, entry.present = name, name in services
         claimed.add(name)
         if not entry.present:
@@ -140,7 +146,7 @@ def _inherits(entry: Entry, key: str, defaults: Settings) -> bool:
 
 
 def _differences(service: Settings, written: Any, defaults: Settings) -> list[str]:
-    """Return the keys that the file has with another value than ``service`` has or implies."""
+    """Return the keys in which the file's service ``written``, with its ``defaults``, differs from the imported one."""
     own = _as_definition(written)
     # A URL without a method is a GET.
     actual = {"get": own.get("url")} | defaults | own
@@ -177,35 +183,51 @@ def _common_settings(services: list[Settings]) -> Settings:
     return common
 
 
-def _route(new: Mapping[Entry, Settings], existing: Settings, notes: list[str], *, is_first: bool) -> list[Settings]:
-    """Return the new entries of the top-level ``notify``; give the other destinations to their services.
+def _place_destinations(
+    new: Mapping[Entry, Settings], existing: Settings, notes: list[str], *, may_extend_top_level: bool
+) -> list[Settings]:
+    """Return the destinations to add to the top-level ``notify``, and write the others into the services in ``new``.
 
-    The top-level list gets every incident, so it takes only destinations that all services of the file have. It is
-    therefore extended only if the file has no services yet (``is_first``).
+    The top-level list gets every incident, so it takes only destinations that all services have. Where pages will go
+    to more destinations than in the other tool, that is added to the entry's ``changes`` and to ``notes``.
     """
     written = existing.get("notify") or []
-    present = written if isinstance(written, list) else [written]
-    own = {entry: [each.notify for each in entry.destinations if not each.omission] for entry in new}
+    in_file = written if isinstance(written, list) else [written]
+    by_entry = {entry: [each.notify for each in entry.destinations if not each.omission] for entry in new}
     shared = []
-    if is_first:
-        of_first_service, *of_others = own.values()
-        shared = [notice for notice in of_first_service if all(notice in notices for notices in of_others)]
-    for entry, notices in own.items():
-        if not notices and not present and any(own.values()):
-            entry.changes.append("it has no destination, so its pages go to the other destinations")
-        if notices and any(notice not in _as_text(notices) for notice in present):
-            entry.changes.append("its pages also go to the other destinations in the file's notify")
-        if rest := _unique([notice for notice in notices if notice not in shared and _as_text(notice) not in present]):
-            new[entry]["notify"] = rest
-    if any(notice not in _as_text(notices) for notice in present for notices in own.values()):
-        notes.append("the destinations in the file's notify also get the incidents of the new services")
-    elif not present and not shared:
+    if may_extend_top_level:
+        of_first_entry, *of_other_entries = by_entry.values()
+        shared = [each for each in of_first_entry if all(each in others for others in of_other_entries)]
+
+    for entry, destinations in by_entry.items():
+        unshared = [each for each in destinations if each not in shared and _as_text(each) not in in_file]
+        if unshared:
+            new[entry]["notify"] = _unique(unshared)
+
+    _remark_on_destinations(by_entry, in_file, notes)
+    if not in_file and not shared:
         notes.append("add a top-level notify: it gets every incident, also those about fivenines itself")
-    return _unique([notice for notice in shared if _as_text(notice) not in present])
+    return _unique([each for each in shared if _as_text(each) not in in_file])
 
 
-def _unique(notices: list[Settings]) -> list[Settings]:
-    return [notice for index, notice in enumerate(notices) if notice not in notices[:index]]
+def _remark_on_destinations(by_entry: Mapping[Entry, list[Settings]], in_file: list[Any], notes: list[str]) -> None:
+    """Say where pages will reach destinations that an entry does not have. ``in_file`` is the top-level ``notify``."""
+    some_entry_has_destinations = any(by_entry.values())
+    some_entry_gains_destinations = False
+    for entry, destinations in by_entry.items():
+        if any(each not in _as_text(destinations) for each in in_file):
+            some_entry_gains_destinations = True
+            if destinations:
+                entry.changes.append("its pages also go to the other destinations in the file's notify")
+        if not destinations and not in_file and some_entry_has_destinations:
+            # A page that has no route is not dropped, but is sent to the destinations of other services.
+            entry.changes.append("it has no destination, so its pages go to the other destinations")
+    if some_entry_gains_destinations:
+        notes.append("the destinations in the file's notify also get the incidents of the new services")
+
+
+def _unique(destinations: list[Settings]) -> list[Settings]:
+    return [each for index, each in enumerate(destinations) if each not in destinations[:index]]
 
 
 def _shortened(service: Settings, inherited: Settings) -> Any:

@@ -1,4 +1,13 @@
-"""Find the targets that Prometheus has blackbox_exporter probe: in scrape jobs, resources and Helm values (pure)."""
+"""Find the targets that Prometheus has blackbox_exporter probe: in scrape jobs, resources and Helm values (pure).
+
+Prometheus asks for a probe by scraping ``EXPORTER/probe?module=MODULE&target=ADDRESS``. It builds that URL from a
+target's labels, after the job's relabelling rules have rewritten them: ``__address__`` is the host to scrape,
+``__metrics_path__`` the path, and ``__param_NAME`` a query parameter. This module does the same. It builds the initial
+labels of each target, and ``_relabelled`` turns them into a :class:`RequestedProbe`.
+
+A ``template`` is a ``RequestedProbe`` without an address, which holds what all targets of a job share. Helm values name
+the address and module directly, and need no labels.
+"""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -50,7 +59,7 @@ def find_targets(
     nodes: Sequence[Node], files: Files, environ: Mapping[str, str], notes: list[str]
 ) -> Iterator[RequestedProbe]:
     """Yield the targets of all jobs among ``nodes``. A job that cannot be read yields one target with the problem."""
-    settings = {node.file: node for node in nodes if has_key(node, "scrape_configs", "scrape_config_files")}
+    main_configs = {node.file: node for node in nodes if has_key(node, "scrape_configs", "scrape_config_files")}
     for node in nodes:
         name = "a job"
         try:
@@ -58,7 +67,7 @@ def find_targets(
             if has_key(node, "job_name") and _asks_for_probes(node):
                 name = section.text("job_name")
                 # A job in a file of its own takes its global settings from the first main configuration found.
-                config = settings.get(node.file) or next(iter(settings.values()), node)
+                config = main_configs.get(node.file) or next(iter(main_configs.values()), node)
                 yield from _job_targets(section, Section(config, environ).section("global"), files, notes)
             elif (kind := node.get("kind")) and kind.value in ("Probe", "VMProbe") and has_key(node, "spec"):
                 name = section.section("metadata").text("name")
@@ -73,7 +82,10 @@ def find_targets(
 
 
 def _or_problem(template: RequestedProbe, targets: Iterator[RequestedProbe]) -> Iterator[RequestedProbe]:
-    """Yield ``targets``. If reading them fails, yield ``template`` with the problem, so that the job goes on."""
+    """Yield ``targets``. If reading them fails, yield ``template`` with the problem, so that the job goes on.
+
+    ``targets`` must be a generator, so that its errors are raised here. That is why callers define a function ``read``.
+    """
     try:
         yield from targets
     except ValueError as error:
@@ -128,7 +140,7 @@ def _listed(section: Section, key: str) -> list[Node]:
 def _group_targets(
     job: Section, template: RequestedProbe, groups: list[Node], base: Labels, rules: _Relabeling
 ) -> Iterator[RequestedProbe]:
-    """Yield the targets of groups, each of which has a list of addresses and their labels."""
+    """Yield the targets of groups, each of which has a list of addresses, and labels to add to the job's (``base``)."""
 
     def read(group: Node, target: RequestedProbe) -> Iterator[RequestedProbe]:
         labels = base | job.wrap(group).pairs("labels") | {"__address__": target.node.text()}

@@ -24,12 +24,19 @@ def relabel(labels: Labels, rules: Iterable[Section]) -> Labels | None:
         replacement, found = rule.text("replacement", "$1"), pattern.fullmatch(value)
         match action := rule.text("action", "replace").lower():
             case "replace":
-                labels |= {_expand(target, found): _expand(replacement, found)} if found else {}
-            case "keep" | "drop":
-                if bool(found) == (action == "drop"):
+                if found:
+                    labels[_expand(target, found)] = _expand(replacement, found)
+            case "keep":
+                if not found:
                     return None
-            case "keepequal" | "dropequal":
-                if (value == labels.get(target, "")) == (action == "dropequal"):
+            case "drop":
+                if found:
+                    return None
+            case "keepequal":
+                if value != labels.get(target, ""):
+                    return None
+            case "dropequal":
+                if value == labels.get(target, ""):
                     return None
             case "lowercase" | "uppercase":
                 labels[target] = value.lower() if action == "lowercase" else value.upper()

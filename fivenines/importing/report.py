@@ -71,7 +71,9 @@ def _notes(findings: Findings) -> Iterator[str]:
     """Yield each note once, prefixed with the names of the items that it concerns, and then the general notes."""
     labels: dict[str, list[str]] = {}
     for item in (*findings.entries, *findings.destinations):
-        for note in () if item.omission else dict.fromkeys(item.notes):
+        if item.omission:
+            continue
+        for note in dict.fromkeys(item.notes):
             labels.setdefault(note, []).append(_label(item))
     for note, names in labels.items():
         subject = ", ".join(names) if len(names) <= MAX_NAMES_IN_NOTE else f"{names[0]} and {len(names) - 1} others"
