@@ -51,7 +51,8 @@ def _within_service(service: Node) -> Iterator[KeyPath]:
     if not isinstance(service.value, dict):
         yield from ((index,) for index in range(len(service.as_list())))
     elif checks := service.get("checks"):
-        yield from [("url",)] if service.get("url") else []
+        if service.get("url"):
+            yield ("url",)
         yield from (("checks", index) for index in range(len(checks.as_list())))
     elif any(map(service.get, CHECK_KEYS)):
         yield ()

@@ -37,6 +37,7 @@ PUSHED_LOG = Path("pushed")
 PAST_SECONDS_RANGE = (3_600, 366 * 86_400)
 _ONLY_OF_LOGS = ("format", "skip", "good", "fails_after", "past_files")
 _OF_LOGS = ("log", *_ONLY_OF_LOGS, "total", "bad", "past")
+"""The settings that an access log takes, besides those of ``SortedRequests``, which every kind of source takes."""
 
 
 def server_url(value: Any) -> str:
@@ -91,6 +92,7 @@ class TrafficSettings(ScrapeAccess, CountedRequests):
     pushed_by: ClassVar[str]
     """The setting that selects OpenTelemetry's pushed metrics, in place of a counter."""
     pushed_example: ClassVar[str]
+    """An example of that setting, for an error message."""
 
     total: Annotated[str, AfterValidator(_validate_total)] | None = Field(  # type: ignore[assignment]  # only counters need it
         None,

@@ -27,7 +27,9 @@ _VARIABLE_AS_HOST = re.compile(r"https?://[\w.-]*\$[^{@][^@]*")
 # In https://ann:12/ab@shop.example, the slash in the password makes "ann:12" read as the host and port.
 _POSSIBLE_LOGIN = re.compile(r"https?://(?!localhost:)[A-Za-z][\w.-]*:\d*[/?#][^=@]*[^/=@]@[A-Za-z]")
 _DOCUMENTS = frozenset({Holds.FIELDS, Holds.EXPECTATION})
+"""The marks of settings under which users may write keys of their own: a JSON body, an expected document and so on."""
 _FREE_TEXT = _DOCUMENTS | {Holds.PARAMETERS, Holds.BODY, Holds.SECRET_URL}
+"""The marks of settings that may hold any text, so that what looks like a mistyped URL may well be meant."""
 
 
 def mistakes(tree: Node, shape: SchemaShape) -> Iterator[str]:
@@ -70,10 +72,12 @@ def doubts(tree: Node, shape: SchemaShape, cfa: CfaConfig) -> Iterator[str]:
 
 
 def _setting_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
-    text, setting = leaf.text(), next(key for key in reversed(path) if isinstance(key, str))
+    """Return a warning about a check's ``expect``, ``require``, ``json`` or the like, or None."""
+    text = leaf.text()
+    setting = next(key for key in reversed(path) if isinstance(key, str))  # the last key that is no index into a list
     has_wrong_quotes = (leaf.plain and text.startswith(TYPOGRAPHIC_QUOTES)) or re.search(r"[“„]\w+[”“]\s*:", text)
     pattern = text.partition(" matches ")[2] if setting == "require" else text
-    if setting in ("require", "lacks_pattern") and re.fullmatch(r"/[^/]+/[gimsu]*", pattern):
+    if setting in ("require", "lacks_pattern") and re.fullmatch(r"/[^/]+/[gimsu]*", pattern):  # JavaScript's /error/i
         return "the slashes are part of this pattern; remove them, or write [/] if the text has them"
     if setting in ("expect", "expect_body", "lacks") and has_wrong_quotes:
         return 'the typographic quotes are part of this text; write straight ones: "…"'
@@ -86,6 +90,7 @@ def _setting_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
 
 
 def _status_doubt(tree: Node, path: KeyPath, leaf: Node) -> str | None:
+    """Warn if ``expect``, which takes a status or a text of the body, is read as the one and meant as the other."""
     text = leaf.text()
     if not (leaf.plain or leaf.filled) and is_quoted_status(text) and _lacks_http_status(tree, path):
         return "this is read as a status; remove the quotes, or for a text write expect_body"

@@ -12,22 +12,26 @@ _VARIABLE = {"type": "string", "pattern": r"\$\{"}
 
 
 def with_shorthand(schema: Schema) -> Schema:
-    """Return the schema with every kind's settings allowed in a short check, and those allowed in a service."""
+    """Return the schema in which a check in shorthand, and a service, may have the settings of any kind of check.
+
+    A service gets them too, because its single check may be written directly under it.
+    """
     definitions = schema["$defs"]
+    # For each key of a check, the schemas that its value may have. The inner keys only serve to drop duplicates.
     choices: dict[str, dict[str, Schema]] = defaultdict(dict)
     for name, kind in KINDS.items():
         settings = definitions[kind.__name__]["properties"]
-        for key in kind.keys - settings.keys():
+        for key in kind.keys - settings.keys():  # these keys select the kind, and exist only in shorthand
             choices[key][name] = {"description": f"The target of a check of the kind {name}."}
         for key, setting in settings.items():  # kinds that share a setting get one reference to it
             choices[key].setdefault(str(setting), {"$ref": f"#/$defs/{kind.__name__}/properties/{key}"})
-    check = {key: {"anyOf": list(choices[key].values())} for key in sorted(choices)}
-    own = definitions[ShortCheck.__name__]["properties"]
-    check |= {key: {"$ref": f"#/$defs/{ShortCheck.__name__}/properties/{key}"} for key in own}
-    completed = {
-        name: definitions[name] | {"properties": check | definitions[name]["properties"], "additionalProperties": False}
-        for name in (ShortCheck.__name__, Service.__name__)
-    }
+    check_properties: dict[str, Schema] = {key: {"anyOf": list(choices[key].values())} for key in sorted(choices)}
+    for key in definitions[ShortCheck.__name__]["properties"]:
+        check_properties[key] = {"$ref": f"#/$defs/{ShortCheck.__name__}/properties/{key}"}
+    completed = {}
+    for name in (ShortCheck.__name__, Service.__name__):
+        properties = check_properties | definitions[name]["properties"]
+        completed[name] = definitions[name] | {"properties": properties, "additionalProperties": False}
     return schema | {"$defs": definitions | completed}
 
 
@@ -40,5 +44,6 @@ def with_variables(schema: Any) -> Any:
     if isinstance(schema.get("pattern"), str):
         return schema | {"pattern": f"{schema['pattern']}|{_VARIABLE['pattern']}"}
     if schema.get("type") in ("integer", "number", "boolean") and "enum" not in schema:
+        # A pattern restricts only strings, so this accepts a number or flag as before, or a text with a variable.
         return schema | _VARIABLE | {"type": [schema["type"], "string"]}
     return {key: value if key == "default" else with_variables(value) for key, value in schema.items()}

@@ -1,6 +1,7 @@
 """Warn of an SLA's holidays that have run out, or whose year seems mistyped (pure).
 
-Old holidays are no mistake in themselves, because old statements are computed with them. A year without any is.
+Old holidays are no mistake in themselves, because old statements are computed with them. But a year without any holiday
+suggests that the list has run out, or that an earlier date has the wrong year.
 """
 
 import datetime as dt

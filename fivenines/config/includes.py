@@ -44,7 +44,10 @@ class Includes:
         self._seen: set[Path] = set()
 
     def parse(self, text: str, file: Path, parents: tuple[Path, ...] = ()) -> Node:
-        """Parse ``text``, the content of ``file``, with all that it includes. Raises :class:`FileError`."""
+        """Parse ``text``, the content of ``file``, with all that it includes. Raises :class:`FileError`.
+
+        ``parents`` are the files through which ``file`` was included, the outermost first.
+        """
         root = parse_document(text, str(file))
         chain = (*parents, file.resolve())
         self._seen.add(file.resolve())
@@ -92,6 +95,7 @@ class Includes:
             yield folder / pattern
             return
         self.patterns.append((folder, pattern))
+        # The deepest folder without wildcards, such as teams for teams/*/services.yaml.
         base = next(parent for parent in Path(pattern).parents if not glob.has_magic(str(parent)))
         try:
             next((folder / base).iterdir(), None)  # glob takes a folder that it cannot list for an empty one
@@ -100,6 +104,7 @@ class Includes:
         except OSError as error:
             raise node.error(f"include: {folder / base} cannot be read", str(error.strerror)) from error
         names_found = glob.glob(pattern, root_dir=folder, recursive=True)  # noqa: PTH207 -- Path.glob matches hidden files
+        # An empty folder is fine. But if it has a YAML file, the pattern is probably wrong, such as *.yaml for a.yml.
         if not names_found and (other := min(glob.glob("*.y*ml", root_dir=folder / base), default=None)):  # noqa: PTH207
             self.warnings.append(node.message(("include",), f"{pattern} matches no file, not even {base / other}"))
         yield from (folder / name for name in sorted(names_found) if not (folder / name).is_dir())
@@ -110,6 +115,8 @@ def _entries(include: Node) -> Iterator[Node]:
     for entry in include.as_list():
         if not isinstance(entry.value, str):
             raise entry.error("include takes paths without keys", "write include: [first.yaml, second.yaml]")
+        # "a.yaml, my teams.yaml" has two paths. So has an unquoted value on two lines, which YAML joins with a blank;
+        # ``unfolded`` is such a value with its line breaks.
         lines = re.sub(r"(\.ya?ml)[,;\s]+", r"\1\n", entry.unfolded or entry.value)
         yield from (replace(entry, value=line) for line in lines.rstrip("\n").split("\n"))
 

@@ -57,7 +57,9 @@ def build_inventory(
     failure_rules = _failure_rules(collector, tenants)
     sample_seconds = _sample_seconds(collector)
     with_tables = [endpoint.service for endpoint in canary.endpoints if endpoint.service]
+    # These services have an uptime. One with a job is missing here unless it also has tables or traffic; see below.
     measured = [*(name for name in cfa.services if name not in cfa.jobs), *with_tables, *part_labels]
+    # The keys of ``checks`` become the services of the inventory. A check without a service is a service of its own.
     checks: dict[str, dict[str, MonitoredCheck]] = {name: {} for name in (*cfa.listed_services, *measured)}
     for check in canary.checks:
         checks.setdefault(check.service or check.name, {})[check.name] = MonitoredCheck(
@@ -71,7 +73,7 @@ def build_inventory(
             addresses=tuple(check.addresses) if isinstance(check, AddressedCheck) else (),
         )
     joined = tuple(name for name in joined if name not in canary.zones)
-    hosts = dict.fromkeys(canary.zones, canary.hosts_per_zone) | dict.fromkeys(joined, 1)
+    hosts_by_location = dict.fromkeys(canary.zones, canary.hosts_per_zone) | dict.fromkeys(joined, 1)
     probed_parts = _probed_parts(canary, collector)
     polled = _sources_by_service([*collector.service_counters, *(log for log in collector.logs if log.files)])
     logged = _sources_by_service(collector.logs)
@@ -81,7 +83,7 @@ def build_inventory(
             name=name,
             objective=cfa.objectives.default,
             checks=by_id,
-            probes_per_second=_probe_rate(by_id.values(), hosts),
+            probes_per_second=_probe_rate(by_id.values(), hosts_by_location),
             has_tables=name in with_tables,
             part_labels=part_labels.get(name, {}),
             part_patterns=part_patterns.get(name, {}),
@@ -96,19 +98,17 @@ def build_inventory(
     for name in cfa.jobs.keys() - measured:
         services[name] = replace(services[name], is_measured=bool(checks[name]))
     has_only_jobs = bool(cfa.jobs) and not (canary.checks or canary.endpoints or part_labels)
-    expects_results = not has_only_jobs
-    locations = tuple(hosts) if services or joined else ()
     inventory = Inventory(
-        _with_recipients(services, cfa),
-        _default_remind_seconds(cfa),
-        locations,
-        cfa.time_zone,
-        expects_results,
+        services=_with_recipients(services, cfa),
+        remind_seconds=_default_remind_seconds(cfa),
+        locations=tuple(hosts_by_location) if services or joined else (),
+        time_zone=cfa.time_zone,
+        expects_results=not has_only_jobs,
         joined=joined,
         endpoints={endpoint.name: endpoint.locations or () for endpoint in canary.endpoints},
         renames=Renames(collector.renamed),
         teams=cfa.alerts.teams,
-        store_probes_per_second=_store_probe_rate(canary, hosts),
+        store_probes_per_second=_store_probe_rate(canary, hosts_by_location),
     )
     return replace(inventory, destinations=dict(_destination_titles(cfa, inventory)))
 
@@ -121,7 +121,7 @@ def _part_labels(collector: CollectorConfig) -> dict[str, dict[TrafficSource, st
     for log in collector.logs:
         labels.setdefault(log.service, {})[log.counted_by] = _label_of_field(log)
     for source in collector.customers.pushed_sources:
-        # People know the attribute http.route as the route.
+        # Shorten the attribute to the word that people use: http.route becomes route, and tenant.id becomes tenant.
         label = (source.part or "").removesuffix(".id").removesuffix(".name").rpartition(".")[2]
         labels.setdefault(source.service, {}).setdefault(source.counted_by, label)
     return labels
@@ -217,6 +217,7 @@ def _with_recipients(services: Mapping[str, MonitoredService], cfa: CfaConfig) -
 def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[str, str]]:
     """Yield each destination's name and title. A name that the user chose is kept, after the team if there is one."""
     for name, destination in destinations_by_name(cfa.destinations).items():
+        # A title is "OWNER (CHANNEL)", or the channel alone. The owner is the title of a team, or else of a service.
         owner = inventory.teams.get(destination.team, destination.team)
         channel = name
         # A generated name is [SERVICE- or team-TEAM-]KIND[-NUMBER], such as shop-webhook-2.
@@ -224,6 +225,7 @@ def _destination_titles(cfa: CfaConfig, inventory: Inventory) -> Iterator[tuple[
             prefix, number = generated.groups(default="")
             service = inventory.renames.name(prefix)
             is_of_service = not owner and service in inventory.services
+            # With any other prefix, the user chose the name, and it only looks like a generated one.
             if is_of_service or prefix in ("", f"team-{destination.team}"):
                 owner = owner or inventory.title_of(service)
                 channel = f"{destination.traits.title} {number}".strip()

@@ -1,4 +1,8 @@
-"""Warn of a valid value that is probably misread, in the same way for every setting of its kind (pure)."""
+"""Warn of a valid value that is probably misread, in the same way for every setting of its kind (pure).
+
+For example, ``within: 500`` is read as seconds, but was probably meant as milliseconds. A ``leaf`` is one value in the
+file, which is ``plain`` if it has no quotes. ``setting`` is its schema, whose ``marks`` name its kind.
+"""
 
 import re
 from collections.abc import Callable, Iterator

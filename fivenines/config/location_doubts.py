@@ -14,7 +14,9 @@ from fivenines_core.model.similar_names import similar_names
 
 def unknown_locations(tree: Node, targets: list[KeyPath], locations: tuple[str, ...]) -> Iterator[str]:
     """Yield a warning for each name in a ``from`` that is none of ``locations``. ``targets`` lead to the checks."""
-    owners = dict.fromkeys([("defaults",), *(path[:2] for path in targets if path[0] == "services"), *targets])
+    # A ``from`` may stand in ``defaults``, in a service or in a check. Each of these is looked at once.
+    service_paths = [path[:2] for path in targets if path[0] == "services"]
+    owners = dict.fromkeys([("defaults",), *service_paths, *targets])
     for owner in owners:
         node = node_at(tree, (*owner, "from"))
         for entry in node.as_list() if node else ():
@@ -33,14 +35,14 @@ def _unknown_location(name: str, locations: tuple[str, ...]) -> str:
 
 def unreachable_quorums(tree: Node, cfa: CfaConfig, locations: tuple[str, ...]) -> Iterator[str]:
     """Yield a warning for each quorum above the number of locations. The alarm engine then requires all of them."""
-    for name, settings in [(None, cfa.alerts.default), *cfa.alerts.services.items()]:
+    for name, settings in [(None, cfa.alerts.default), *cfa.alerts.services.items()]:  # None stands for the defaults
         if not settings.quorum:
             continue
         count = _most_locations(cfa.inventory.services[name], cfa.inventory) if name else len(locations)
         if settings.quorum > count > 0:
             shorthand = ("services", name, "quorum") if name else ("defaults", "quorum")
             path, node, _ = locate(shorthand, tree)
-            if path != shorthand:
+            if path != shorthand:  # ``locate`` stops at the last key that exists, so the quorum is written under cfa
                 in_full = ("cfa", "alerts", "services", name) if name else ("cfa", "alerts", "default")
                 path, node, _ = locate((*in_full, "quorum"), tree)
             yield node.message(

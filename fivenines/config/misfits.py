@@ -30,6 +30,7 @@ def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) 
     if not has_tables:
         references += _table_references(cfa)
     for location, name in references:
+        # "*" stands for all services, and "store" for a monitored DynamoDB store as a whole.
         if owner_of(name) in inventory.services or name == "*" or (has_tables and name == "store"):
             continue
         path, node, line = locate(location, tree)

@@ -22,7 +22,7 @@ MAX_PORT = 65535
 SERVER_KEYS = ("security", "username", "password", "password_file", "oauth2", "ca_file")
 _SMTP_URL = re.compile(r"(?i)smtps?://([\w.-]+|\[[0-9a-f:]+\])(:(?P<port>\d{1,5}))?/?")
 _SECRET_ITSELF = re.compile(r"(?s).*://.*|[0-9A-Za-z]{32}")
-"""A URL or one of PagerDuty's keys, where the name of its file may stand as well."""
+"""Tells a secret that is written out (a URL, or a key of PagerDuty) from the name of a file that holds one."""
 
 
 def as_list(value: Any) -> Any:
@@ -31,7 +31,10 @@ def as_list(value: Any) -> Any:
 
 
 def _expand(kind: str, value: Any) -> Any:
-    """Return a destination's settings. A bare text is its address, or the file with a secret address."""
+    """Return a destination's settings.
+
+    A bare text is its address, or the file with a secret address. If the kind has no address, it is the first option.
+    """
     if not isinstance(value, dict):
         traits = KINDS[kind]
         is_secret_itself = traits.is_secret and _SECRET_ITSELF.fullmatch(str(value))

@@ -48,9 +48,11 @@ def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
     if has_tables:
         yield _outage({})  # the whole store
 
+    # A route with a scope or with categories may match none of those outages, so each gets samples made to fit it.
     for route in cfa.routes:
         if _is_for_tickets(route) or not (route.scope or route.categories):
             continue
+        # A route lists the values that it accepts for each key, and one of them is enough to match.
         scope = {key: values[0] for key, values in route.scope.items() if values}
         if "endpoint" in scope:
             endpoints = _known_endpoints(route, cfa)
@@ -123,6 +125,7 @@ def unreachable_destinations(tree: Node, cfa: CfaConfig) -> Iterator[str]:
     destinations = destinations_by_name(cfa.destinations)
     paged = paged_destinations(cfa)
     unreachable = [name for name in destinations if name not in paged and is_meant_for_pages(name, cfa)]
+    # A team that owns no service and is never paged is "idle". It gets one warning, instead of one per destination.
     busy_teams = {destinations[name].team for name in paged if destinations[name].pages_someone}
     busy_teams.update(service.team for service in cfa.inventory.services.values())
     idle_teams = {destinations[name].team for name in unreachable}.intersection(cfa.inventory.teams) - busy_teams

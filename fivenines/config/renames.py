@@ -4,7 +4,7 @@ Names that ``was`` has once connected stay connected, because counts are stored 
 ``services`` is the current name, so going back to an earlier file renames the service back.
 """
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 
 from fivenines.config.services import Service
 
@@ -43,7 +43,11 @@ def was_problems(services: Mapping[str, Service]) -> Iterator[tuple[str, str]]:
 
 
 def reused_names(remembered: Mapping[str, str], services: Mapping[str, Service]) -> Iterator[tuple[str, str, str]]:
-    """Yield each service that would share another's history: its name, the former name that it uses, and the other."""
+    """Yield each service that would share another's history: its name, the former name that it uses, and the other.
+
+    For example, if ``shop`` was renamed to ``store``, a new service ``shop`` beside it gives (shop, shop, store).
+    """
+    recorded = {*remembered, *remembered.values()}
     for names in _connected_names(remembered, services):
         in_use = [name for name in names if name in services]
         # The history belongs to the name that is recorded as current, or else to a new name, and only as a last resort
@@ -51,9 +55,11 @@ def reused_names(remembered: Mapping[str, str], services: Mapping[str, Service])
         is_former = {name: name in remembered for name in in_use}
         is_current = {name: name in remembered.values() for name in in_use}
         owner = min(in_use, key=lambda name: (is_former[name], not is_current[name]), default="")
-        for name in (name for name in in_use if name != owner):
-            known: Collection[str] = {*remembered, *remembered.values()}
-            yield name, next((used for used in (name, *services[name].was) if used in known), name), owner
+        for name in in_use:
+            if name != owner:
+                # The service is tied to that history by its own name, or by one under its ``was``.
+                reused = next((each for each in (name, *services[name].was) if each in recorded), name)
+                yield name, reused, owner
 
 
 def _connected_names(remembered: Mapping[str, str], services: Mapping[str, Service]) -> list[list[str]]:
@@ -61,6 +67,7 @@ def _connected_names(remembered: Mapping[str, str], services: Mapping[str, Servi
     written = ((former, name) for name, service in services.items() for former in service.was)
     groups: dict[str, frozenset[str]] = {}
     for pair in (*remembered.items(), *written):
+        # A rename joins the groups of its two names, and every member then points to the joint group.
         group = frozenset(pair).union(*(groups.get(name, ()) for name in pair))
         groups |= dict.fromkeys(group, group)
     return sorted(map(sorted, set(groups.values())))

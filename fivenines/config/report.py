@@ -78,6 +78,7 @@ class ReportEntry(Schedule):
             if mail := receiver.pop("mail"):
                 receiver["smtp"] = mail["smtp"]
         named = [counted_form(name) for name in self.services or ()]
+        # ``only`` has what the report is limited to, by name or by team. It is empty for a report on everything.
         only = named or [name for name, team in services.items() if team and team == self.team]
         return values | {"services": list(only or services), "only": list(only)}
 
@@ -130,7 +131,7 @@ def _duplicates(report: ReportConfig, customer: Customer) -> bool:
     """Return whether a configured report repeats the one that the customer already gets under its SLA."""
     if not report.public or report.unit != customer.sla.every or not set(report.only) <= set(customer.services):
         return False
-    if any(map(parse_part, report.only)):
+    if any(map(parse_part, report.only)):  # a part, such as api/acme, shows whose report it is
         return True
     # Many customers have the same whole services, so only an address shows whose report it is.
     address_lists = (receiver.smtp.recipients if receiver.smtp else receiver.addresses for receiver in report.to)

@@ -6,14 +6,23 @@ from typing import Any
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.name_lists import split_names, with_bare_addresses
 
-_BLANKS_AFTER_FIRST_ADDRESS = re.compile(r"^([^\s/@]+@[^\s/]+) +")
+_ADDRESS_AND_REST = re.compile(r"(?P<address>[^\s/@]+@[^\s/]+) +(?P<rest>.+)")
+"""A mail address that only blanks separate from what follows, as in ``ann@example.org ./my reports``."""
 
 
 def split_targets(text: str) -> list[str]:
-    """Return the targets in a text. Its mail addresses stay together, so that they get one mail."""
-    pieces = []
+    """Return the targets in a text. Its mail addresses stay together, so that they get one mail.
+
+    For example, ``ann@example.org, ./reports, bob@example.org`` gives ``ann@example.org, bob@example.org`` and
+    ``./reports``. But ``./reports/north, south`` is one folder.
+    """
+    pieces: list[str] = []
     for piece in split_names(with_bare_addresses(text)):
-        pieces += _BLANKS_AFTER_FIRST_ADDRESS.sub(r"\1\n", piece).splitlines()
+        # A folder's name may have blanks, so they separate only after a mail address at the start of a piece.
+        if match := _ADDRESS_AND_REST.fullmatch(piece):
+            pieces += [match["address"], match["rest"]]
+        else:
+            pieces.append(piece)
     # A folder's name may have a comma, so a comma alone does not make a list.
     is_list = any(map(_is_mail, pieces)) or any(map(is_unmistakable, pieces[1:]))
     if _is_mail(text) or not is_list:

@@ -69,11 +69,12 @@ def _expand_service(value: Any) -> Any:
 
 def own_check_keys(keys: Collection[str]) -> list[str]:
     """Return those ``keys`` of a service that describe its single check, and not the service."""
-    own = [key for key in keys if key not in _SERVICE_KEYS or key == "url"]
-    # ``table`` is a key of a ``dynamodb`` service, but also one of a database check, which a bare ``url`` never is.
-    if "table" in keys and "dynamodb" not in keys and own != ["url"]:
-        own.append("table")
-    return own
+    check_keys = [key for key in keys if key not in _SERVICE_KEYS or key == "url"]
+    # Both a ``dynamodb`` service and a database check have a key ``table``. It is the check's, unless the service has
+    # ``dynamodb``, or the check has no other key than ``url``.
+    if "table" in keys and "dynamodb" not in keys and check_keys != ["url"]:
+        check_keys.append("table")
+    return check_keys
 
 
 def _require_mapping(value: Any) -> Any:
@@ -364,6 +365,7 @@ def _traffic_settings(services: Mapping[str, Service]) -> dict[str, Any]:
             counters.append(counter_settings(name, "clients", service.clients, zone_of={}))
     limits = {name: service.slow.limit for name, service in services.items() if service.slow}
     for source in counters:
+        # Slow requests can be counted only if ``duration`` names a histogram of their durations.
         source["slow_ms"] = limits.get(source["service"]) if source["duration"] else None
     slow_ms = {source["service"]: limits[source["service"]] for source in pushed if source["service"] in limits}
     customers = {"service_hosts": hosts, "pushed": pushed, "slow_ms": slow_ms}
@@ -376,7 +378,10 @@ def check_name(service: str, check: AnyCheck) -> str:
 
 
 def unique_name(name: str, used_names: dict[str, int]) -> str:
-    """Reserve and return ``name``, or ``name-2`` and so on; ``used_names`` maps each name to its last number."""
+    """Return the first of ``name``, ``name-2``, ``name-3`` and so on that is free, and add it to ``used_names``.
+
+    ``used_names`` maps each name to the highest number that was appended to it, or to 1 if none was.
+    """
     candidate = name
     while candidate in used_names:
         used_names[name] += 1

@@ -22,7 +22,7 @@ def check_form(setting: Setting, text: str) -> None:
     must_be_url = Form.URL in marks or (Form.URL_OR_PATH in marks and text.startswith(("http:", "https:")))
     if must_be_url and text and not _is_url(text):
         raise ValueError(f"write an address such as http://10.0.1.5:8081, not {text!r}")
-    if Form.HOST in marks and re.search(r"[/@,\s]|^[^:]+:\d+$", text):
+    if Form.HOST in marks and re.search(r"[/@,\s]|^[^:]+:\d+$", text):  # a URL, a login, several hosts, or HOST:PORT
         raise ValueError(_host_remedy(setting, text))
     if Form.PATTERN in marks:
         try:
@@ -74,9 +74,11 @@ def _host_remedy(setting: Setting, text: str) -> str:
 
 
 def _load_with_key(setting: Setting, certificate: Path) -> None:
+    """Load a certificate with the key that the setting beside it names, or else with the key in its own file."""
     (key_name,) = fields_with(type(setting.model), File.KEY)
     key = getattr(setting.model, key_name) or certificate
-    load_certificate(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), certificate, key, key_name.removesuffix("key_file"))
+    setting_prefix = key_name.removesuffix("key_file")  # such as tls_, so that an error names the right setting
+    load_certificate(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), certificate, key, setting_prefix)
 
 
 def _is_url(text: str) -> bool:

@@ -1,5 +1,7 @@
 """Build each location's share of the checks and endpoints, and its digest (shell).
 
+A location's *share* is its assignment: all that its canaries need to know to run their probes.
+
 A joined location has no copy of the file, and gets its share from the gateway. Settings with variables are sent
 *unfilled*, as they are written. A check whose credential is written in the file is *withheld*: only the name of that
 setting is sent. Canaries report the digest back, which shows whether they run the current configuration.
@@ -128,7 +130,10 @@ class Shares:
 
 
 def _group(canary: CanaryConfig, name: str, unfilled: dict[str, Any], state_dir: Path) -> dict[str, Any]:
-    """Return the entry of a group of settings, without the files that ``up`` made for the bundled store."""
+    """Return the entry of a group of settings, without the files that ``up`` made for the bundled store.
+
+    A group has settings of the ``canary`` section that belong to no single check: ``general`` or ``dynamodb``.
+    """
     keys = set(SETTING_GROUPS[name])
     if unfilled:  # these are sent as they are written
         keys -= set(unfilled["written"]["values"])

@@ -122,7 +122,9 @@ def _alert_settings(watched: Watched) -> dict[str, Any]:
     for name, team in watched.service_teams.items():
         if team in titles:
             # The owner is the first that is set of: the service's owner, its team, the default owner, the default team.
-            owner = titles[team] if watched.services[name].team else watched.defaults.owner or titles[team]
+            # The service's own ``owner`` is in ``by_service`` already, and wins in the merge below.
+            has_own_team = bool(watched.services[name].team)
+            owner = titles[team] if has_own_team else (watched.defaults.owner or titles[team])
             by_service[name] = {"team": team, "owner": owner} | by_service.get(name, {})
     alerts = _without_empty({"default": watched.defaults.alert_settings, "services": by_service, "teams": titles})
     objectives = _without_empty({"default": watched.defaults.objective})
@@ -176,7 +178,9 @@ def _build_routes(watched: Watched) -> dict[str, Any]:
     destinations = list(_with_names(global_destinations))
     routes: list[dict[str, Any]] = []
     if watched.teams:
-        routes = routes_to(destinations)  # it takes only tickets if none of the destinations pages a person
+        # If none of these destinations pages a person, this route takes only tickets. A page about a service without a
+        # team then has no route, and goes to other destinations.
+        routes = routes_to(destinations)
     elif destinations:
         routes = [{"to": [destination.name for destination in destinations]}]
     for service, service_destinations in by_service.items():

@@ -81,7 +81,11 @@ class CountingSettings(Frozen):
 
 
 def _shortest_outage(limit: MinOutage, counting: Counting) -> float:
-    """Return the seconds of the shortest outage that counts. Over five down minutes are at least six."""
+    """Return the seconds of the shortest outage that counts.
+
+    With ``down_at``, an outage consists of whole intervals, each ``row_seconds`` long. So with intervals of one minute,
+    "over 5m" means at least six minutes.
+    """
     if not limit.must_exceed:
         return limit.seconds
     if counting.down_at:

@@ -23,7 +23,7 @@ def parse_uptime(value: object) -> float:
 
 
 def parse_credit(text: str, below: float = 1.0) -> CreditTier:
-    """Return the tier that gives this credit."""
+    """Return the tier that gives the credit ``text`` for an uptime under the ratio ``below``."""
     if match := re.fullmatch(r"(?i)(?P<amount>\d+(?:[.,]\d\d?)?)\s*(?:(?P<days>d|days?)|x|×|times)", text.strip()):
         amount = parse_ratio(match["amount"])
         return CreditTier(below, days=amount) if match["days"] else CreditTier(below, multiple=amount)
@@ -85,7 +85,8 @@ def _check_tiers(tiers: list[CreditTier], target: float) -> None:
     for higher, lower in pairwise(tiers):
         if lower.below == higher.below:
             raise ValueError(f"the tier {_percentage(lower.below)} is written twice; keep one of the two")
-        downtime_share = 1 - lower.below  # a credit may be a multiple of the downtime, so both get the same
+        # A credit may be a multiple of the downtime, so both are compared at one downtime: where the lower tier begins.
+        downtime_share = 1 - lower.below
         if lower.credit(downtime_share) < higher.credit(downtime_share):
             raise ValueError(
                 f"the credit below {_percentage(lower.below)} is smaller than that below "

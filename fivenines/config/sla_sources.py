@@ -13,7 +13,10 @@ _Findings = Iterator[tuple[KeyPath, str]]
 
 
 def _covered_lines(cfa: CfaConfig) -> list[tuple[Sla, ServiceOrPart, MonitoredService]]:
-    """Return each contract with the lines that it covers, and their services. One part stands for all of its service."""
+    """Return the contract, the line and the line's service for the lines that customers have.
+
+    All parts of a service have the same sources, so only the first part is returned for each contract and service.
+    """
     covered: dict[tuple[str, str, bool], tuple[Sla, ServiceOrPart, MonitoredService]] = {}
     for customer in cfa.customers:
         for line in customer.covered:
@@ -28,6 +31,7 @@ def source_problems(cfa: CfaConfig) -> _Findings:
     for sla, line, service in _covered_lines(cfa):
         named = sla.counting.uptime_from
         sources = ["checks"] if service.checks else []
+        # ``part_labels`` has every source of traffic. One without a label has no parts, and measures only the whole.
         sources += [source for source, label in service.part_labels.items() if label or isinstance(line, WholeService)]
         if named and sources and set(sources).isdisjoint(named):
             remedy = f"add {' or '.join(sources)} here, or give its customers another SLA"

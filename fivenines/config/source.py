@@ -76,7 +76,10 @@ class MergedFiles:
         return with_check_names(values_of(self.tree, self._shape), self.written)
 
     def try_other_stand_ins(self, locations: Iterable[KeyPath]) -> bool:
-        """Replace the stand-ins that may have caused errors at ``locations``; return False if that cannot help."""
+        """Replace the stand-ins that may have caused validation errors at the key paths ``locations``.
+
+        Return False if that cannot help. ``problems`` then names the variables that have run out of stand-ins, if any.
+        """
         suspects = [use for location in locations for use in self._unset_near(locate(location, self.tree)[0])]
         self._rejected_stand_ins.update({use.path for use in suspects})
         exhausted = [use for use in suspects if self._rejected_stand_ins[use.path] >= len(list(stand_ins(use.name)))]

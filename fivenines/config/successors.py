@@ -52,6 +52,8 @@ def keep_names(config: Config, previous: Saved) -> Config:
 
 
 def _kept_destination_names(config: Config, previous: Saved) -> dict[str, str]:
+    """Map the destinations whose names were derived from a renamed service to their names in ``previous``."""
+    # The names that the user wrote, and those of the teams' destinations, do not come from a service's name.
     chosen = {notice.destination.name for service in config.services.values() for notice in service.notify}
     chosen |= {destination.name for destination in config.cfa.destinations if destination.team}
     # The route for a service's own ``notify`` has the service's name as its first table.
@@ -99,6 +101,7 @@ def rename_hints(config: Config, previous: Saved) -> Iterator[str]:
     """Yield a warning for each new service that monitors the same as one that is gone, and for a misspelt ``was``."""
     before, inventory = _monitored(previous), config.cfa.inventory
     renames = inventory.renames
+    # The services that were removed, by what they monitored. A new one that monitors the same is looked up here.
     gone = {targets: name for name, targets in before.items() if renames.name(name) not in inventory.services}
     if not gone:
         return

@@ -21,6 +21,7 @@ from fivenines.config.services import ENDPOINT_KEYS, own_check_keys
 from fivenines_core.io.yaml_node import KeyPath, Node
 
 _DEPENDS_ON_MACHINE = re.compile(r"\$\{|^~[\w.-]*(/|$)")
+"""A variable anywhere in a value, or a home folder (``~/`` or ``~ann/``) at its start."""
 # The machine that has the file settles these keys for all locations, so they are never sent in their written form.
 _DECIDED_BY_CENTRE = ("name", "service", "from")
 # The keys of a service or of ``defaults`` that a check can inherit, each with the name under which it is sent.
@@ -59,13 +60,12 @@ def find_unfilled(tree: Node, canary: CanaryConfig) -> Unfilled:
         endpoint.name: _endpoint_entry(tree, location)
         for endpoint, location in zip(canary.endpoints, endpoint_locations(tree), strict=False)
     }
+    # A group has settings of the ``canary`` section that belong to no single check.
     section = _entries(child(tree, "canary"))
-    groups = {
-        group: _share_entry(
-            {key: section[key] for key in keys if key in section and _depends_on_machine(section[key])}, {}
-        )
-        for group, keys in SETTING_GROUPS.items()
-    }
+    groups = {}
+    for group, keys in SETTING_GROUPS.items():
+        machine_dependent = {key: section[key] for key in keys if key in section and _depends_on_machine(section[key])}
+        groups[group] = _share_entry(machine_dependent, inherited={})
     return Unfilled(
         targets={name: entry for name, entry in targets.items() if entry},
         groups={name: entry for name, entry in groups.items() if entry},
@@ -73,6 +73,7 @@ def find_unfilled(tree: Node, canary: CanaryConfig) -> Unfilled:
 
 
 def _check_entry(tree: Node, location: KeyPath) -> dict[str, Any]:
+    """Return the entry of the check that is written at the keys ``location``, with the settings that it can inherit."""
     node = node_at(tree, location)
     own = {"url": node} if node and isinstance(node.value, str) else _entries(node)
     if location[0] != "services":

@@ -30,7 +30,10 @@ def with_check_names(values: dict[str, Any], written: Node) -> dict[str, Any]:
 
 
 def _name_checks(service: str, filled: Any, written: Any) -> Any:
-    """Add names to a service, a list of checks, or one check."""
+    """Return ``filled`` with a name for each check that has none, and whose target holds a variable.
+
+    ``filled`` is a service, a list of checks, or one check. ``written`` is the same before variables were filled in.
+    """
     if isinstance(written, list):
         return [_name_checks(service, *pair) for pair in zip(filled, written, strict=True)]
     if isinstance(written, str):
@@ -54,7 +57,7 @@ def _default_name(service: str, target: dict[str, Any]) -> str:
     the same path.
     """
     url = next((value for value in target.values() if isinstance(value, str)), "")
-    path = re.sub(r"^(\w+://)?[^/?]*", "", url)
+    path = re.sub(r"^(\w+://)?[^/?]*", "", url)  # all that follows the scheme, the host and the port
     for candidate in (target, {"url": f"https://host{path}"}):
         with suppress(ValueError):
             settings = expand_check(candidate)

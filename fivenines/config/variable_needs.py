@@ -20,16 +20,18 @@ _STAND_IN_MARK = "unset-variable-"
 
 
 def is_needed(use: Use, sections: Collection[str] | None, elsewhere: Collection[KeyPath] = ()) -> bool:
-    """Return True if a variable matters to one of ``sections``, which are named as in ``NeededBy``.
+    """Return True if this ``use`` of a variable in a setting matters to one of ``sections``, or with None to any.
 
-    None means all sections. No canary of this machine uses the settings under the paths in ``elsewhere``.
+    A setting's ``NeededBy`` marks name the sections that read it, such as ``canary`` or ``cfa``. A setting without
+    such a mark matters to all. ``elsewhere`` is the result of :func:`probed_elsewhere`.
     """
     path, needs = use.path, [mark for mark in use.shape.marks if isinstance(mark, NeededBy)]
     if not needs or NeededBy.ALL in needs:
         return True
     readers = {section for need in needs for section in need.value}
     # A canary needs the ``from`` of every check, since that says whether the check runs here.
-    if "from" not in path[-2:] and any(path[:length] in elsewhere for length in range(1, len(path) + 1)):
+    is_in_from = "from" in path[-2:]  # the last key may be an index into a list
+    if not is_in_from and any(path[:length] in elsewhere for length in range(1, len(path) + 1)):
         readers -= {"canary"}
     return bool(readers) if sections is None else not readers.isdisjoint(sections)
 
@@ -43,6 +45,7 @@ def probed_elsewhere(tree: Node, zone: str | None) -> set[KeyPath]:
     used: set[KeyPath] = set()
     elsewhere: set[KeyPath] = set()
     for check_path in (*check_locations(tree), *endpoint_locations(tree)):
+        # The nearest ``from`` decides: that of the check, of its service, or of ``defaults``.
         chosen = next((keys["from"] for keys in written_in(tree, check_path) if "from" in keys), None)
         runs_here = chosen is None or chosen.is_null or not here.isdisjoint(_names(chosen))
         paths = {_as_written(tree, check_path)}

@@ -1,4 +1,9 @@
-"""Find a credential that is written in a check's settings, instead of being named as a variable or a file (shell)."""
+"""Find a credential that is written in a check's settings, instead of being named as a variable or a file (shell).
+
+A check with such a credential is not sent to joined locations. The settings are walked together with their schema
+(``shape``), whose ``marks`` say what each setting holds: a secret, headers, a body, a command and so on. Each of these
+has its own heuristic, which looks for a telling name such as ``password``, or for a value that looks like a random key.
+"""
 
 import json
 import re
@@ -15,7 +20,7 @@ from fivenines_core.model.settings import Holds
 from fivenines_core.model.tokens import token_spans
 
 _NAMED = "\ue000"
-"""Replaces a variable or a journey's placeholder, which name a value and do not hold it."""
+"""A private-use character that replaces ``${VARIABLE}`` or a journey's ``{{placeholder}}``, which only name a value."""
 _SECRET_FIELD = re.compile(
     r"(?i)(pass(w(or)?d|phrase)?|pwd|secret|token|credentials?|authorization|cookie|[a-z][_-]?key)$"
 )
@@ -84,6 +89,7 @@ def _is_secret_setting(shape: SchemaShape, written: str) -> bool:
 
 def _text(value: object) -> str:
     """Return the text without what the canary fills in. A variable's default is written in the file, so it stays."""
+    # ${TOKEN} becomes ``_NAMED``, ${TOKEN:-abc} becomes abc, and the escape $${ becomes ${.
     text = REFERENCE.sub(lambda match: match["default"] or (_NAMED if match["name"] else "${"), str(value))
     return PLACEHOLDER.sub(_NAMED, text)
 
@@ -94,7 +100,10 @@ def _is_literal(text: str) -> bool:
 
 
 def _has_token(text: str, identifier: re.Pattern[str]) -> bool:
-    """Return True if the text has something that looks like a key, and is not an ordinary ``identifier``."""
+    """Return True if the text has something that looks like a random key.
+
+    UUIDs never count, nor does what matches ``identifier``, such as the hexadecimal id of a record in a URL's path.
+    """
     text = _UUID.sub("", text)
     return any(not identifier.fullmatch(text[start:end]) for start, end in token_spans(text))
 
@@ -126,7 +135,7 @@ def _is_secret_field(name: str, text: str) -> bool:
 
 
 def _has_secret_field(value: Any, name: str) -> bool:
-    """Search a JSON document, a form, or the text of either."""
+    """Search a JSON document, a form, or the text of either. ``name`` is the key of ``value``, or "" at the top."""
     if isinstance(value, dict):
         return any(_has_secret_field(entry, key) for key, entry in value.items())
     if isinstance(value, list):
