@@ -56,9 +56,11 @@ class AutoReload:
         self._due_at = _NEVER
         """When the files will count as settled, if they do not change again."""
         self._retry_at = _NEVER
+        """When to try rejected content again, although it has not changed."""
         self.problems: Sequence[str] = ()
         """The reasons for which the content that was last tried was rejected."""
         self._reported: Sequence[str] = ()
+        """The problems for which a ticket was last asked."""
 
     async def run(self, reload: Callable[[], Awaitable[None]]) -> None:
         """Poll until cancelled."""
@@ -68,7 +70,10 @@ class AutoReload:
             await asyncio.sleep(POLL_SECONDS)
 
     async def poll(self, reload: Callable[[], Awaitable[None]], now: float) -> None:
-        """Call ``reload`` if the files have settled with content that is worth trying. It must call :meth:`record`."""
+        """Call ``reload`` if the files have settled with new content, or a retry is due.
+
+        ``reload`` must pass its outcome to :meth:`record`.
+        """
         stamps = await asyncio.to_thread(self._read_stamps)
         if stamps != self._stamps:
             self._stamps, self._changed_at = stamps, now
@@ -82,6 +87,7 @@ class AutoReload:
             if content != self._tried or now >= self._retry_at:
                 await reload()
         elif self._is_settled and self.problems != self._reported and now - self._changed_at >= HALF_WRITTEN_SECONDS:
+            # The rejected files have stayed the same for too long to be half written, so the mistake gets a ticket.
             self._report()
 
     def record(self, content: bytes, problems: Sequence[str], now: float, *, may_pass: bool = False) -> None:

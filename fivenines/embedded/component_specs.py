@@ -60,7 +60,7 @@ def monitoring_components(config: Config) -> tuple[ComponentSpec, ...]:
 
 def gateway_component(address: ListenAddress) -> ComponentSpec:
     """Return the gateway, which always runs as a task."""
-    return ComponentSpec("gateway", "gateway", None, "", 0, (address,))
+    return ComponentSpec(name="gateway", kind="gateway", zone=None, ready_url="", wave=0, listens=(address,))
 
 
 def gateway_settings(config: Config, listen: ListenAddress | None) -> GatewayConfig:

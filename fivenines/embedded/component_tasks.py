@@ -36,6 +36,7 @@ class ComponentTasks(ComponentRunner):
         self._canaries: dict[str, LiveConfig] = {}
         self._group = asyncio.TaskGroup()
         self._distributed: Config | None = None
+        """The configuration from which the gateway last got the assignments of the joined locations."""
 
     @cached_property
     def _gateway(self) -> "EmbeddedGateway":
@@ -68,7 +69,10 @@ class ComponentTasks(ComponentRunner):
 
         A timeout is not an error: the component may be held up by the very outage that it has to report.
         """
-        ready, has_started = asyncio.Event(), False
+        ready = asyncio.Event()
+        # The two functions below read this flag when they are called, and it becomes True at the end of this method.
+        # So a failure before then is raised here, and only a later one can lead to a restart.
+        has_started = False
         if component.kind == "canary":
             self._canaries[component.name] = LiveConfig(config.canary)
 
@@ -80,14 +84,16 @@ class ComponentTasks(ComponentRunner):
                 self._distributed = config
             return self._gateway.run(self._distributed or config, ready)
 
-        supervised = keep_running(component.name, work, lambda: has_started and self.restarts_components)
-        task = self._tasks[component.name] = asyncio.create_task(supervised)
-        task.add_done_callback(lambda _: ready.set())
+        def may_restart() -> bool:
+            return has_started and self.restarts_components
+
+        task = self._tasks[component.name] = asyncio.create_task(keep_running(component.name, work, may_restart))
+        task.add_done_callback(lambda _: ready.set())  # a failure ends the wait too
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(READY_TIMEOUT_SECONDS):
                 await ready.wait()
         if task.done():
-            self._tasks.pop(component.name).result()
+            self._tasks.pop(component.name).result()  # raises the component's error
         has_started = True
         self._group.create_task(_propagate_failure(task))
 
@@ -114,4 +120,8 @@ class ComponentTasks(ComponentRunner):
 
 
 async def _propagate_failure(task: asyncio.Task[None]) -> None:
+    """Raise a component's error within the task group, which ends the ``running`` block.
+
+    The shield keeps the group from cancelling all components at once, since ``running`` stops them in order.
+    """
     await asyncio.shield(task)

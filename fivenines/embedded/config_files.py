@@ -126,6 +126,7 @@ class _WrittenValues:
 
     def place(self, key: str, value: str | Path) -> str:
         """Return ``file:line: key`` of the place where a setting's value is written."""
+        # A value that is written nowhere, such as a default, is reported under ``key`` at the top of the file.
         nodes = self._nodes_by_value.get(self._comparable(str(value)), {key: self._tree})
         written_key = key if key in nodes else next(iter(nodes))
         node = nodes[written_key]
@@ -133,6 +134,7 @@ class _WrittenValues:
 
     @cached_property
     def _nodes_by_value(self) -> dict[Path, dict[str, Node]]:
+        """For each value in the file, the nodes that have it, by their dotted keys."""
         nodes: dict[Path, dict[str, Node]] = {}
         for keys, leaf in self._tree.leaves():
             nodes.setdefault(self._comparable(leaf.text()), {})[".".join(map(str, keys))] = leaf
@@ -140,14 +142,19 @@ class _WrittenValues:
 
     @staticmethod
     def _comparable(text: str) -> Path:
-        # A mail server's URL has lost its login and its query on the way into the settings.
+        """Return a form of a value that is the same in the file and in the validated settings."""
+        # On the way into the settings, ``~`` is expanded, a path such as ./a is normalised, and a mail server's URL
+        # loses its login and its query. The same is done here to every value, even if it is no path.
         return Path(expand_home(without_login_and_query(text)))
 
 
 def _setting_problems(
     config: Config, settings: Iterable[Setting], files_of: Collection[str]
 ) -> Iterator[tuple[str, str]]:
-    """Yield the full key and the message of each of ``settings`` that is malformed or names an unusable file."""
+    """Yield the full key and the message of each of ``settings`` that is malformed or names an unusable file.
+
+    Files are read only for the sections in ``files_of``, and not for a check that only other machines run.
+    """
     written = _WrittenValues(config.origin.tree)
     elsewhere = _probed_elsewhere(config)
     for setting in settings:

@@ -20,6 +20,7 @@ def install_sighup_handler() -> asyncio.Event:
         if not attached or _has_terminal():
             reload_requested.set()
             return
+        # The process had a terminal and has lost it. Under ``nohup`` it runs on, and later signals ask for a reload.
         attached = False
         if not under_nohup:
             signal.raise_signal(signal.SIGTERM)

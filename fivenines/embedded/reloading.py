@@ -4,6 +4,11 @@ The components are the canaries, the collector, the alarm engine (section ``cfa`
 file, changes the canaries in place, restarts the other components whose settings changed, and rolls back if any of that
 fails. Components keep their state on disk, so a restart loses no result and repeats no page. Locations that are added
 or removed are applied in the same way, but without reading the file, which may be half edited.
+
+There are four triggers: SIGHUP, a request on the reload socket, a changed file (``--auto-reload``), and a change in the
+gateway's registry of joined locations. All lead to ``_try_reload``, which lets one reload run at a time. It calls
+``_reload``, which validates (``_load_and_validate``), applies and rolls back. ``old`` and ``new`` are always resolved
+configurations, whereas ``self.config`` and ``new_config`` are as they were loaded.
 """
 
 import asyncio
@@ -172,8 +177,8 @@ class Reloader:
             if new_config.joined_locations != self.config.joined_locations:  # these are applied without a reload
                 new_config = new_config.with_joined_locations(self.config.joined_locations)
             keys, _, problems = self._find_change(runner, new_config, old, runner.resolve(new_config))
-            # The user's own edits are named if both come from the same file. A component may instead have started from
-            # the settings that ``up`` saved, whose text differs throughout.
+            # Name the keys as the user wrote them, if the configuration in effect comes from the same file. A component
+            # may instead have started from the settings that ``up`` saved, whose text differs throughout.
             if self.config.origin.tree.file == new_config.origin.tree.file:
                 keys = edited_keys(self.config, new_config, keys) or keys
         except Exception as error:  # noqa: BLE001 -- a reload would be rejected for any error too
@@ -190,11 +195,11 @@ class Reloader:
                 if not auto.is_unchanged():
                     raise _StillChanging
 
-        known_problems = auto.problems
+        earlier_problems = auto.problems
         with contextlib.suppress(_StillChanging):
             outcome = await self._try_reload(runner, load_settled, apply=True, auto=auto)
             # Only news is announced, so a retry that fails in the same way stays silent.
-            if auto.problems != known_problems or (outcome.changed and not outcome.problems):
+            if auto.problems != earlier_problems or (outcome.changed and not outcome.problems):
                 self._publish(runner, outcome)
 
     def _publish(self, runner: ComponentRunner, outcome: ReloadOutcome) -> None:
@@ -238,7 +243,11 @@ class Reloader:
     async def _try_reload(
         self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool, auto: "AutoReload | None" = None
     ) -> ReloadOutcome:
-        """Reload, and tell ``auto`` what became of the files' present content."""
+        """Reload with the configuration that ``load`` returns, or without ``apply`` only validate it.
+
+        A rejection is returned as the outcome's ``problems``. ``auto`` is told which content of the files was tried,
+        and with what result, so that it repeats the attempt only if the cause of a rejection may go away by itself.
+        """
         async with self._lock:
             content = await asyncio.to_thread(auto.read_content) if auto else b""
             may_pass = False
@@ -302,14 +311,16 @@ class Reloader:
         if problems := [problem for problem in found if without_place(problem) not in known]:
             # If the settings themselves are well-formed, the cause lies outside them, as with a missing secret file.
             # ``may_pass`` then makes the automatic reload try again later.
-            raise ReloadRejected("\n".join(problems), may_pass=not any(find_problems(new_config, files_of=())))
+            is_well_formed = not any(find_problems(new_config, files_of=()))
+            raise ReloadRejected("\n".join(problems), may_pass=is_well_formed)
         preflight.check_new_ports(runner.components(old), runner.components(new))
         return new_config, keys, sections
 
     def _find_change(self, runner: ComponentRunner, new_config: Config, old: Config, new: Config) -> _Change:
         """Compare the configuration in effect with ``new_config``. ``old`` and ``new`` are their resolved forms.
 
-        "Resolved" means that the runner has filled in the derived values.
+        ``runner.fixed`` lists the keys that cannot change while running, and ``runner.followed`` those that take effect
+        without a restart of any component.
         """
         own_sections = {component.section for component in (*runner.components(old), *runner.components(new))}
         keys = keys_under(

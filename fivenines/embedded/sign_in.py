@@ -9,6 +9,7 @@ from fivenines_core.model.listening import is_loopback
 def missing_tokens(config: Config, sections: Collection[str]) -> Iterator[str]:
     """Yield a line for each token that ``up`` would fill in, and that these components lack when they run alone."""
     cfa, console, login = config.cfa, config.console, config.console.login
+    # Each entry has the console's setting that needs a token, the token's key, its file if set, and the file's content.
     needs = []
     if console.private:
         needs += [

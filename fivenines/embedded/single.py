@@ -27,7 +27,8 @@ class _SingleComponent(ComponentTasks):
         super().__init__(listen)
         self.name = "-".join(filter(None, (kind, region, zone)))
         self._kind, self._region = kind, region
-        self._default_spec = ComponentSpec(self.name, kind, zone, "", 0)
+        self._default_spec = ComponentSpec(self.name, kind, zone, ready_url="", wave=0)
+        """Stands for a component that ``monitoring_components`` does not list, such as a zone of the bundled store."""
         self.takes_backups = kind == "collector"
         self.followed = ("backup",) if self.takes_backups else ()
 
@@ -42,12 +43,8 @@ class _SingleComponent(ComponentTasks):
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         if self._kind == "gateway":
             return (gateway_component(gateway_settings(config, self.listen).address),)
-        return (
-            next(
-                (component for component in monitoring_components(config) if component.name == self.name),
-                self._default_spec,
-            ),
-        )
+        listed = (component for component in monitoring_components(config) if component.name == self.name)
+        return (next(listed, self._default_spec),)
 
     async def run(
         self, component: ComponentSpec, config: Config, ready: asyncio.Event, live: LiveConfig | None

@@ -25,7 +25,7 @@ def secrets_dir(state_dir: Path) -> Path:
 
 
 def with_read_token(config: Config, state_dir: Path | None = None) -> Config:
-    """Close reading at the alarm engine with the generated token, if the console is private and no token is set."""
+    """Make the alarm engine require the generated token for reading, if the console is private and no token is set."""
     if not config.console.private or config.cfa.read_token_file:
         return config
     token_file = secrets_dir(state_dir or config.state_dir) / "read_token"
