@@ -74,10 +74,11 @@ class Candidate:
         if label is None:
             return ()
         seen = {labels.get(label, "") for labels, _ in self.samples}
-        own = {route for route in seen if re.fullmatch(MONITORING_PATHS, route)}
-        if page_path not in ("", "/"):
-            own |= seen & {page_path}
-        further = sorted(re.escape(route) for route in own if not re.fullmatch(self.program.own_routes, route))
+        monitoring = {route for route in seen if re.fullmatch(MONITORING_PATHS, route)}
+        if page_path not in ("", "/") and page_path in seen:
+            monitoring.add(page_path)
+        # The program's usual pattern is always left out. Routes that were seen and that it misses are added to it.
+        further = sorted(re.escape(route) for route in monitoring if not re.fullmatch(self.program.own_routes, route))
         return (Matcher(label, "!~", "|".join([self.program.own_routes, *further])),)
 
 
@@ -125,9 +126,10 @@ def _candidates_of(counter: str, metrics: Metrics, side: TrafficSource, given: M
 
 
 def _program_of(counter: str, metrics: Metrics, side: TrafficSource, given: Matchers) -> Program | None:
+    """Return the known program that a counter belongs to, or else a guess from its labels, or None if there is none."""
     selected = [(labels, value) for labels, value in metrics[counter] if match_all(given, labels)]
     known = [program for program in PROGRAMS if counter in program.counters and program.applies(metrics)]
-    for row in sorted(known, key=lambda each: each.side != side):
+    for row in sorted(known, key=lambda each: each.side != side):  # those of the wanted side come first
         program = with_renamed_labels(row, metrics[counter])
         only = parse_matchers(program.only)
         label = program.failures.label

@@ -26,11 +26,11 @@ def departures(settings: ServiceCounters, page: str) -> list[str]:
     metrics = {name: [each for each in samples_of(name, page) if 0 <= each[1] < inf] for name in KNOWN_METRICS}
     known = [each for each in candidates_in(metrics, settings.counted_by) if each.program.name != UNKNOWN]
     name, matchers = parse_selector(settings.total)
-    same = [each for each in known if each.counter in counter_names(name)]
-    if not same:
+    of_same_counter = [each for each in known if each.counter in counter_names(name)]
+    if not of_same_counter:
         return list(_other_counter(name, known))
     doubts: list[str] = []
-    for candidate in same:
+    for candidate in of_same_counter:
         doubts += _other_errors(settings, candidate)
         if any(match_all(matchers, labels) for labels, _ in candidate.samples):
             doubts += _missed_failures(settings, candidate)

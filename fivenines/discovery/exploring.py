@@ -26,6 +26,7 @@ UNKNOWN_METRICS_MAX = 30
 _LIMITS = FetchLimits(bytes_max=32 * 1024 * 1024, timeout_seconds=30.0)
 _HEADERS = {"Accept": "text/plain;version=0.0.4,*/*;q=0.1", "Accept-Encoding": "gzip"}
 _SAMPLE_NAME = re.compile(r"^([a-zA-Z_:][\w:]*)(?:\{.*\})?[ \t]+[-+.0-9]\S*(?:[ \t]+[0-9#].*)?\r?$", re.MULTILINE)
+"""The metric's name in a line such as ``requests_total{code="200"} 17``, which a timestamp or exemplar may follow."""
 # Names that sound like counters of requests, except those of Prometheus and Kubernetes themselves.
 _ABOUT_REQUESTS = re.compile(r"(?!prom|apiserver_|rest_client_)\w*(request|response|call|handled)\w*_(total|count)")
 # The prefixes of the own metrics of Prometheus, and of the servers that offer its query API.
@@ -106,12 +107,13 @@ class Explorer:
         return False
 
     async def _query(self, url: str) -> Explored:
+        """Read from a Prometheus the latest values of the metrics that may count requests."""
         names = await self._names_in_prometheus(url)
         job = ""
         if self._total:
             # Only this job's metrics of this program are read, so that a Prometheus of any size can answer.
             name, matchers = parse_selector(self._total)
-            family, _, _ = name.partition("_")
+            family, _, _ = name.partition("_")  # such as caddy, whose other metrics show which version it is
             wanted = self._given_names() | {each for each in names & KNOWN_METRICS if each.startswith(family)}
             job = format_matchers(tuple(matcher for matcher in matchers if matcher.label in ("job", "namespace")))
         else:

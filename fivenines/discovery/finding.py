@@ -59,7 +59,11 @@ class ChoiceNeededError(Exception):
 async def find_source(
     addresses: list[str], side: TrafficSource, total: str | None, ca_file: Path | None
 ) -> FoundSource:
-    """Return one source for all the addresses. Raises one of this module's errors, or ``ValueError`` for bad input."""
+    """Return one source for all the addresses. Raises one of this module's errors, or ``ValueError`` for bad input.
+
+    An address is a metrics page, a Prometheus, or ``otlp:NAME`` for pushed metrics. ``side`` says whether the counts of
+    the servers or of the clients are wanted. ``total`` is the counter that the user chose with ``--total``, if any.
+    """
     if pushed := [match[1] for match in map(_PUSHED.fullmatch, addresses) if match]:
         if total or len(pushed) < len(addresses) or (side == "servers" and len(pushed) > 1):
             raise ValueError(f"otlp:{pushed[0]} takes the place of all other addresses, and of --total")

@@ -1,6 +1,7 @@
 """The table of the programs whose counters ``watch`` knows. ``docs/reference/programs.md`` is generated from it (pure).
 
-Of several rows for one counter, the first that applies is taken.
+Of several rows for one counter, the first that applies is taken. :class:`~fivenines.discovery.program.Program` explains
+the fields of a row.
 """
 
 from dataclasses import replace
@@ -13,6 +14,7 @@ _CADDY_REQUESTS = "caddy_http_requests_total"
 _CADDY_ERRORS = "caddy_http_request_errors_total"
 _CADDY_SINCE_2_9 = "caddy_config_last_reload_successful"
 
+# Pieces of ``cannot_see``, the text that tells the user what a program's counter misses.
 LATE_RESPONSE = "a caller that gives up, because the late response counts; and requests that never arrive"
 UNREPORTED_BY_CALLERS = "timeouts and refused connections with Python's httpx and urllib3"
 _NEVER_ARRIVE = "requests that never arrive"
@@ -23,8 +25,10 @@ _GRPC_ERRORS = "errors of gRPC, which come with the status 200"
 def _is_caddy_before_2_8(metrics: Metrics) -> bool:
     """Return whether Caddy's own errors are missing from its responses. Its page does not give its version."""
     if errors := requests_in(metrics.get(_CADDY_ERRORS, ())):
+        # Before 2.8, an error is a request without a response. From 2.8 on, it has one. The majority decides.
         without_response = requests_in(metrics.get(_CADDY_REQUESTS, ())) - requests_in(metrics[_CADDY_RESPONSES])
         return without_response > errors / 2
+    # Without any errors to go by, Caddy is taken to be old unless it has a label or a metric of a later version.
     has_hosts = any("host" in labels for labels, _ in metrics[_CADDY_RESPONSES])
     return not has_hosts and not metrics.get(_CADDY_SINCE_2_9)
 

@@ -45,8 +45,10 @@ def doubts_about_log(sample: LogSample, probed_paths: Collection[str], *, has_sl
 
 
 def _doubtful_kind(sample: LogSample) -> Iterator[str]:
+    """Yield a doubt if most failures are of one kind that may be no outage, such as requests whose caller gave up."""
     majority = sample.kinds.majorities().get(WHOLE_SERVICE)
     routes = sample.routes.result()
+    # If only a few addresses fail on one route, the summary of the routes suspects a robot. That is not repeated here.
     known_robot = routes.robot.matcher if routes and routes.robot else None
     if majority and majority.kind.matcher != known_robot:
         kind = majority.kind
@@ -90,9 +92,10 @@ def settings_for(sample: LogSample) -> dict[str, object]:
 
 def health_checks_in(sample: LogSample) -> Iterator[Matcher]:
     """Yield matchers for the health checks and scrapes in the sample, by their paths and by their user agents."""
-    all_windows = len(set[int]().union(*sample.windows_by_path.values()))
-    # Scanners ask for the same paths, but only now and then.
-    regular = (path for path, windows in sample.windows_by_path.items() if 2 * len(windows) > all_windows)
+    # The sample divides time into windows of ten minutes. A health check calls its path in more than half of those that
+    # have any request. Scanners ask for the same paths, but only now and then.
+    window_count = len(set[int]().union(*sample.windows_by_path.values()))
+    regular = (path for path, windows in sample.windows_by_path.items() if 2 * len(windows) > window_count)
     found = (path for path in regular if re.fullmatch(MONITORING_PATHS, path))
     # Any client can request any path after /actuator, so that text must not get into the pattern.
     if paths := {re.sub("^/actuator.*", "/actuator.*", path) for path in found}:

@@ -25,7 +25,12 @@ WINDOW_SECONDS = 600
 
 
 class LogSample:
-    """Some lines of a log. The paths and user agents are those of the requests that count, and not for printing."""
+    """Some lines of a log, and what they add up to.
+
+    ``tally`` counts the lines by their verdict. ``routes`` and ``kinds`` count the failures by route, and by doubtful
+    kind of request. ``windows_by_path`` and ``user_agents`` cover only the requests that count. They may hold personal
+    data, and must not be printed.
+    """
 
     def __init__(self, log: LoggedRequests, time_limit: TimeLimit) -> None:
         self.log = log
@@ -41,7 +46,11 @@ class LogSample:
         self._requests: list[Requests] = []
 
     def add(self, texts: Iterable[str], excerpt: Excerpt) -> None:
-        """Judge whole lines of one file, and fill its new excerpt."""
+        """Judge the lines of one file. Each of ``texts`` consists of whole lines.
+
+        ``excerpt`` is new, and says which file this is. It is offered each block of lines, and keeps one with which to
+        explain unreadable lines.
+        """
         self.excerpts.append(excerpt)
         reader = StreamReader(self._parser, self.judge)
         reader.stream.take_header(excerpt.heading)
@@ -60,7 +69,7 @@ class LogSample:
             self.kinds.add(lines, requests)
             is_counted = np.isin(requests.verdict, COUNTED)
             counted = lines.where(is_counted)
-            paths = counted.columns[PATH]
+            paths = counted.columns[PATH]  # it has each distinct path once, in ``values``, and an index for each line
             windows = (requests.ended_at[is_counted] // WINDOW_SECONDS).astype(int)
             for index, window in set(zip(paths.indexes.tolist(), windows.tolist(), strict=True)):
                 self.windows_by_path[paths.values[index].partition("?")[0]].add(window)

@@ -47,6 +47,7 @@ def _newest_of_each_rotation(files: Iterable[SeenFile]) -> list[SeenFile]:
     for seen in sorted(files, key=lambda each: -each.modified_at):
         path = Path(seen.path)
         current = path.parent / before_rotation(path.name)
+        # ``head`` is empty for a file without a line. The current file wins even over a rotated one that is newer.
         if seen.head and (path == current or current not in chosen):
             chosen[current] = seen
     return list(chosen.values())

@@ -44,14 +44,19 @@ class Program:
     innermost: str = ""
     """The matcher to choose if it counts each request once in each of several handlers."""
     route_labels: tuple[str, ...] = ()
+    """The labels that may hold a request's route. The first that the counter has is used."""
     own_routes: str = USUAL_ROUTES
     """A pattern for the routes of health checks and of its metrics page."""
     applies: Callable[[Metrics], bool] = lambda _: True
+    """A further test of the metrics, for a counter whose name another program or version has too."""
     prefix: str = ""
     """How its other metrics begin, by which it is recognised before its first request."""
     set_up: str = ""
+    """The instructions that tell the user how to turn its metrics on."""
     tenant: str = "in a label that your code adds"
+    """The words that tell the user where it records a request's tenant."""
     cannot_see: str = ""
+    """The words that tell the user what its counter misses or miscounts."""
     is_tried: bool = False
     """True if ``make prove`` tests the real program. The other rows follow its source and documentation."""
 
