@@ -89,7 +89,11 @@ def _no_data_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
 
 
 def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Banner:
-    """Return the banner for open incidents: a failure if one is paging, otherwise a warning."""
+    """Return the banner for open incidents: a failure if one is paging, otherwise a warning.
+
+    ``open_incidents`` is empty if the status counts incidents that the list still lacks. Their severity is then
+    unknown, and they are shown as a failure.
+    """
     count = len(open_incidents) or status.incidents_open
     # An incident with ``works_since`` has recovered, and stays open only until that has lasted.
     failing = [incident for incident in open_incidents if not incident.works_since]

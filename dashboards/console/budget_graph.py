@@ -21,6 +21,7 @@ def build(subject: ServiceDetail | PartWithOutages) -> Graph | None:
     if not allowed or down is None or not subject.budget_spent_seconds or subject.has_only_failures:
         return None
     left = [None if spent is None else 1 - spent / allowed for spent in subject.budget_spent_seconds]
+    # The axis ends at 0 %, or for an overspent budget at the next multiple of 100 % below what is left.
     floor = min(0, math.floor(1 - down / allowed))
     return Graph(
         lines={"availability": step_path(left, floor, 1.0)},

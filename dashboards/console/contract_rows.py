@@ -1,4 +1,8 @@
-"""Read the rows that prove a customer's figure, and join them into outages and series (pure)."""
+"""Read the rows that prove a customer's figure, and join them into outages and series (pure).
+
+A report has a row for each interval with a failure, which is too many to read. So the rows of each outage become one
+row, and so does each *series*: consecutive rows outside the outages that count in the same way.
+"""
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Sequence
@@ -11,10 +15,15 @@ import msgspec
 from fivenines_core.wire.interval import BAD_MINUTE_PERCENT
 
 MAX_LEFT_OUT_PAUSE_SECONDS = 3_600
+"""The longest pause within a series of rows that the contract leaves out. Any other series has no pauses."""
 
 
 class Row(NamedTuple):
-    """An interval with a failure, or several of them. A whole service has no counts of requests."""
+    """An interval with a failure, or several of them joined.
+
+    The rows of a whole service have no counts of requests. ``excuse`` is empty unless planned work or an exclusion
+    applies, and ``is_counted`` is false outside the contract's hours or its period.
+    """
 
     start: int
     seconds: int
@@ -49,6 +58,7 @@ class ProofColumns(msgspec.Struct, frozen=True):
 
     def rows(self) -> list[Row]:
         """Return the rows in order of time."""
+        # The columns are named like the fields of a row. An empty column gives None in every row.
         columns = [getattr(self, name) for name in Row._fields]
         return list(starmap(Row, zip_longest(*columns)))
 
@@ -83,11 +93,12 @@ def with_outages_joined(rows: Sequence[Row], outages: Iterable[ListedDowntime]) 
     for outage in outages:
         first = bisect_right(rows, outage.began_at, key=lambda row: row.end)
         stop = bisect_left(rows, outage.ended_at, key=lambda row: row.start)
-        # An exclusion within an outage keeps a row of its own.
-        own = [row for row in rows[first:stop] if row.downtime_seconds or not row.excuse]
-        if own:
-            joined.append(_as_outage(own, outage))
-            in_outages.update(own)
+        overlapping = rows[first:stop]
+        # A row that is wholly excused is not joined, so that an exclusion within an outage stays visible.
+        outage_rows = [row for row in overlapping if row.downtime_seconds or not row.excuse]
+        if outage_rows:
+            joined.append(_as_outage(outage_rows, outage))
+            in_outages.update(outage_rows)
     joined += series_of(row for row in rows if row not in in_outages)
     return sorted(joined, key=lambda row: row.start)
 
@@ -116,13 +127,16 @@ def series_of(rows: Iterable[Row]) -> list[Row]:
 
 
 def _continues(previous: Row, row: Row) -> bool:
-    # An outage that was excluded, or lies outside the hours, is not in the report. It must not fall apart either.
+    """Return whether a row belongs to the same series as the one before it."""
+    # The report does not list an outage that was excluded or lies outside the contract's hours, so its rows are joined
+    # here. Allowing a pause keeps it from falling apart wherever an interval had no failure.
     is_left_out = not row.downtime_seconds and (row.excuse or not row.is_counted)
     pause_seconds = MAX_LEFT_OUT_PAUSE_SECONDS if is_left_out else 0
     return row.start - previous.end <= pause_seconds and _kind(previous) == _kind(row)
 
 
 def _kind(row: Row) -> tuple[bool, str, str | None, bool, bool]:
+    """Return what all rows of a series have in common."""
     # A busy customer has a failed request in every interval. Their outages must not vanish in one long series.
     is_outage = 100 * row.downtime_seconds >= BAD_MINUTE_PERCENT * row.seconds
     return row.is_counted, row.excuse, row.recorded, row.downtime_seconds > 0, is_outage

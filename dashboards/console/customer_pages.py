@@ -39,6 +39,7 @@ class CustomerPages:
     async def _list(self, request: web.Request) -> View:
         services = await self._engine.read("/v1/services?limit=0", Services)  # a standby is noticed here
         period = text_param(request, "period")
+        # With wait=false, the alarm engine responds with 202 while it is still computing the figures.
         path = f"/v1/customers?{urlencode({'period': period, 'wait': 'false'})}"
         response = await self._engine.get(path, LONG_TIMEOUT_SECONDS)
         if response.status == 200:

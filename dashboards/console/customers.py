@@ -1,4 +1,7 @@
-"""Search the list of customers, name its periods, and say what sending would do (pure)."""
+"""Search the list of customers, name its periods, and say what sending would do (pure).
+
+``reading_past`` always names the services whose past is still being read, so that their figures are incomplete.
+"""
 
 import re
 from collections.abc import Collection, Sequence
@@ -115,7 +118,7 @@ def run_sentences(row: CustomerRow, lines: Sequence[CustomerLine]) -> list[str]:
 
 
 def silence_lines(rows: Sequence[CustomerRow], reading_past: Collection[str]) -> list[str]:
-    """Return a line on the longest silence of all these rows, if any has one."""
+    """Return a line on the longest time without requests in any of these rows, or no line if there is none."""
     by_seconds = {}
     for row in rows:
         silence = row.longest_silence
@@ -126,8 +129,10 @@ def silence_lines(rows: Sequence[CustomerRow], reading_past: Collection[str]) ->
 
 def credit_changes(changes: Sequence[Change]) -> str:
     """Say whose credit changes in a preview, whose table may be long."""
+    # A customer may have several changes, and is named once.
     titles = {each.customer: each.customer_title or each.service for each in changes if not each.has_same_credit}
     names = list(titles.values())
     if not names:
         return "No customer’s credit changes."
+    # A name such as "Acme Inc." must not get a second full stop.
     return f"The credit changes for {join_first_names(names)}".removesuffix(".") + "."

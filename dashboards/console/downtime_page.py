@@ -33,12 +33,14 @@ class DowntimePage:
         listed = await self._engine.read_computed(f"/v1/customers?{query}", CustomerList)
         customer, line = _find_line(listed, request.query.get("customer", ""), request.query.get("service", ""))
         times = times_param(request)
-        shown = times or {"since": customer.start, "until": customer.end}
-        report, found = await asyncio.gather(
-            self._report(customer.name, listed.period), self._outages(line.service, shown)
+        shown_time = times or {"since": customer.start, "until": customer.end}
+        report, outages = await asyncio.gather(
+            self._report(customer.name, listed.period), self._outages(line.service, shown_time)
         )
-        # A contract by intervals may have a gap in a time that fivenines' own figure counts as downtime.
-        gap_times = [*clip(line.gaps, shown["since"], shown["until"]), *(found.gaps if found else ())]
+        # The gaps of both figures are shown. A contract that counts by intervals may have a gap at a time that
+        # fivenines' own figure counts as downtime.
+        contract_gaps = clip(line.gaps, shown_time["since"], shown_time["until"])
+        gap_times = [*contract_gaps, *(outages.gaps if outages else ())]
 
         proof = next((each for each in report.proof if each.service == line.service), None)
         rows = proof.rows() if proof else []
@@ -57,8 +59,8 @@ class DowntimePage:
             "has_proof": proof is not None,
             "times": times,
             "rows": rows,
-            "exclusions": found.exclusions if found else [],
-            "recorded": found.recorded if found else [],
+            "exclusions": outages.exclusions if outages else [],
+            "recorded": outages.recorded if outages else [],
             "gap_times": gap_times,
             "options": line_choices(line.service),
             "offset": offset_param(request),
@@ -72,7 +74,10 @@ class DowntimePage:
         return await self._engine.read_computed(f"/v1/customers/report?{query}", ReportProof)
 
     async def _outages(self, name: str, times: dict[str, int]) -> Outages | None:
-        """Return the gaps, and the exclusions and records with their ids and internal reasons, which a report lacks."""
+        """Return fivenines' own account of the time, for what a customer's report lacks.
+
+        It has the gaps, and the ids and internal reasons of the exclusions and of the recorded times.
+        """
         try:
             return await self._engine.read_computed(f"/v1/outages?{urlencode({'service': name, **times})}", Outages)
         except NotFound:  # the service has left the configuration

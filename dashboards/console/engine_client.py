@@ -201,7 +201,8 @@ class AlarmEngineClient:
 
     def _evict(self) -> None:
         """Evict the oldest finished requests until the cache is within ``PATHS_MAX``."""
-        for path in [cached_path for cached_path, (_, task) in self._cache.items() if task.done()]:
+        finished_paths = [path for path, request in self._cache.items() if request.task.done()]
+        for path in finished_paths:
             if len(self._cache) <= PATHS_MAX:
                 return
             del self._cache[path]

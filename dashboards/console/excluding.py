@@ -1,4 +1,8 @@
-"""List those for whom an incident or an outage can be excluded, or downtime recorded (pure)."""
+"""List those for whom an incident or an outage can be excluded, or downtime recorded (pure).
+
+Each function returns the choices of a dialog, in order. They map the name of a service or a part to the remark that is
+shown beside it, which may be empty.
+"""
 
 from collections.abc import Iterable, Sequence
 
@@ -12,7 +16,7 @@ FOR_EVERYBODY = "the whole service, for everybody"
 
 
 def exclusion_choices(incident: Incident, addressees: Sequence[Addressee]) -> dict[str, str]:
-    """Return a remark for each name: first the parts that failed, then whole services, then other customers' parts."""
+    """Return the choices for an incident: the parts that failed, then whole services, then other customers' parts."""
     failed = [part.name for part in worst_parts(incident)]
     failed += [each.name for each in addressees if each.has_failed]
     choices = dict.fromkeys(failed, "its requests failed")
@@ -25,7 +29,7 @@ def exclusion_choices(incident: Incident, addressees: Sequence[Addressee]) -> di
 
 
 def outage_choices(found: Outages) -> dict[str, str]:
-    """Return the same for an outage. That of a part can be excluded only for this part."""
+    """Return the choices for an outage. That of a part can be excluded only for this part."""
     if isinstance(found.about, Part):
         return {found.service: ""}
     failed = [str(Part(found.service, part)) for outage in found.outages for part in outage.parts]
@@ -33,12 +37,12 @@ def outage_choices(found: Outages) -> dict[str, str]:
 
 
 def line_choices(name: str) -> dict[str, str]:
-    """Return the same for the service or part of a customer's contract."""
+    """Return the choices for the service or part of a customer's contract."""
     return {name: "" if parse_part(name) else FOR_EVERYBODY}
 
 
 def recording_choices(name: str, published: Iterable[str]) -> dict[str, str]:
-    """Return the same for recording: the whole service, the part whose page this is, and the customers' parts."""
+    """Return the choices for recording: the whole service, the part whose page this is, and the customers' parts."""
     service = parse_name(name).service
     parts = sorted(each for each in published if parse_name(each).service == service)
     return dict.fromkeys([service, name, *parts], "") | {service: FOR_EVERYBODY}

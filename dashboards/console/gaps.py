@@ -1,4 +1,8 @@
-"""List the gaps in a service's requests as the console's pages show them (pure)."""
+"""List the gaps in a service's requests as the console's pages show them (pure).
+
+``reading_past`` always names the services whose past is still being read. Their gaps are left out, because the requests
+of that time may still arrive.
+"""
 
 from collections.abc import Collection, Iterable, Sequence
 from typing import NamedTuple
@@ -52,10 +56,11 @@ def sentences(rows: Sequence[CustomerRow], zone: str, reading_past: Collection[s
 
 
 def _by_service(rows: Iterable[CustomerRow], reading_past: Collection[str]) -> dict[str, list[list[Span]]]:
-    """Return for each service the gaps of each customer who has any. A past that is still unread is no gap."""
+    """Return for each service the gaps of each customer who has any."""
     found: dict[str, list[list[Span]]] = {}
     for row in rows:
-        for service in sorted({line.about.service for line in row.lines if line.gaps}.difference(reading_past)):
+        services_with_gaps = {line.about.service for line in row.lines if line.gaps}
+        for service in sorted(services_with_gaps.difference(reading_past)):
             own = union(gap for line in row.lines if line.about.service == service for gap in line.gaps)
             found.setdefault(service, []).append(own)
     return found

@@ -2,6 +2,10 @@
 
 Lines are broken where there is no data. A mood is the name of a colour: ``healthy``, ``warn`` (minor problem),
 ``failing`` or ``unknown`` (no data).
+
+A ``Series`` has a list for each measure, with one value for each *step* of time, and None for a step without data. Its
+``source`` says what was counted. ``canaries`` means probes, and ``counters`` means the real requests of a service
+without probes. ``servers`` or ``clients`` means that the real requests of that source were asked for.
 """
 
 import math
@@ -39,7 +43,8 @@ class Graph:
     """A graph to draw.
 
     ``lines`` holds SVG paths by name. ``limit`` is the y coordinate of the objective or latency limit, if there is one.
-    ``axis`` holds the labels of the y axis, from the top down. Only the ``view`` box is shown.
+    ``axis`` holds the labels of the y axis, from the top down. ``view`` is the SVG ``viewBox``, which may cut off a
+    part of the first and the last step.
     """
 
     lines: dict[str, str]
@@ -58,7 +63,7 @@ def uptime_name(series: Series | None, service: Service) -> str:
 
 
 def crop(series: Series, steps_min: int = 1) -> Series:
-    """Drop the steps before the first data, as long as ``steps_min`` remain."""
+    """Drop the steps before the first data, but keep at least ``steps_min`` steps."""
     first = max(0, min(series.first_step or 0, len(series.good) - steps_min))
     return _take(series, first, len(series.good))
 
@@ -85,11 +90,13 @@ def _hold(series: Series, values: Sequence[float | None]) -> list[float | None]:
     held: list[float | None] = []
     for good, value in zip(series.good, values, strict=False):
         age = age + 1 if good is None else 0
-        held.append(held[-1] if held and 0 < age <= steps_max else value)
+        repeats_last_value = held and 0 < age <= steps_max
+        held.append(held[-1] if repeats_last_value else value)
     return held
 
 
 def _ratios(series: Series) -> list[float | None]:
+    """Return each step's uptime, or its share of good attempts if the series has no uptime."""
     if series.uptime and series.has_uptime:
         return series.uptime
     return _hold(series, [good / (good + bad) if good + bad else None for good, bad in _counts(series)])
@@ -159,6 +166,7 @@ def requests(series: Series) -> Graph:
 def _columns(values: Sequence[float | None], top: float) -> str:
     """Return a path to fill, with a column for each step that has a value."""
     width = 100 / len(values)
+    # Each column is traced from its bottom left corner (M): up (V), to the right (h), down (V), and back (Z).
     return "".join(
         f"M{index * width:.2f},100V{y_of(value, 0.0, top):g}h{width:.2f}V100Z"
         for index, value in enumerate(values)
@@ -202,7 +210,11 @@ def length(series: Series) -> float:
 
 
 def _shown_time(series: Series) -> Span:
-    """Return the time on the axis. A long step is drawn neither before counting began nor into the future."""
+    """Return the time that the axis covers.
+
+    The steps of real requests are long, so counting may have begun within the first step, and the last may reach into
+    the future. The time that was not counted is cut off.
+    """
     start = series.start
     end = start + length(series)
     if series.counted_since and start < series.counted_since < start + series.step:
@@ -286,32 +298,30 @@ def _counts(series: Series) -> list[tuple[int, int]]:
     return [(good or 0, bad or 0) for good, bad in zip(series.good, series.bad, strict=False)]
 
 
-def _runs(values: Sequence[float | None]) -> Iterator[tuple[float, float, list[float]]]:
-    """Yield the left edge, width and values of each stretch with or without data."""
-    x = 0.0
-    for _, group in groupby(values, key=lambda value: value is None):
-        run = list(group)
-        width = 100 * len(run) / len(values)
-        yield x, width, [value for value in run if value is not None]
-        x += width
-
-
 def gap_bands(values: Sequence[float | None]) -> list[Band]:
-    """Return the bands for the steps without data."""
-    return [Band("unknown", round(x, 2), round(width, 2)) for x, width, run in _runs(values) if not run]
+    """Return a band for each unbroken sequence of steps without data."""
+    bands = []
+    x = 0.0
+    for is_gap, steps in groupby(values, key=lambda value: value is None):
+        width = 100 * len(list(steps)) / len(values)
+        if is_gap:
+            bands.append(Band("unknown", round(x, 2), round(width, 2)))
+        x += width
+    return bands
 
 
 def _bands(series: Series, values: Sequence[float | None]) -> list[Band]:
     """Return the bands for the gaps in a graph's ``values``, followed by those for incidents.
 
-    An incident's band begins with the step that it affects first, so that no line falls before its cause. The steps
-    of real requests are too long for that: they would date it minutes early.
+    An incident's band is moved back to the start of its first step, or the line would seem to fall before the incident
+    began. That is not done for real requests, whose steps are so long that the incident would seem minutes early.
     """
     bands = gap_bands(values)
     scale = 100 / length(series)
+    is_of_real_requests = series.counted_until is not None
     for incident in series.incidents:
         offset = incident.start - series.start
-        if series.counted_until is None:
+        if not is_of_real_requests:
             offset -= offset % series.step
         left = max(0.0, offset * scale)
         end = incident.recovered_at or incident.end

@@ -2,6 +2,9 @@
 
 The series come from database queries that can be slow. A page waits briefly for a series that is missing or stale, and
 never for a routine refresh, so graphs do not hold up the current state.
+
+What happens when a page asks for a series depends on its age. After ``REFRESH_SECONDS`` it is reloaded in the
+background, after ``STALE_SECONDS`` the page also waits for that, and after ``CURRENT_SECONDS`` it is not shown.
 """
 
 import asyncio
@@ -11,6 +14,7 @@ import time
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 from urllib.parse import urlencode
 
 from msgspec.structs import asdict, replace
@@ -20,7 +24,7 @@ from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineCl
 from fivenines_core.wire.api_history import Graph, History, Series
 
 REFRESH_SECONDS = 4.0
-"""A request for an older series reloads it in the background. One without data is reloaded four times as often."""
+"""A series is reloaded in the background at most this often, or four times as often while it has no data."""
 STALE_SECONDS = 10.0
 """A page waits for the reload of a series that is older than this."""
 EXPIRY_SECONDS = 300.0
@@ -54,34 +58,38 @@ class HistoryQuery:
         return f"/v1/history?{urlencode(query, doseq=True)}"
 
 
+class _Refresh(NamedTuple):
+    """A load of some series, with the monotonic time at which it began."""
+
+    began_at: float
+    task: asyncio.Task[None]
+
+
 class HistoryCache:
     """The latest series of each service and query that was requested recently."""
 
     def __init__(self, engine: AlarmEngineClient) -> None:
         self._engine = engine
-        self._refreshes: dict[tuple[str, HistoryQuery], tuple[float, asyncio.Task[None]]] = {}
-        """By service and query, the monotonic time at which the latest load began, and its task."""
+        self._refreshes: dict[tuple[str, HistoryQuery], _Refresh] = {}
+        """The latest load, by service and query."""
         self._series: dict[tuple[str, HistoryQuery], Series] = {}
         self._loaded_at: dict[tuple[str, HistoryQuery], float] = {}
 
     async def get(self, names: Sequence[str], query: HistoryQuery, wait: float | None = None) -> dict[str, Series]:
         """Return the series by service name, waiting for ``wait`` seconds at most, or ``WAIT_SECONDS`` by default.
 
-        One whose first load has not finished is missing, and one that failed has no points. An old one is missing
-        too until it is reloaded, because a graph claims to reach until now.
+        A series is left out if its first load has not finished, or if it is too old, because a graph claims to reach
+        until now. If its load has failed, it is returned without any points.
         """
         now = time.monotonic()
-        for key in [key for key, (at, _) in self._refreshes.items() if now - at > EXPIRY_SECONDS]:
-            del self._refreshes[key]
-            self._series.pop(key, None)
-            self._loaded_at.pop(key, None)
+        self._drop_expired(now)
         if due := [name for name in names if self._is_due(name, query, now)]:
             task = asyncio.create_task(self._refresh(due, query))
-            self._refreshes |= {(name, query): (now, task) for name in due}
+            self._refreshes |= {(name, query): _Refresh(now, task) for name in due}
         stale = [name for name in names if self._age(name, query, now) > STALE_SECONDS]
-        if loading := [self._refreshes[name, query] for name in stale]:
-            deadline = max(began for began, _ in loading) + (WAIT_SECONDS if wait is None else wait)
-            await asyncio.wait({task for _, task in loading}, timeout=max(0.0, deadline - now))
+        if awaited := [self._refreshes[name, query] for name in stale]:
+            deadline = max(refresh.began_at for refresh in awaited) + (WAIT_SECONDS if wait is None else wait)
+            await asyncio.wait({refresh.task for refresh in awaited}, timeout=max(0.0, deadline - now))
         return {name: self._series[name, query] for name in names if self._age(name, query, now) <= CURRENT_SECONDS}
 
     async def requests(
@@ -91,6 +99,13 @@ class HistoryCache:
         queries = [dataclasses.replace(query, source=source) for source in sources]
         found = await asyncio.gather(*(self.get([name], each, wait) for each in queries))
         return {source: by_name.get(name) for source, by_name in zip(sources, found, strict=True)}
+
+    def _drop_expired(self, now: float) -> None:
+        expired = [key for key, refresh in self._refreshes.items() if now - refresh.began_at > EXPIRY_SECONDS]
+        for key in expired:
+            del self._refreshes[key]
+            self._series.pop(key, None)
+            self._loaded_at.pop(key, None)
 
     def _age(self, name: str, query: HistoryQuery, now: float) -> float:
         return now - self._loaded_at.get((name, query), -math.inf)
@@ -110,7 +125,12 @@ class HistoryCache:
         self._loaded_at |= {(name, query): time.monotonic() for name in loaded}
 
     async def _zoom_in(self, coarse: dict[str, Series], query: HistoryQuery) -> dict[str, Series]:
-        """Return series with shorter steps for the services whose data fills only a few. Daily bars stay as they are."""
+        """Load again, with shorter steps, each series whose data fills only a few steps, and return the improved ones.
+
+        A service that is ten minutes old would be a sliver in a graph of 24 hours, so only the time since its first
+        data is asked for. Daily bars stay as they are.
+        """
+        # Services share a request if their data has the same start and the same source.
         groups: dict[tuple[float, str | None], list[str]] = defaultdict(list)
         for name, series in coarse.items():
             is_short = len(series.good) - (series.first_step or 0) < STEPS_MIN
@@ -121,6 +141,7 @@ class HistoryCache:
             shorter = HistoryQuery(start=int(start), end=query.end, source=query.source)
             for name, series in (await self._load(names, shorter)).items():
                 if series.step < coarse[name].step and _reaches_as_far_back(series, coarse[name]):
+                    # The shorter query does not ask for the counts by location, so those of the first are kept.
                     finer[name] = replace(series, locations=coarse[name].locations)
         # Shorter steps show more exactly where the data begins, so zoom in again until no series gets finer.
         if finer:

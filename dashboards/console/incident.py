@@ -137,6 +137,7 @@ def silence_scope(incident: Incident) -> dict[str, str]:
     They are as narrow as possible: the failing parts, or else one check, or else the services, or else the incident's
     scope.
     """
+    # In a scope, the key "table" holds a part, and "endpoint" holds a check.
     if parts := _silenced_parts(incident):
         return {"table": _patterns(parts)}
     if services := _silenced_services(incident):
@@ -157,6 +158,7 @@ def silence_severity(incident: Incident) -> str:
 
 def silence_text(incident: Incident) -> str:
     """Say what the incident's silence mutes."""
+    # These are the keys of the silence, with their plain names instead of the escaped patterns.
     scope = {key: incident.scope[key] for key in silence_scope(incident) if key in incident.scope}
     if names := _silenced_parts(incident) or _silenced_services(incident):
         subject = wording.listing(names)
@@ -177,7 +179,11 @@ def _patterns(names: list[str]) -> str:
 
 
 def _still_affected(incident: Incident) -> list[AffectedService]:
-    """Return the services that have not recovered, or else all. An incident of a location or database has none."""
+    """Return the services that have not recovered, or all of them if all have.
+
+    An incident of a database lists no services. Those in a location's incident (``observer_zone``) are left out, so
+    that its silence covers the location instead of them.
+    """
     if "observer_zone" in incident.scope:
         return []
     return [each for each in incident.affected if each.state != "recovered"] or list(incident.affected)

@@ -60,21 +60,23 @@ def _worst_part(incident: Incident, graphed: Sequence[Service], series: Mapping[
 
 
 def _of_service(
-    incident: Incident, service: Service, own: Series | None, by_source: Mapping[str, Series | None]
+    incident: Incident, service: Service, series: Series | None, requests_by_source: Mapping[str, Series | None]
 ) -> list[Chart]:
-    is_alone = len(incident.affected) < 2 and len(incident.services) < 2
+    """Return one service's graphs: its uptime and latency from ``series``, then the real requests of each source."""
+    is_only_service = len(incident.affected) < 2 and len(incident.services) < 2
     is_slow = incident.category == "latency"
-    of = "" if is_alone else f" of {service.label}"
-    found = [Chart("uptime", f"{uptime_name(own, service)}{of}", service, own)]
-    if own and _has_latency(own) and (is_slow or is_alone):
-        if not by_source:
-            found.append(Chart("latency", f"Latency{of}", service, own))
-        elif own.source == "canaries":
-            found.append(Chart("latency", f"Probe latency{of}", service, own))
-    for counted in by_source.values():
-        found.append(Chart("requests", f"Requests a minute{of}", service, counted))
-        if counted and _has_latency(counted):
-            found.append(Chart("latency", f"Latency{of}", service, counted))
+    suffix = "" if is_only_service else f" of {service.label}"
+    found = [Chart("uptime", f"{uptime_name(series, service)}{suffix}", service, series)]
+    if series and _has_latency(series) and (is_slow or is_only_service):
+        # Real requests get their own graphs of latency below. Beside those, only the latency of probes adds anything.
+        if not requests_by_source:
+            found.append(Chart("latency", f"Latency{suffix}", service, series))
+        elif series.source == "canaries":
+            found.append(Chart("latency", f"Probe latency{suffix}", service, series))
+    for requests in requests_by_source.values():
+        found.append(Chart("requests", f"Requests a minute{suffix}", service, requests))
+        if requests and _has_latency(requests):
+            found.append(Chart("latency", f"Latency{suffix}", service, requests))
     return found
 
 

@@ -91,7 +91,11 @@ class TimelineRow:
 
 @dataclass(frozen=True, slots=True)
 class IncidentPage:
-    """The contents of an incident's page. ``contacts`` are its services that have a runbook or an owner."""
+    """The contents of an incident's page.
+
+    ``contacts`` are its services that have a runbook or an owner. ``traffic`` has a label and a text for each finding
+    about real requests. ``faults`` has the start time and a description of each separate failure.
+    """
 
     facts: tuple[Fact, ...]
     next_steps: tuple[str, ...]
@@ -116,10 +120,11 @@ def build(
 ) -> IncidentPage:
     """Build the page. ``services`` has the incident's services and their dependencies, ``others`` nearby incidents.
 
-    ``narrowed`` is the incident with only the reader's services, whose downtime then heads the page.
+    A team's link names some of the incident's services. ``narrowed`` is then the incident with only those, and their
+    downtime heads the page.
     """
     own = [services.get(name) or Service(name=name) for name in services_of(incident)[:SERVICES_MAX]]
-    numbers = {update: number for number, update in numbered_updates(incident.timeline).items()}
+    update_numbers = {update: number for number, update in numbered_updates(incident.timeline).items()}
     return IncidentPage(
         faults=tuple((fault.since, fault_text(fault, incident)) for fault in incident.faults[-MAX_FAULTS:]),
         facts=(
@@ -136,18 +141,20 @@ def build(
         parts=tuple(worst_parts(incident)),
         services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
         incidents=_related_incidents(incident, others, now),
-        timeline=tuple(_timeline_row(event, incident, numbers.get(event)) for event in shown_entries(incident)),
+        timeline=tuple(_timeline_row(event, incident, update_numbers.get(event)) for event in shown_entries(incident)),
     )
 
 
 def with_recovery(incident: Incident, services: Mapping[str, Service]) -> Incident:
-    """Add the time at which a job succeeded again, which only its service's row has.
+    """Return an open incident with its ``recovered_at``, which the alarm engine sends only in the rows of ``services``.
 
-    An incident that lists ``affected`` services has their times of recovery already, and is returned unchanged.
+    A job's incident needs this. One that lists ``affected`` services has their times of recovery already, and is
+    returned unchanged.
     """
+    if incident.state != "open" or incident.affected:
+        return incident
     times = (each.recovered_at for row in services.values() for each in row.incidents if each.id == incident.id)
-    is_whole = incident.state == "open" and not incident.affected
-    return replace(incident, recovered_at=next(times, None) or None) if is_whole else incident
+    return replace(incident, recovered_at=next(times, None) or None)
 
 
 def services_of(incident: Incident) -> list[str]:
@@ -165,6 +172,7 @@ def graph_span(incident: Incident, now: float, *, has_fine_steps: bool = True) -
     """Return the time to draw: the outage and a margin on each side. The end is None while the incident is open.
 
     The margin doubles from time to time instead of growing, so that the cached graph serves many updates of the page.
+    ``has_fine_steps`` is false for a graph of real requests, whose steps are never shorter than five minutes.
     """
     ended_at = incident.ended_at or incident.closed_at
     length = (ended_at or now) - incident.started_at
@@ -199,14 +207,17 @@ def _duration_fact(incident: Incident, now: float) -> Fact:
 
 
 def _cost_facts(
-    incident: Incident, of_reader: Incident, own: Sequence[Service], services: Mapping[str, Service]
+    incident: Incident, narrowed: Incident, own: Sequence[Service], services: Mapping[str, Service]
 ) -> list[Fact]:
-    """Return what the incident has cost, by the first measure that applies. ``of_reader`` has only their services."""
+    """Return what the incident has cost, by the first measure that applies.
+
+    Downtime is taken from ``narrowed``, which is the whole incident unless the link names only some of its services.
+    """
     if facts := _standing_facts(incident, own):
         return facts
-    if facts := _part_facts(of_reader, services):
+    if facts := _part_facts(narrowed, services):
         return facts
-    if facts := _downtime_facts(of_reader, services):
+    if facts := _downtime_facts(narrowed, services):
         return facts
     return _request_facts(incident, own)
 
@@ -228,9 +239,10 @@ def _standing_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
 
 
 def _part_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
-    """Return the downtime of the worst part and of its service, if the part's is over a second more than any service's.
+    """Return the downtime of the worst part and that of its service, or nothing if the part does not stand out.
 
-    One tenant can be down entirely while its service loses very little time.
+    One tenant can be down entirely while its service loses very little time. A part stands out if its downtime exceeds
+    that of every whole service by more than a second.
     """
     worst = next(iter(worst_parts(incident)), None)
     if worst is None or worst.downtime_seconds <= (incident.downtime or 0.0) + 1:
@@ -263,7 +275,7 @@ def _caveat(service: Service) -> str:
 
 
 def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
-    """Return the downtime of the service that was down longest, and its part of the budget; nothing without one."""
+    """Return the downtime of the service that was down longest, and its share of the budget, if any was down."""
     if not (seconds := incident.downtime):
         return []
     name = next(each.service for each in incident.affected if each.downtime_seconds == seconds)
@@ -291,7 +303,11 @@ def _request_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
 
 
 def _notified_fact(incident: Incident) -> Fact:
-    """Return the destinations that have accepted the notification, and those still pending."""
+    """Return the destinations that have accepted the notification, and those still pending.
+
+    ``incident.told`` maps each destination to the time at which it accepted, or to None while that is pending. It
+    leaves out the log, and is itself None if the deliveries are unknown.
+    """
     if incident.told is None:
         return Fact("Notified", wording.NOTHING, "")
     if not incident.told:
@@ -356,7 +372,8 @@ def result_of(example: FailureExample) -> str:
 def _own_service(incident: Incident, service: Service, now: float) -> Related:
     """Describe a service in the incident. If there are several, each has its own duration and downtime."""
     affected = next((affected for affected in incident.affected if affected.service == service.name), None)
-    if affected is None or len(incident.affected) == 1 or "observer_zone" in incident.scope:
+    is_about_location = "observer_zone" in incident.scope
+    if affected is None or len(incident.affected) == 1 or is_about_location:
         display = overview.state(service)
         return Related(service.name, service.label, display.mood, f"in this incident · now {display.word.lower()}")
     is_over = affected.state == "recovered" or (affected.recovered_at and service.state == "ok")

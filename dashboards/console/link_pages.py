@@ -26,6 +26,7 @@ class LinkPages:
             add("/{kind:ack|signin}/{link:[^/]+}", self._follow)
         router.add_get("/api/session", self._show_session)
         router.add_post("/api/session/end", self._sign_out)
+        # At this path, a browser that may not read is prompted for a token. Any other goes on to the home page.
         router.add_get("/token", _go_home)
 
     def page(self, request: web.Request, title: str, detail: str, status: int = 200, **values: object) -> web.Response:
@@ -36,10 +37,11 @@ class LinkPages:
     def unavailable(self, request: web.Request, error: Unavailable) -> web.Response:
         """Render the page for an alarm engine that does not respond, or stands by."""
         detail = "The alarm engine does not respond here. Try again in a moment."
-        return self.page(request, "Not available", detail, 503, active=error_view(error, request).values["link"])
+        link_to_active_console = error_view(error, request).values["link"]  # None unless this is the standby
+        return self.page(request, "Not available", detail, 503, active=link_to_active_console)
 
     async def _follow(self, request: web.Request) -> web.Response:
-        body = LinkRequest(request.match_info["link"], request.method == "POST")
+        body = LinkRequest(link=request.match_info["link"], confirm=request.method == "POST")
         try:
             if body.confirm:
                 self._visitors.check_origin(request)

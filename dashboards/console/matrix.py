@@ -132,12 +132,12 @@ def build_matrix(cells: Sequence[Cell]) -> Matrix:
         )
 
     def card(zone: str, endpoint: str) -> EndpointCard:
-        lines = tuple(
-            OperationLine(wording.operation(operation), _short_name(operation), operation_tiles)
-            for operation in operations
-            if set(operation_tiles := tiles(zone, endpoint, operation)) != {NOT_PROBED}
-        )
-        return EndpointCard(endpoint, lines)
+        lines = []
+        for operation in operations:
+            operation_tiles = tiles(zone, endpoint, operation)
+            if any(tile != NOT_PROBED for tile in operation_tiles):
+                lines.append(OperationLine(wording.operation(operation), _short_name(operation), operation_tiles))
+        return EndpointCard(endpoint, tuple(lines))
 
     rows = tuple(_zone_row(zone, tuple(card(zone, endpoint) for endpoint in endpoints)) for zone in zones)
     observed = sum(1 for cell in cells if cell.good + cell.bad)
@@ -161,7 +161,7 @@ def _total_tile(cells: Sequence[Cell | ZoneCell]) -> Tile:
         return Tile("unobserved", MARKS["unobserved"], "no data", "", "no results in the last minute")
     verdict = _worst_verdict([verdict_of(cell) for cell in cells if cell.good + cell.bad])
     if verdict == "breach" and bad < FEW_FAILURES_RATIO * (good + bad):
-        verdict = "not_enough_evidence"
+        verdict = "not_enough_evidence"  # only for its amber style and its label, "a few failures"
     counts = f"{wording.whole(bad)} of {wording.whole(good + bad)}"
     title = f"{VERDICT_LABELS[verdict]}: {counts} probes failed in the last minute"
     return Tile(verdict, MARKS[verdict], wording.percent(good / (good + bad)), counts if bad else "", title)

@@ -29,6 +29,7 @@ def to_request_body(form: MuteForm) -> dict[str, object]:
     name = form.time_zone.strip()
     zone = parse_zone(name)
     body = {"by": form.by, "scope": form.scope, "for_seconds": parse_duration(form.duration), "comment": form.text}
+    # A value of "" stands for a field that is not set, and is left out of the request.
     optional = {
         "starts_at": form.starts and _parse_local_time(form.starts, zone),
         "exclude": form.exclude or "",

@@ -63,7 +63,8 @@ def headline(
 ) -> Headline:
     """Return the headline for the worst known problem.
 
-    ``problem`` explains why the engine's response is missing. ``caveats`` are about the services shown in detail.
+    ``problem`` explains why the engine's response is missing. ``fleet_warnings`` are sentences about locations that are
+    in trouble. ``caveats`` are sentences about what the states of the services shown in detail leave out.
     """
     zone = response.time_zone
     if problem:
@@ -80,16 +81,15 @@ def headline(
         return Headline(card.mood, card.title, card.brief, worst)
     no_incident = "Only standing errors have a ticket." if response.incidents else "No incident is open."
     total = wording.plural(sum(response.counts.values()), "service")
-    for name, display in STATES.items():
-        if name != "ok" and response.counts.get(name):
-            service = next((row for row in response.services if row.state == name), None)
-            if response.counts[name] == 1 and service:
-                state_text = condition(service, response.at, zone)
-                return Headline(
-                    display.mood, f"{service.label}: {display.word.lower()}", f"{state_text}. {no_incident}"
-                )
-            title = f"{display.word}: {wording.whole(response.counts[name])} of {total}"
-            return Headline(display.mood, title, no_incident)
+    worst_state = next((name for name in STATES if name != "ok" and response.counts.get(name)), None)
+    if worst_state:
+        display = STATES[worst_state]
+        count = response.counts[worst_state]
+        service = next((row for row in response.services if row.state == worst_state), None)
+        if count == 1 and service:
+            state_text = condition(service, response.at, zone)
+            return Headline(display.mood, f"{service.label}: {display.word.lower()}", f"{state_text}. {no_incident}")
+        return Headline(display.mood, f"{display.word}: {wording.whole(count)} of {total}", no_incident)
     if not response.counts.get("ok"):
         return Headline("unknown", "Nothing is measured yet", "Add a service with: fivenines watch URL")
     if monitoring_problems := [*problems(response.monitoring), *fleet_warnings]:
@@ -136,8 +136,9 @@ def condition(service: Service, now: float, zone: str) -> str:
         return wording.capital(countdown)
     if service.job and service.job_only and service.state in ("ok", "unknown") and jobs.condition(service.job):
         return jobs.condition(service.job)
-    # No incident explains the state. A note is an incident despite which the service works, as for a certificate.
-    if service.state == "degraded" and all(each.is_note or each.recovered_at for each in service.incidents):
+    # A note is an incident that does not change the service's state, such as one about an expiring certificate.
+    no_incident_explains_state = all(each.is_note or each.recovered_at for each in service.incidents)
+    if service.state == "degraded" and no_incident_explains_state:
         return "The latest requests failed"
     if service.since is None:
         return "No results yet" if service.state == "unknown" else state(service).word

@@ -42,7 +42,9 @@ MANY_PARTS_WAIT_SECONDS = 0.3
 """The first graphs of a service with over ``MANY_PARTS`` take seconds, so they come with the page's next update."""
 SEARCH_WAIT_SECONDS = 0.05
 """A search shows its rows at once, and their graphs with the next update."""
-LAST_DAY, DAYS = HistoryQuery("1d"), HistoryQuery("90d")
+LAST_DAY = HistoryQuery("1d")
+DAYS = HistoryQuery("90d")
+"""The query for the daily bars."""
 
 
 class OperatorPages:
@@ -72,6 +74,7 @@ class OperatorPages:
             router.add_get(path, self._renderer.handler(viewer))
 
     async def _services(self, request: web.Request) -> View:
+        """Show the list of services. Its first screen, without a filter or an offset, is the home page."""
         search = text_param(request, "q")
         state = _choice_param(request, "state", overview.STATES)
         offset = offset_param(request)
@@ -89,21 +92,36 @@ class OperatorPages:
                 raise
             response = self._last_home_page or Services(at=time.time())
             problem = str(error)
-        rows, folded = overview.split_rows(response) if is_first_screen else (response.services, [])
+        rows, healthy_rest = overview.split_rows(response) if is_first_screen else (response.services, [])
         is_detailed = is_first_screen and not problem and 0 < response.total <= overview.DETAILED_ROWS
         names = [row.name for row in rows]
+        detailed_names = names if is_detailed else []
+        # None means the cache's usual wait for graphs.
         wait = None if is_first_screen and not problem else SEARCH_WAIT_SECONDS
-        hours, days, details, figures, fleet = await asyncio.gather(
+        last_day, days, details, by_location, fleet = await asyncio.gather(
             self._histories.get(names, HistoryQuery("1d", by_location=True) if is_detailed else LAST_DAY, wait),
             self._histories.get(names, DAYS, wait),
-            self._details(names if is_detailed else ()),
-            asyncio.gather(*(self._by_location(name) for name in names if is_detailed)),
+            self._details(detailed_names),
+            asyncio.gather(*(self._by_location(name) for name in detailed_names)),
             self._fleet(is_reachable=not problem),
         )
-        values = {"found": response, "now": response.at, "problem": problem, "rows": rows, "folded": folded}
-        paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen, "team": team}
-        values |= {"fleet": fleet, "figures": dict(zip(names, figures, strict=False))}
-        return View("services.html", {**values, **paging, "hours": hours, "days": days, "detailed": details})
+        values = {
+            "found": response,
+            "now": response.at,
+            "problem": problem,
+            "rows": rows,
+            "folded": healthy_rest,
+            "fleet": fleet,
+            "figures": dict(zip(detailed_names, by_location, strict=True)),
+            "offset": offset,
+            "size": PAGE_SIZE,
+            "is_first_screen": is_first_screen,
+            "team": team,
+            "hours": last_day,
+            "days": days,
+            "detailed": details,
+        }
+        return View("services.html", values)
 
     async def _team(self, request: web.Request) -> str:
         team = text_param(request, "team")
@@ -115,6 +133,7 @@ class OperatorPages:
         return await self._read_optional("/v1/locations", Fleet) if is_reachable else None
 
     async def _by_location(self, service: str = "", span: str = "1d", wait: float | None = None) -> ByLocation | None:
+        """Return the figures by location of a service, or with "" of all. None if they are unavailable or too slow."""
         path = f"/v1/by-location?{urlencode({'service': service, 'range': span})}"
         try:
             return await asyncio.wait_for(self._read_optional(path, ByLocation), wait)
@@ -174,31 +193,36 @@ class OperatorPages:
     async def _incident(self, request: web.Request) -> View:
         incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", Incident)
         # A team's link names some of the incident's services. The buttons, leads, costs and graphs are then for those.
-        named = request.query.get("services", "")
-        graphed = incident_page.graphed_services(narrowed(incident, named) or incident)
+        team_services = request.query.get("services", "")
+        graphed_names = incident_page.graphed_services(narrowed(incident, team_services) or incident)
         now = time.time()
         start, end = incident_page.graph_span(incident, now)
-        parts = [part.name for part in worst_parts(incident)]
+        part_names = [part.name for part in worst_parts(incident)]
         services = await self._with_dependencies(incident_page.services_of(incident))
-        requests, others, series, part_series, excluded = await asyncio.gather(
-            self._requests_around(incident, [services[name] for name in graphed if name in services], now),
+        requests, simultaneous, series, part_series, excluded = await asyncio.gather(
+            self._requests_around(incident, [services[name] for name in graphed_names if name in services], now),
             self._simultaneous(incident),
-            self._histories.get(graphed, HistoryQuery(start=start, end=end)),
-            self._histories.get(parts, HistoryQuery(start=start, end=end)),
+            self._histories.get(graphed_names, HistoryQuery(start=start, end=end)),
+            self._histories.get(part_names, HistoryQuery(start=start, end=end)),
             self._read_optional(f"/v1/incidents/{segment(incident.id)}/exclusions", IncidentExclusions),
         )
         series |= part_series
         incident = incident_page.with_recovery(incident, services)
-        values = {"incident": incident, "now": now, "services": services, "series": series}
-        drawn = [services.get(name) or Service(name=name) for name in graphed]
-        values["charts"] = charts(incident, drawn, series, requests)
-        own = narrowed(incident, named)
-        page = incident_page.build(incident, services, others, now, narrowed=own)
-        views = {"page": page, "evidence": evidence.build(incident)}
-        values["all_leads"] = list(leads_by_service(own or incident, now))[: incident_page.SERVICES_MAX]
-        return View(
-            "incident.html", values | views | {"own": own, "exclusions": excluded.exclusions if excluded else ()}
-        )
+        graphed_services = [services.get(name) or Service(name=name) for name in graphed_names]
+        team_incident = narrowed(incident, team_services)  # None without a team's link
+        values = {
+            "incident": incident,
+            "now": now,
+            "services": services,
+            "series": series,
+            "charts": charts(incident, graphed_services, series, requests),
+            "page": incident_page.build(incident, services, simultaneous, now, narrowed=team_incident),
+            "evidence": evidence.build(incident),
+            "all_leads": list(leads_by_service(team_incident or incident, now))[: incident_page.SERVICES_MAX],
+            "own": team_incident,
+            "exclusions": excluded.exclusions if excluded else (),
+        }
+        return View("incident.html", values)
 
     async def _requests_around(
         self, incident: Incident, services: Sequence[Service], now: float
@@ -214,7 +238,8 @@ class OperatorPages:
         services: dict[str, Service] = {}
         with suppress(Unavailable):
             services |= await self._named(names)
-            services |= await self._named(sorted({need for row in services.values() for need in row.needs} - {*names}))
+            needed = {need for service in services.values() for need in service.needs}
+            services |= await self._named(sorted(needed - set(names)))
         return services
 
     async def _named(self, names: Sequence[str]) -> dict[str, Service]:

@@ -47,9 +47,9 @@ class PartPages:
 
     async def _part(self, request: web.Request) -> View:
         name = request.query.get("part")
-        parts = await self._read_parts(request, limit=0)
+        parts = await self._read_parts(request, limit=0)  # only the facts about the list, without its rows
         if not name or parts.computed_at is None:
-            return await self._parts(request)  # it says why there are no figures, until an update brings them
+            return await self._parts(request)  # the list, which says why if there are no figures yet
         path = f"/v1/services/{segment(parts.service)}/part?{urlencode({'part': name})}"
         try:
             part = await self._engine.read(path, PartWithOutages)
@@ -69,11 +69,21 @@ class PartPages:
             self._incidents_in_period(part, times),
         )
         statuses = {incident.id: commonest_status(incident, part.service) for incident in latest}
-        graph = {"ranges": RANGES, "span": span, "series": series.get(full_name), "real_requests": requests}
-        graph["request_span"] = request_span
-        past = {"times": times, "in_period": in_period, "statuses": statuses}
-        present = {"now": part.at, "trouble": part_banner(part, latest)}
-        return View("part.html", {"part": part, "parts": parts, **present, **past, **graph})
+        values = {
+            "part": part,
+            "parts": parts,
+            "now": part.at,
+            "trouble": part_banner(part, latest),
+            "times": times,
+            "in_period": in_period,
+            "statuses": statuses,
+            "ranges": RANGES,
+            "span": span,
+            "series": series.get(full_name),
+            "real_requests": requests,
+            "request_span": request_span,
+        }
+        return View("part.html", values)
 
     async def _incidents_in_period(self, part: PartWithOutages, times: dict[str, int]) -> list[Incident]:
         """Return the incidents that name a part, and then those of its whole service; none without ``times``."""

@@ -32,6 +32,7 @@ HEADERS = {"Ping-Body-Limit": "10000000", "Access-Control-Allow-Origin": "*"}
 """Clients that read ``Ping-Body-Limit`` send only that much of their output's end. A longer body is read too."""
 
 _PATH = re.compile(rf"([\w-]{{1,{MAX_TOKEN_CHARS}}})(?:/(start|fail|log|-?[0-9]{{1,20}})?)?", re.ASCII)
+"""The token and an optional action or exit status, as in ``TOKEN``, ``TOKEN/``, ``TOKEN/start`` or ``TOKEN/137``."""
 _UUID = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 _KINDS: dict[str, PingKind] = {"": "success", "start": "start", "fail": "fail", "log": "log"}
 _HEADERS_BY_STATUS = {405: {"Allow": "POST"}, 503: {"Retry-After": "1"}}
@@ -48,7 +49,10 @@ class PingRoutes:
     def __init__(self, engine: AlarmEngineClient) -> None:
         self._engine = engine
         self._held: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
-        """The queue of each token that has pings waiting for the alarm engine."""
+        """A lock for each token that has pings waiting for the alarm engine.
+
+        The pings queue at the lock. Only they refer to it, so its entry vanishes when the last of them is done.
+        """
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register one route for all paths and methods, because the console's general errors quote the path."""
@@ -79,7 +83,8 @@ class PingRoutes:
         """Hold a ping until an alarm engine takes it. A job's held pings keep their order, so no end passes its start."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(HOLD_SECONDS):
-                if ping.token not in self._held and (response := await self._send(ping)) is not None:
+                has_earlier_pings = ping.token in self._held
+                if not has_earlier_pings and (response := await self._send(ping)) is not None:
                     return response
                 async with self._held.setdefault(ping.token, asyncio.Lock()):
                     while (response := await self._send(ping)) is None:

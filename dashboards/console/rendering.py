@@ -193,7 +193,8 @@ class Renderer:
 def root_of(request: web.Request) -> str:
     """Return the address of the home page as seen from the requested page; it ends with a slash.
 
-    It is relative unless the proxy names its prefix. That also covers a home page opened without the final slash.
+    It is relative, such as ``../`` for ``/services/shop``, unless the proxy names its prefix. With the prefix, links
+    work even on ``/prefix`` without the final slash, from where a relative address would lead outside the console.
     """
     prefix = request.headers.get("X-Forwarded-Prefix", "")
     if PATH_PREFIX.fullmatch(prefix):

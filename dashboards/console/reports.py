@@ -97,6 +97,7 @@ class ReportPages:
         """Return the path of a listed report file, by default the report's HTML page. Raises :class:`NotFound`."""
         listed = await self._listed()
         files = [file for report in listed.reports if report.period == period for file in report.files]
+        # The default is the HTML file with the shortest name, or the shortest of all names if there is no HTML file.
         name = name or min(files, key=lambda file: (not file.endswith(".html"), len(file)), default="")
         if name not in files:
             raise NotFound(

@@ -84,7 +84,8 @@ def kind_of(scope: Mapping[str, str]) -> str:
     keys = set(scope) - ({"table"} if "partition" in scope else set())
     if len(keys) > 1:
         keys -= {"region"}
-    return " ".join(sorted(keys, key=lambda key: (key != "zone", key)))
+    zone_first = sorted(keys, key=lambda key: (key != "zone", key))
+    return " ".join(zone_first)
 
 
 def _build_group(kind: str, name: str, rows: list[Availability]) -> ScopeGroup:
@@ -99,7 +100,13 @@ def _build_group(kind: str, name: str, rows: list[Availability]) -> ScopeGroup:
         label = _label(row.scope)
         scope_rows.append(_build_row(row, label, first=label != previous))
         previous = label
-    return ScopeGroup(kind.replace(" ", "-"), name, note, kind in ("region", "service", "zone"), tuple(scope_rows))
+    return ScopeGroup(
+        kind=kind.replace(" ", "-"),
+        name=name,
+        note=note,
+        open_at_first=kind in ("region", "service", "zone"),
+        rows=tuple(scope_rows),
+    )
 
 
 def _label(scope: Mapping[str, str]) -> str:

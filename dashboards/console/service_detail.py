@@ -1,4 +1,8 @@
-"""Arrange a service's checks, locations and tables for its page, and explain a missed objective (pure)."""
+"""Arrange a service's checks, locations and tables for its page, and explain a missed objective (pure).
+
+In the API, ``service.parts`` is wider than the glossary's *parts*. It lists every component that has counts of its own:
+checks, zones, addresses, and under the scope key ``table`` a database's tables or a service's tenants and routes.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -59,7 +63,9 @@ def worst_tiles_first(locations: list[str], row: CheckRow) -> list[tuple[str, Ti
 
 
 def _check_tile(service: ServiceDetail, check: Check, location: str, result: CheckResult | None, now: float) -> Tile:
-    if check.locations is not None and location not in check.locations and (not result or result.state == "unknown"):
+    is_assigned = check.locations is None or location in check.locations
+    has_current_result = result is not None and result.state != "unknown"
+    if not is_assigned and not has_current_result:
         return Tile("unassigned", "", "not run", "", "this location does not run the check")
     if result is None:
         return Tile("unobserved", MARKS["unobserved"], "no data", "", "no result from this location")
@@ -76,11 +82,9 @@ def _check_tile(service: ServiceDetail, check: Check, location: str, result: Che
 def caveats(service: ServiceDetail) -> list[str]:
     """Say what the service's state leaves out: unreadable sources, and recent failures although it is "Healthy"."""
     sentences = sources.unreadable(service)
-    if (
-        service.state == "ok"
-        and all(each.is_note for each in service.incidents)
-        and (failures := _recent_failures(service))
-    ):
+    # A note is an incident that does not change the service's state, such as one about an expiring certificate.
+    looks_healthy = service.state == "ok" and all(each.is_note for each in service.incidents)
+    if looks_healthy and (failures := _recent_failures(service)):
         sentences.append(failures)
     return sentences
 
@@ -125,18 +129,25 @@ def failed_checks(series: Series | None, location: str) -> str:
 
 
 def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, WindowCounts]]]:
-    """Return who counts the service's tables, and the last five minutes of the worst tables by who counted them.
+    """Return the column headings and the rows of the list of worst tables, with their counts of the last five minutes.
 
-    For a service with an uptime, the "tables" are its parts, such as tenants.
+    The result looks like ``(["Servers"], {"orders": {"Servers": counts}})``. For a service with an uptime, the "tables"
+    are its parts, such as tenants.
     """
     windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
     for part in service.parts:
         if "table" in part.scope and part.vantage in COUNTED_BY:
-            name = (without_owner(part.scope["table"]) or UNSPLIT) if service.has_uptime else part.scope["table"]
+            name = _part_name(part) if service.has_uptime else part.scope["table"]
             windows[name][COUNTED_BY[part.vantage]] = part.windows.get("5m", WindowCounts())
     worst = sorted(windows, key=lambda table: (-sum(window.bad for window in windows[table].values()), table))
-    shown = {table: windows[table] for table in worst[:TABLES_MAX]}
-    return [name for name in COUNTED_BY.values() if any(name in row for row in shown.values())], shown
+    rows = {table: windows[table] for table in worst[:TABLES_MAX]}
+    headings = [heading for heading in COUNTED_BY.values() if any(heading in row for row in rows.values())]
+    return headings, rows
+
+
+def _part_name(part: ServiceComponent) -> str:
+    """Return the ``acme`` of ``api/acme``. Requests that are not divided into parts have the name ``UNSPLIT``."""
+    return without_owner(part.scope["table"]) or UNSPLIT
 
 
 def table_objective(service: ServiceDetail, table: str | None) -> float:
@@ -182,7 +193,7 @@ def traffic_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service's real requests, such as "acme (clients)". Return "" for any other part."""
     if not service.has_uptime or part.vantage == "canary" or "table" not in part.scope:
         return ""
-    return f"{without_owner(part.scope['table']) or UNSPLIT} ({SOURCES.get(part.vantage, part.vantage)})"
+    return f"{_part_name(part)} ({SOURCES.get(part.vantage, part.vantage)})"
 
 
 def part_label(service: ServiceDetail, part: ServiceComponent) -> str:
@@ -210,8 +221,9 @@ def explain_shortfall(
     sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
     if service.has_uptime and (service.budget_left or 0.0) > 0:
         sentences.append("That is still within the budget for a full 30 days.")
-    # Failed probes by location do not explain a downtime. In the store, a failed zone's canaries are off too, so only
-    # healthy zones would be named.
+    # Locations are named only for a service that is measured in probes, because failed probes do not explain a
+    # downtime. Nor are they named for the store, which has ``zones``: a failed zone's canaries are off too, so only the
+    # healthy zones would have seen failures.
     locations = []
     if figures and not service.has_uptime and not service.zones:
         locations = [row for row in figures.probing if row.availability is not None]

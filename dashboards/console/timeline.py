@@ -67,7 +67,9 @@ def shown_entries(incident: Incident) -> list[TimelineEntry]:
     """Return the timeline with the titles of destinations in place of their names, and with one entry for its opening."""
     notes = {f"sent to {name}": f"sent to {title}" for name, title in incident.destination_titles.items()}
     entries = [replace(entry, note=notes.get(entry.note or "", entry.note)) for entry in incident.timeline]
-    if incident.is_about_standing_errors:  # its updates have the same reason as the end of a page that moves to it
+    # The updates of a ticket for standing errors have the reason "standing_errors". Its text in ``REASON_TEXTS`` is
+    # meant for the end of a page that moves to that ticket, and would be wrong here.
+    if incident.is_about_standing_errors:
         entries = [replace(each, reason="new_figures") if each.event == "updated" else each for each in entries]
     match entries:
         # A new incident for a failure that has returned is opened silently, and reopened in the same moment.

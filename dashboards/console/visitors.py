@@ -64,8 +64,9 @@ class Visitors:
             return None
         headers = request.headers.getall(login.groups_header or "", ())
         groups = [group for header in headers for group in login.groups_in(header)]
-        own = {each.strip().lower() for each in (name, *groups)} - {""}
-        return User(name, "viewer" if own.isdisjoint(map(str.lower, login.operators)) else "operator")
+        name_and_groups = {each.strip().lower() for each in (name, *groups)} - {""}
+        is_operator = any(operator.lower() in name_and_groups for operator in login.operators)
+        return User(name, "operator" if is_operator else "viewer")
 
     async def _ask(self, authorization: str) -> User | None:
         """Return whose session or token this is. Raises ``Unavailable``."""
@@ -95,8 +96,8 @@ class Visitors:
             return True
         # A private console also accepts a token that the alarm engine recognises.
         token = presented_token(request).decode(errors="replace")
-        is_usable = config.private and token and token.isprintable()
-        return bool(await self.signed_in(request) or (is_usable and await self._ask(f"Bearer {token}")))
+        may_try_token = config.private and token and token.isprintable()
+        return bool(await self.signed_in(request) or (may_try_token and await self._ask(f"Bearer {token}")))
 
     def check_origin(self, request: web.Request) -> None:
         """Reject a write from a page that is not this console's."""
@@ -109,7 +110,10 @@ class Visitors:
         request's body.
 
         Browsers may add cookies to requests from other sites, so a request without a token always has its origin
-        checked. Another site cannot send a bearer token, because the console grants no CORS preflight.
+        checked. Another site cannot send a bearer token, because the console grants no CORS preflight. A request with a
+        token is therefore checked only if a browser has stated where it comes from (``Sec-Fetch-Site``).
+
+        A guest, and a user whom a proxy names, have no session. The console acts for them with the operator's token.
         """
         proxied = self.proxy_user(request)
         header = request.headers.get("Authorization", "")
