@@ -177,26 +177,27 @@ def value_table(
 ) -> table.Panel:
     """Build a table of current values, with a row for each combination of ``labels``.
 
-    ``order`` names the columns to sort by; a leading ``-`` sorts in descending order. ``when_empty`` is the text of a
-    table without rows.
+    ``columns`` maps each heading to the scale and the expression of its values. ``order`` names the columns to sort by;
+    a leading ``-`` sorts in descending order. ``when_empty`` is the text of a table without rows.
     """
     panel = _configure(table.Panel(), title, description, Scale()).no_value(when_empty or "–").min_width(90).height(7)
     panel.align(style.FieldTextAlignment.LEFT)
-    names = {label: label.capitalize() for label in labels}
+    # This maps each field of the queries' results to its column's heading, in the order of the columns.
+    headings = {label: label.capitalize() for label in labels}
     for index, (heading, (scale, expression)) in enumerate(columns.items()):
-        name = chr(ord("A") + index)
-        panel.with_target(scale.query(expression, name).format(PromQueryFormat.TABLE).instant())
-        # Grafana names a value's column after its query only if there are several queries.
-        names[f"Value #{name}" if len(columns) > 1 else "Value"] = heading
+        query_name = chr(ord("A") + index)
+        panel.with_target(scale.query(expression, query_name).format(PromQueryFormat.TABLE).instant())
+        # Grafana names a value's field after its query only if there are several queries.
+        headings[f"Value #{query_name}" if len(columns) > 1 else "Value"] = heading
         cell = {"type": "color-background", "mode": "basic"} if scale is STATE else {"type": "color-text"}
         shown: dict[str, object] = {"unit": scale.unit, "decimals": scale.decimals, "mappings": scale.mappings()}
         if when_empty:
             shown["noValue"] = "–"  # otherwise Grafana puts the table's text into each empty cell too
-        shown["custom.width"] = _column_width(heading, scale)  # the columns of names share the rest
+        shown["custom.width"] = _column_width(heading, scale)  # the columns of labels share the remaining width
         colored = {"thresholds": scale.thresholds().build(), "custom.cellOptions": cell}
         panel.override_by_name(heading, _settings(shown | colored))
     for label in labels:
-        panel.override_by_name(names[label], _settings({"unit": "string"}))  # otherwise the name 007 is shown as 7
+        panel.override_by_name(headings[label], _settings({"unit": "string"}))  # otherwise the name 007 is shown as 7
     if "service" in labels:
         preserved_params = "${datasource:queryparam}&${region:queryparam}&${__url_time_range}"
         link = {
@@ -204,13 +205,13 @@ def value_table(
             "url": f"/d/fivenines-service?var-service=${{__value.raw:percentencode}}&{preserved_params}",
         }
         panel.override_by_name("Service", _settings({"links": [link], "custom.filterable": True}))
-    positions = {name: position for position, name in enumerate(names)}
+    positions = {name: position for position, name in enumerate(headings)}
     return panel.transformations(
         [
             # Grafana merges only if all results share a field, and an empty result has no labels. So Time, which is
             # the same in all of them, must stay until they are merged.
             _transformation("merge"),
-            _transformation("organize", indexByName=positions, renameByName=names, excludeByName={"Time": True}),
+            _transformation("organize", indexByName=positions, renameByName=headings, excludeByName={"Time": True}),
             *_sorting(order, list(columns)),
         ]
     )
@@ -227,9 +228,11 @@ def _sorting(order: tuple[str, ...], value_headings: list[str]) -> list[model.Da
     steps: list[model.DataTransformerConfig] = []
     for by in reversed(order):
         heading = by.removeprefix("-")
-        # Grafana takes an empty cell as equal to any number, which leaves the rows around it unsorted. A converted cell
-        # is still empty, but sorts as 0. The first query needs none of this: the merge puts its empty cells last.
-        are_empty_cells_last = heading == value_headings[0] and not steps
+        # Grafana takes an empty cell as equal to any number, which leaves the rows around it unsorted. Once converted
+        # to a number, the cell is still empty but sorts as 0. The first query's column needs no conversion while the
+        # rows are still in the order of the merge, which puts that column's empty cells last.
+        is_in_merge_order = not steps
+        are_empty_cells_last = heading == value_headings[0] and is_in_merge_order
         if heading in value_headings and not are_empty_cells_last:
             conversion = {"targetField": heading, "destinationType": "number"}
             steps.append(_transformation("convertFieldType", conversions=[conversion]))

@@ -3,6 +3,12 @@
 Metric names are in ``docs/reference/metrics.md``; those of the alarm engine begin with ``cfa_``. The scrape
 configuration adds the labels ``region`` and ``zone``. A query returns 0 for "nothing happened" only while the process
 that would count the events is alive. Otherwise it returns nothing, so that a dead process does not look healthy.
+
+PromQL has no "if", so the dashboards use these idioms:
+
+* ``A or B`` is A, with B as the fallback for series that A lacks.
+* ``A and B`` keeps the series of A for which B has a value, and ``A unless B`` those for which it has none.
+* ``0 * X + N`` is the constant N wherever X has a value.
 """
 
 from dashboards.rules.policy import BAD, GOOD
@@ -64,7 +70,8 @@ def or_else(expression: str, value: int, *, alive: str = "cfa_active") -> str:
 def rounded(ratio: str, decimals: int, *, up: bool = False) -> str:
     """Round a ratio down (or up) to ``decimals`` decimals of a percent. Grafana would show 99.99996 % as 100.0000 %.
 
-    The small term keeps a binary fraction such as 0.9993 from losing its last digit.
+    The small term keeps a binary fraction such as 0.9993 from losing its last digit. ``abs`` turns the -0 that this
+    term makes of a zero back into 0.
     """
     scale = f"1e{decimals + 2}"
     return f"abs(ceil(({ratio}) * {scale} - 1e-8)) / {scale}" if up else f"floor(({ratio}) * {scale} + 1e-8) / {scale}"
@@ -79,19 +86,23 @@ def service_state(*matchers: str) -> str:
 def service_rate(metric: str, *matchers: str, by: str, services: str = select("cfa_service_state", SERVICE)) -> str:
     """Return the rate of one of the collector's counters, for the services that ``services`` selects.
 
-    The counters have no ``service`` label, so it is derived from ``table`` and ``operation``, as in ``service_of``.
+    The counters have no ``service`` label, so it is derived from ``table`` and ``operation``, by the same rule as
+    in :func:`fivenines_core.model.subject.service_of`.
     """
     # Routers and storage nodes count the same requests, so the storage nodes' series are left out. They are the only
     # server series that have neither an endpoint nor the operation "check".
-    matcher_sets = (
-        [('endpoint!=""', 'operation!="check"'), ('operation="check"',)] if metric.startswith("server_") else [()]
-    )
+    if metric.startswith("server_"):
+        alternatives: list[tuple[str, ...]] = [('endpoint!=""', 'operation!="check"'), ('operation="check"',)]
+    else:
+        alternatives = [()]
     counted = " or ".join(
-        rate(metric, TRUSTED, *matchers, *extra, by=f"table, operation, {by}") for extra in matcher_sets
+        rate(metric, TRUSTED, *matchers, *extra, by=f"table, operation, {by}") for extra in alternatives
     )
-    # The service is "store" unless "operation:table" names another, as "check:shop" and "write:shop/orders" do.
-    keyed = f'label_replace(label_join({counted}, "key", ":", "operation", "table"), "service", "store", "", "")'
-    named = f'label_replace({keyed}, "service", "$1$2", "key", "check:([^/]+).*|[^:]*:([^/]+)/.*")'
+    # Each series gets a label "key" with "operation:table", and at first the service "store".
+    keyed = f'label_join({counted}, "key", ":", "operation", "table")'
+    of_store = f'label_replace({keyed}, "service", "store", "", "")'
+    # Two forms of key name another service: "check:shop" gives it as $1, and "write:shop/orders" as $2.
+    named = f'label_replace({of_store}, "service", "$1$2", "key", "check:([^/]+).*|[^:]*:([^/]+)/.*")'
     return f"sum by ({by}) ({named} and on (service) {services})"
 
 
@@ -137,10 +148,12 @@ def deployments() -> str:
     A job must have had more than one version recently, so that a mere restart does not count.
     """
     builds = select("", '__name__=~".+_build_info"', 'version!=""')
-    now, before = (f"group by (job, instance, version) ({builds}{offset})" for offset in ("", " offset $__interval"))
-    recent = f"last_over_time({builds}[10m] offset $__interval)"
-    versions = f"count by (__name__, job) (group by (__name__, job, version) ({builds} or {recent}))"
-    return f"count by (job, version) ({now} unless {before}) and on (job) {versions} > 1"
+    running_now = f"group by (job, instance, version) ({builds})"
+    running_before = f"group by (job, instance, version) ({builds} offset $__interval)"
+    started = f"count by (job, version) ({running_now} unless {running_before})"
+    recent_builds = f"last_over_time({builds}[10m] offset $__interval)"
+    version_count = f"count by (__name__, job) (group by (__name__, job, version) ({builds} or {recent_builds}))"
+    return f"{started} and on (job) {version_count} > 1"
 
 
 def substitute_variables(expression: str, *, service: str = "store", rate_interval: str = "1m") -> str:

@@ -5,6 +5,7 @@ from dashboards.boards import queries as q
 from dashboards.boards.board import board
 
 _NO_FORECAST = -2
+"""The placeholder in "Budget gone" for a service that is measured in time. Only a store has a forecast."""
 _NO_PARTS = "No data. Either no tenants or routes are counted, or their figures have not arrived."
 """The tables are also empty while the alarm engine is down, so this must not read as good news."""
 
@@ -23,8 +24,8 @@ def remaining_budget(*matchers: str) -> str:
 def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
     """Return the scale and query of each main service statistic, by heading. Across regions the worst value is used."""
 
-    def worst(metric: str, *more: str, end: str = "min") -> str:
-        return f"{end} by (service) ({q.engine(metric, *matchers, *more)})"
+    def worst(metric: str, *more: str, aggregation: str = "min") -> str:
+        return f"{aggregation} by (service) ({q.engine(metric, *matchers, *more)})"
 
     # This has a value only for services that are measured in time, and none for a store, which is measured in requests.
     # Below, "0 * X + N" is PromQL for the constant N wherever X has a value.
@@ -38,26 +39,28 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
         matcher = f'window="{window}"'
         return or_store(worst("cfa_service_uptime_ratio", matcher), worst("cfa_service_availability_ratio", matcher))
 
-    budget = worst("cfa_service_full_budget_remaining_ratio")
+    store_budget = worst("cfa_service_full_budget_remaining_ratio")
     none = f"0 * {worst('cfa_service_state')} + {q.NONE}"
-    # Without a forecast, this is -1 ("not at this rate") while some budget is left, and 0 ("already") otherwise.
-    gone_at = f"1000 * {worst('cfa_service_full_budget_gone_timestamp_seconds')} or 0 - ({q.if_observed(budget, on='service')} > bool 0)"
+    forecast_ms = f"1000 * {worst('cfa_service_full_budget_gone_timestamp_seconds')}"
+    # This is -1 ("not at this rate") while some budget is left, and 0 ("already") otherwise.
+    without_forecast = f"0 - ({q.if_observed(store_budget, on='service')} > bool 0)"
     return {
         "State": (p.STATE, q.service_state(*matchers)),
-        "Since": (p.MOMENT, f"1000 * {worst('cfa_service_state_since_timestamp_seconds', end='max')}"),
+        "Since": (p.MOMENT, f"1000 * {worst('cfa_service_state_since_timestamp_seconds', aggregation='max')}"),
         "Uptime": (p.AVAILABILITY, uptime("30d")),
-        "Objective": (p.AVAILABILITY, worst("cfa_service_objective_ratio", end="max")),
-        "Downtime": (p.DOWNTIME, or_store(f"round({worst('cfa_service_downtime_seconds', end='max')})", none)),
+        "Objective": (p.AVAILABILITY, worst("cfa_service_objective_ratio", aggregation="max")),
+        "Downtime": (p.DOWNTIME, or_store(f"round({worst('cfa_service_downtime_seconds', aggregation='max')})", none)),
         "Allowed": (p.DOWNTIME, or_store(f"round({worst('cfa_service_downtime_allowed_seconds')})", none)),
         "Budget left": (p.BUDGET, q.budget_left(remaining_budget(*matchers))),
         "Last 24 hours": (p.AVAILABILITY, q.if_observed(uptime("1d"), on="service")),
         "Budget gone": (
             p.Scale("dateTimeFromNow", colors={0: "red", 1: "orange"}, words={0: "already", q.NONE: "not at this rate", _NO_FORECAST: "–"}),
-            f"0 * {in_time} + {_NO_FORECAST} or {gone_at}",
+            f"0 * {in_time} + {_NO_FORECAST} or {forecast_ms} or {without_forecast}",
         ),
+        # This is 1 if the uptime is estimated, 0 for any other uptime, and NONE for a store.
         "Based on": (
             p.Scale(words={0: "time", 1: "estimated time", q.NONE: "requests"}),
-            f"{worst('cfa_service_uptime_estimated')} or 0 * {in_time} or 0 * {budget} + {q.NONE}",
+            f"{worst('cfa_service_uptime_estimated')} or 0 * {in_time} or 0 * {store_budget} + {q.NONE}",
         ),
     }  # fmt: skip
 
@@ -69,10 +72,13 @@ def recent_successes(*matchers: str) -> str:
 
 
 def worst_parts(*matchers: str) -> list[list[p.Panel]]:
-    """Return a row for the worst tenants or routes, whose names need its width, and one for how many have missed."""
+    """Return two rows of panels: the worst tenants or routes, and how many have missed their objective.
 
-    def worst(metric: str, end: str) -> str:
-        return f"{end} by (service, part) ({q.engine(metric, *matchers)})"
+    Each table has a whole row, because the names of parts need the width.
+    """
+
+    def worst(metric: str, aggregation: str) -> str:
+        return f"{aggregation} by (service, part) ({q.engine(metric, *matchers)})"
 
     columns = {
         "Uptime": (p.AVAILABILITY, worst("cfa_worst_part_uptime_ratio", "min")),
@@ -98,6 +104,7 @@ def _state_count_panel(state: int, description: str) -> p.Panel:
 
 
 _WORST = f"topk(10, max by (service) (max_over_time({q.select('cfa_service_state')}[$__range] @ end())))"
+"""The ten services whose state was worst at any time in the dashboard's range."""
 _DURATIONS = q.service_rate("canary_probe_duration_seconds_bucket", by="le, service", services=_WORST)
 
 BOARD = board(

@@ -23,13 +23,15 @@ _LATENCIES = {
 _AVAILABILITY = {vantage: q.service_availability(counter, by="service") for vantage, counter in _COUNTERS.items()}
 
 
-def _failures_missed(by: str, seen_by: str) -> str:
-    return f"clamp_min(({_AVAILABILITY[by]}) - ({_AVAILABILITY[seen_by]}), 0)"
+def _failures_missed(missed_by: str, seen_by: str) -> str:
+    """Return PromQL for how much larger the failed share is at the vantage ``seen_by`` than at ``missed_by``."""
+    return f"clamp_min(({_AVAILABILITY[missed_by]}) - ({_AVAILABILITY[seen_by]}), 0)"
 
 
 def _comparison(title: str, label: str) -> p.Panel:
     scale = p.Scale("percentunit", 4, {0: "red", 0.99: "orange", 1: "text"})
-    # Customers need not say their zone, and Grafana would merge a value without the label into every row.
+    # Customers need not say their zone, and Grafana would merge a value without the label into every row. So
+    # ``label_replace`` gives a missing label the value "unknown".
     columns = {
         vantage.capitalize(): (
             scale,

@@ -15,7 +15,10 @@ from fivenines_core.model.settings import File, Host, Public, TokenFile, Url
 from fivenines_core.model.status_page import StatusPage, main_page
 
 INTERNAL_STATUS_PATH = "/internal/status"
-"""The main status page behind the console's login. A proxy may let anybody reach ``/status``, so it names no user there."""
+"""A second path to the main status page, for users who sign in through a proxy.
+
+The proxy may let anybody reach ``/status`` without its login, so the console ignores the user's header at that path.
+"""
 
 
 class Frozen(BaseModel):
@@ -111,12 +114,13 @@ class ConsoleConfig(Frozen):
     renamed: SkipJsonSchema[dict[str, str]] = {}
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     customer_pages: SkipJsonSchema[tuple[StatusPage, ...]] = ()
-    """It is derived from ``status_pages``."""
+    """The status pages other than the main one. They are derived from the top-level setting ``status_pages``."""
     has_subscriptions: SkipJsonSchema[bool] = False
     """True if visitors can subscribe to the open status pages. It is derived from the mail server and ``status_url``."""
     has_customers: SkipJsonSchema[bool] = False
+    """True if any customer is configured. It is derived from ``customers``."""
     supplier_logo_file: SkipJsonSchema[Annotated[Path, File.LOGO] | None] = None
-    """They are derived from ``customers`` and ``supplier``."""
+    """The logo of the status pages that are generated for customers. It is derived from ``supplier``."""
     public_services: Names = Field(
         (),
         max_length=100,

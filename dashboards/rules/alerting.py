@@ -39,6 +39,7 @@ def _burn_rule(objective: str, level: str, burn: BurnRateAlert) -> Rule:
     subject = level + " {{ $labels." + level + " }}"
     expression = f"{conditions[0]} and {conditions[1]} and {bad(level, burn.long)} >= {FAILURES_MIN}"
     if level != "region":
+        # This does not change which alerts fire. It adds the label cause="true" to those that are the cause.
         matching = f"on (region, {level})"
         cause = f"{expression} and {matching} ({_is_cause_expression(level, burn.short, limit)})"
         expression = f'label_replace({cause}, "cause", "true", "", "") or {matching} ({expression})'
@@ -64,14 +65,20 @@ def _is_cause_expression(level: str, window: str, limit: str) -> str:
     endpoint fails from there and works from another zone. An endpoint is a cause if it fails from all zones and another
     endpoint works.
     """
-    failed, attempted = (f"sum by (region, zone, endpoint) ({count('cell', window)})" for count in (bad, valid))
+    failed = f"sum by (region, zone, endpoint) ({bad('cell', window)})"
+    attempted = f"sum by (region, zone, endpoint) ({valid('cell', window)})"
     ratio = f"{failed} / ({attempted} > 0)"
-    peers = "region, endpoint"
     if level == "endpoint":
+        # An endpoint is judged by its best zone, and its peers are the endpoints of the region.
         ratio = f"min by (region, endpoint) ({ratio})"
         peers = "region"
-    # It is over the limit, its best peer is within the limit, and it is CAUSE_FACTOR times as bad as that peer.
-    return f"({ratio} > {limit}) > on ({peers}) group_left () {CAUSE_FACTOR} * (min by ({peers}) ({ratio}) <= {limit})"
+    else:
+        # A zone is judged at each endpoint, and its peers are the zones that probe the same endpoint.
+        peers = "region, endpoint"
+    over_limit = f"({ratio} > {limit})"
+    best_peer_within_limit = f"(min by ({peers}) ({ratio}) <= {limit})"
+    # A cause is over the limit, and more than CAUSE_FACTOR times as bad as its best peer, which is within the limit.
+    return f"{over_limit} > on ({peers}) group_left () {CAUSE_FACTOR} * {best_peer_within_limit}"
 
 
 def _unobserved_rule(objective: str) -> Rule:

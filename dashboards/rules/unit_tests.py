@@ -28,7 +28,11 @@ def slow_cases(objective: str) -> list[Case]:
 
 
 def _input_series(outcome: str, values: str, **changes: str) -> Case:
-    """Return a counter. In promtool's notation for ``values``, ``0+90x60`` starts at 0 and grows by 90, 60 times."""
+    """Return a counter, with ``changes`` in place of its default labels.
+
+    ``values`` is in promtool's notation. ``0+90x60`` starts at 0 and grows by 90, 60 times, and ``5x60`` stays at 5 for
+    as long. ``_x300`` is 300 missing samples, and ``stale`` marks the end of a series.
+    """
     labels = {**_DEFAULT_LABELS, "vantage": "canary", "recused": "false", "outcome": outcome, **changes}
     inside = ", ".join(f'{name}="{value}"' for name, value in labels.items())
     return {"series": f"{ATTEMPTS}{{{inside}}}", "values": values}
@@ -108,6 +112,10 @@ def _firing_series(objective: str, level: str, long_windows: tuple[str, ...], *,
 
 
 def _firing_test(objective: str, level: str, at: str, *long_windows: str, cause: bool = False) -> Case:
+    """Test that exactly the burn-rate alerts with these ``long_windows`` fire at a level; none if no window is given.
+
+    ``at`` is the time since the start of the input. With ``cause``, the alerts must have the label ``cause``.
+    """
     name = f"Fivenines{level.capitalize()}BudgetBurn"
     return _expression_test(
         f'ALERTS{{alertname="{name}", alertstate="firing"}}',
@@ -122,6 +130,7 @@ def _zone_down_case(objective: str) -> Case:
         "name": f"{objective} %: a zone is down for half an hour",
         "interval": "1m",
         "input_series": [
+            # The first zone works for 60 minutes, fails for 30, and then works again.
             _input_series("success", "0+600x60 36000x30 36000+600x60"),
             _input_series("unreachable", "0x60 0+600x30 18000x60"),
             _input_series("success", "0+600x150", zone="az2"),
@@ -140,6 +149,7 @@ def _zone_down_case(objective: str) -> Case:
 
 def _slow_burn_case(objective: str) -> Case:
     """Test that twice the allowed failure rate for three days opens a ticket but does not page."""
+    # Of 10,000 probes, 99.99 % allows one failure, and 99.999 % a tenth of one.
     bad_each_5m = 2 if objective == "99.99" else 0.2
     return {
         "name": f"{objective} %: twice the budget for days",

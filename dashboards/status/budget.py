@@ -29,7 +29,11 @@ class TimeBudget:
             yield
 
     def spend(self, seconds: float) -> None:
-        """Record work that has just been done."""
+        """Record work that has just been done.
+
+        With a share of 0.2, work of 0.1 s uses up 0.5 s, so the end of the pause moves on by that much. After a quiet
+        time, that end lies in the past and nobody waits.
+        """
         start = max(self._paused_until, now() - SAVED_SECONDS)
         self._paused_until = min(start + seconds / SHARE, now() + LONGEST_PAUSE_SECONDS)
 

@@ -68,5 +68,6 @@ class GeneratedSites:
             return
         self._links = {link.name: link for link in links if link.customer}
         self._has_list = True
-        for changed in self._sites.keys() - self._links.values():
-            await self._sites.pop(changed).close()
+        # A page that is gone, or whose title or services have changed, no longer has an equal link in the list.
+        for outdated in self._sites.keys() - self._links.values():
+            await self._sites.pop(outdated).close()

@@ -35,7 +35,7 @@ class StatusRoutes:
     def __init__(self, config: ConsoleConfig, fetch: Fetch) -> None:
         fetching = TimeBudget()
         self._responding = TimeBudget()
-        self._places = asyncio.Semaphore(MAX_REQUESTS)
+        self._request_limit = asyncio.Semaphore(MAX_REQUESTS)
 
         def build_site(page: StatusPage, logo: Logo | None) -> Site:
             return Site(page, config, SummarySource(page, fetch, fetching), self._responding, logo)
@@ -83,12 +83,15 @@ class StatusRoutes:
 
     @web.middleware
     async def _wait_for_turn(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Slow down a flood, including its requests for unknown pages. A quick response only invites the next."""
+        """Make each request below ``/status`` wait for its turn, or refuse it if too many are in progress.
+
+        Requests for unknown pages wait too, because a client that gets a quick 404 just sends its next request sooner.
+        """
         if request.rel_url.parts[1:2] != ("status",):
             return await handler(request)
-        if self._places.locked():
+        if self._request_limit.locked():
             return _busy()
-        async with self._places:
+        async with self._request_limit:
             async with self._responding.turn():
                 self._responding.spend(REQUEST_SECONDS)
             return await handler(request)
@@ -108,7 +111,9 @@ def is_for_customer_page(request: web.Request) -> bool:
 def _busy() -> web.Response:
     text = "This page has too many visitors at the moment. Please try again in a few seconds."
     response = web.Response(status=503, text=text, headers={"Retry-After": "5"})
-    response.force_close()  # the listener accepts only one connection in each round of the event loop
+    # Having to reconnect slows a flood down, because the listener accepts only one connection in each round of the
+    # event loop.
+    response.force_close()
     return response
 
 

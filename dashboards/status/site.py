@@ -74,6 +74,8 @@ class Site:
 
     async def html(self, request: web.Request) -> web.Response:
         """Serve the page, with or without a slash at the end of its path."""
+        # A browser resolves relative links against the path up to its last slash. So the links on "/status" must begin
+        # with "status/", and those on "/status/" need nothing.
         last_segment = request.path.rpartition("/")[2]
         render = partial(
             render_page,

@@ -81,9 +81,10 @@ class SummarySource:
         return self._snapshot
 
     async def service(self, name: str) -> Service | None:
-        """Return one service or part, or None if the page names only others.
+        """Return one service or part, or None if the page has a list of services without it.
 
-        A page that shows all services has no data for any other name, whether or not it is a tenant's.
+        A page that shows all services returns an entry without data for a name that it does not show. A visitor
+        therefore cannot tell the name of a real tenant from an unknown one.
         """
         if self._page.services and name not in self._page.services:
             return None
@@ -91,7 +92,8 @@ class SummarySource:
         for service in summary.services:
             if service.name == name:
                 return service
-        if summary.services_total > len(summary.services) and not parse_part(name):
+        is_list_cut_short = summary.services_total > len(summary.services)
+        if is_list_cut_short and not parse_part(name):
             return await self._look_up(name)
         return _without_data(name)
 

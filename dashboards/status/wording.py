@@ -66,7 +66,7 @@ def printable(text: str) -> str:
 
 
 def text_width(text: str) -> int:
-    """Estimate a badge text's width in pixels."""
+    """Estimate a badge text's width in pixels. East Asian wide (W) and full-width (F) letters are as wide as an M."""
     return sum(12 if unicodedata.east_asian_width(letter) in "WF" or letter in "MWmw%" else 7 for letter in text)
 
 
@@ -102,7 +102,7 @@ def _first_watched_day(service: Service) -> date | None:
 
 
 def period(service: Service) -> str:
-    """Name the time that a service's figures cover."""
+    """Name the time that a service's figures cover. It has a ``period`` only if they follow a contract."""
     if service.period is not UNSET:
         days = f"for {short_date(service.period.first_day)} – {short_date(service.period.last_day)}"
         if service.watched_since and service.watched_since > service.period.first_day:
@@ -117,7 +117,11 @@ def shown_state(state: str, *, has_notice: bool) -> str:
 
 
 def headline(summary: Summary, state: str) -> str:
-    """Return the banner's text for the shown ``state``. It says so if the degraded services all fail only in part."""
+    """Return the banner's text for the shown ``state``.
+
+    A degraded service may be ``limited_to`` some customers or some requests. If all the degraded services are limited
+    in the same way, the banner says that instead.
+    """
     limits = {service.limited_to for service in summary.services if service.state == "degraded"}
     if state == "degraded" and len(limits) == 1 and (limited_to := limits.pop()):
         return STATES[limited_to]
@@ -171,8 +175,10 @@ def downtime_text(service: Service) -> str:
 
 def day_text(day: Day, service: Service) -> str:
     """Describe one day's bar."""
-    # By a contract, a day can be down although most requests worked. A recorded one may have had no requests at all.
-    has_only_failures = day.uptime == 0 and service.period is UNSET and not _is_recorded(day, service)
+    # An uptime of 0 means that all requests failed, with two exceptions. By a contract, a day can be down although most
+    # requests worked. And a day that an operator has recorded as downtime may have had no requests at all.
+    follows_contract = service.period is not UNSET
+    has_only_failures = day.uptime == 0 and not follows_contract and not _is_recorded(day, service)
     if has_only_failures:
         figure = f", {uptime_wording.all_failed()}, {_downtime(day.downtime_seconds)}"
     elif service.has_uptime:
@@ -205,9 +211,10 @@ def _services_by_total(incident: Incident) -> dict[str, list[str]]:
     """Group the services that had several outages by a text such as ``down 5 min in all``."""
     totals: dict[str, list[str]] = {}
     for service in incident.services:
-        own = [outage.downtime_seconds for outage in incident.outages if outage.service == service]
-        if len(own) > 1 and None not in own:
-            totals.setdefault(f"{_downtime(sum(filter(None, own)))} in all", []).append(service)
+        downtimes = [outage.downtime_seconds for outage in incident.outages if outage.service == service]
+        if len(downtimes) > 1 and None not in downtimes:
+            total_seconds = sum(filter(None, downtimes))
+            totals.setdefault(f"{_downtime(total_seconds)} in all", []).append(service)
     return totals
 
 
@@ -278,7 +285,7 @@ class Wording:
         span = self.span(outage.started_at, outage.ended_at)
         length = _length(outage.duration_seconds or 0.0)
         if outage.downtime_seconds and _length(outage.downtime_seconds) != length:
-            # The first and the last count of a total outage have some successes too.
+            # Even a total outage costs a little less than its length, since its first and last counts have successes.
             is_partial = outage.downtime_seconds < TOTAL_OUTAGE_SHARE * (outage.duration_seconds or 0.0)
             kind = "partial outage" if is_partial else "outage"
             return f"{kind}, {span}, counted as {_length(outage.downtime_seconds)} of downtime"
