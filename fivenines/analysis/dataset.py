@@ -63,7 +63,7 @@ class Dataset:
     ) -> pd.DataFrame:
         """Return each service's uptime, downtime and budget, for the whole time or ``every`` day, week or month."""
         span = self._exact_span(period, start, end)
-        steps = [step for step in steps_of(*span, every, self.time_zone) if step[0] <= self._clock()]
+        steps = self._begun_steps(span, every)
         book = _run(self._read_book(*span))
         objectives = {step: ReportTerms.of(self._config_during(step, book)).objective_of for step in steps}
         return uptime_frame(book, objectives, self.time_zone)
@@ -73,7 +73,7 @@ class Dataset:
     ) -> pd.DataFrame:
         """Return the figures of :meth:`uptime` for each tenant or route that had requests, worst first by service."""
         span = self._exact_span(period, start, end)
-        steps = [step for step in steps_of(*span, every, self.time_zone) if step[0] <= self._clock()]
+        steps = self._begun_steps(span, every)
         return part_frame(_run(self._read_parts(span, steps)), self.time_zone)
 
     def customers(self, month: str | None = None) -> pd.DataFrame:
@@ -134,6 +134,10 @@ class Dataset:
         span = self._span(period, start, end)
         return outage_frame(_run(self._records.read_incidents(span.start, span.end)), span)
 
+    def _begun_steps(self, span: Span, every: str | None) -> list[Span]:
+        """Split a time into days, weeks or months, and leave out those that lie in the future."""
+        return [(start, end) for start, end in steps_of(*span, every, self.time_zone) if start <= self._clock()]
+
     def _config_during(self, step: Span, book: UptimeBook) -> CfaConfig:
         """Return the configuration with the objectives that held at the end of a step."""
         _, end = step
@@ -173,7 +177,8 @@ class Dataset:
         """Read the services' timelines of uptime, from the alarm engine's record of outages and the ledger's counts."""
         now = self._clock()
         first = interval_of(start)
-        stop = max(first, min(_rounded_up(end), interval_of(now) + INTERVAL_SECONDS))
+        end_of_running_interval = interval_of(now) + INTERVAL_SECONDS
+        stop = max(first, min(_rounded_up(end), end_of_running_interval))
         # The first interval may hold the late counts of an earlier outage.
         record = await self._records.read_record(first - MAX_UNREAD_SECONDS, now)
         async with self._records.open_ledger((first, stop)) as ledger:
@@ -182,13 +187,14 @@ class Dataset:
         return book
 
     async def _read_parts(self, span: Span, steps: list[Span]) -> dict[float, list[PartUptime]]:
+        """Return the figures of the parts in each step, by the step's start."""
         book = await self._read_book(*span)
         services = divided_services(book.inventory)
         by_start = {}
         async with self._records.open_ledger((interval_of(span[0]), ceil(span[1]))) as ledger:
             for start, end in steps:
                 inventory = self._config_during((start, end), book).inventory
-                if inventory != book.inventory:
+                if inventory != book.inventory:  # other objectives held in this step; the counts are reused
                     book = UptimeBook(inventory, book.record, book.at, await ledger.excluded_times(), book.shares)
                 counts = await read_part_counts(ledger, book, services, start, min(end, book.at))
                 by_start[start] = list(part_uptimes(book, counts, (start, end)))
@@ -225,10 +231,10 @@ class Dataset:
         if isinstance(value, int | float):
             return value
         moment = pd.Timestamp(value)
-        # When the clocks change, a repeated local time is read as summer time, and a skipped one moves forward.
-        return (
-            moment if moment.tzinfo else moment.tz_localize(self.time_zone, ambiguous=True, nonexistent="shift_forward")
-        ).timestamp()
+        if not moment.tzinfo:
+            # When the clocks change, a repeated local time is read as summer time, and a skipped one moves forward.
+            moment = moment.tz_localize(self.time_zone, ambiguous=True, nonexistent="shift_forward")
+        return moment.timestamp()
 
 
 def _rounded_up(end: float) -> int:

@@ -45,7 +45,10 @@ class CountFrames:
     """Sums chunks of the ledger by the dimensions ``by`` and by steps of time, keeping only the sums.
 
     The caller reads the intervals that begin at ``starts``, and asks the ledger for the sums named by ``kind`` and
-    ``parts``. With ``large``, the ledger may add up a service's small parts, which is faster.
+    ``parts``. If ``parts`` is ``large``, the ledger may add up a service's small parts, which is faster.
+
+    A *group* is one combination of the values of ``by`` and a source, such as ``("shop", "canary")``. The groups are
+    numbered as they appear, so that :meth:`add` sums only integers. :meth:`build` turns the numbers back into names.
     """
 
     def __init__(
@@ -67,12 +70,16 @@ class CountFrames:
 
     def add(self, totals: Totals) -> None:
         """Add ledger sums of the kind :attr:`kind`."""
-        groups = np.array([self._group_of(key) for key in totals.keys], dtype=np.int64)[totals.key]
+        # ``totals.keys`` has the distinct keys, and ``totals.key`` has each row's index into them.
+        group_of_key = np.array([self._group_of(key) for key in totals.keys], dtype=np.int64)
+        groups = group_of_key[totals.key]
         good, bad = good_and_bad(totals)
         rows = pd.DataFrame({"start": self._step_starts(totals.start), "group": groups, "good": good, "bad": bad})
-        self._chunks.append(_sum(rows[(groups != _NOT_COUNTED) & totals.counts.any(axis=0)]))
+        has_counts = totals.counts.any(axis=0)
+        self._chunks.append(_sum(rows[(groups != _NOT_COUNTED) & has_counts]))
 
     def _group_of(self, key: TotalKey) -> int:
+        """Return the number of a key's group. A new group gets the next free number."""
         if not is_counted(key):
             return _NOT_COUNTED
         # Counts that name no service belong to the store.
@@ -82,6 +89,7 @@ class CountFrames:
         return self._groups.setdefault(group, len(self._groups))
 
     def _step_starts(self, starts: Ints) -> Ints:
+        """Return the start of the step that each of these intervals lies in."""
         if self._every is None:
             return np.zeros_like(starts)  # the whole time is one step
         if self._every == "5min":

@@ -26,24 +26,22 @@ def from_files(path: str | Path, *, config: str | Path | None = None) -> Dataset
     folder = folder.parent if folder.name == FILE_NAME else folder
     saved = folder / RESOLVED
     settings = _load(config or (saved if saved.exists() else None))
+    # Only a running collector can give the bulk counters, so they are left out.
     records = Records(settings.cfa.model_copy(update={"counters_feed": None}))
     for data_dir in (folder / "collector", folder):
         if database_path(data_dir).exists():
-            collector, incidents = (
-                settings.collector.model_copy(update={"data_dir": data_dir}),
-                folder / "cfa" / INCIDENTS_FILE,
-            )
+            collector = settings.collector.model_copy(update={"data_dir": data_dir})
+            incidents = folder / "cfa" / INCIDENTS_FILE
             return Dataset(
                 dataclasses.replace(records, counts=collector, incidents=incidents if incidents.exists() else None)
             )
-    if "://" not in str(path) and not (folder / "manifests").exists():
+    is_url = "://" in str(path)
+    if not is_url and not (folder / "manifests").exists():
         raise FileNotFoundError(
             f"{path} has no ledger: give a state folder such as .fivenines, a {FILE_NAME}, or a history"
         )
     history = settings.collector.history
-    storage = open_storage(
-        str(path if "://" in str(path) else folder), endpoint_url=history.endpoint_url, region=history.region
-    )
+    storage = open_storage(str(path if is_url else folder), endpoint_url=history.endpoint_url, region=history.region)
     return Dataset(dataclasses.replace(records, counts=storage))
 
 

@@ -1,4 +1,7 @@
-"""Turn the services' timelines into data frames (pure)."""
+"""Turn the services' timelines into data frames (pure).
+
+Each table of columns maps a column's name to its type. The name is also that of the attribute that holds its value.
+"""
 
 from collections.abc import Mapping
 from itertools import pairwise
@@ -107,9 +110,11 @@ def steps_of(start: float, end: float, every: str | None, zone: str) -> list[Spa
     if every not in PERIOD_FORMATS:
         raise ValueError(f"every cannot be {every!r}: choose from {', '.join(PERIOD_FORMATS)}")
     # The week itself is not used, only its method that converts a time to the zone.
-    edges, local = [start], Period.week_of(start, zone).local
+    to_local = Period.week_of(start, zone).local
+    edges = [start]
     while edges[-1] < end:
-        edges.append(min(end, Period.parse(local(edges[-1]).strftime(PERIOD_FORMATS[every]), zone).end))
+        period_name = to_local(edges[-1]).strftime(PERIOD_FORMATS[every])  # such as "2026-W47"
+        edges.append(min(end, Period.parse(period_name, zone).end))
     return list(pairwise(edges))
 
 

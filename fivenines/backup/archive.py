@@ -66,12 +66,10 @@ def pack(folder: Path, manifest: Manifest, archive: Path, progress: Progress, *,
     done, total = 0, manifest.size or 1
     with open(archive, "xb", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
         output = _SyncedWriter(file)
-        with (
-            gzip.GzipFile("", "wb", compresslevel=1, fileobj=output)
-            if compress
-            else contextlib.nullcontext(output) as stream,
-            tarfile.open(fileobj=cast("IO[bytes]", stream), mode="w|") as tar,
-        ):
+        writer = (
+            gzip.GzipFile("", "wb", compresslevel=1, fileobj=output) if compress else contextlib.nullcontext(output)
+        )
+        with writer as stream, tarfile.open(fileobj=cast("IO[bytes]", stream), mode="w|") as tar:
             for name, data in ((MANIFEST_NAME, encoded), (CHECKSUM_NAME, _checksum_line(encoded))):
                 tar.addfile(_header(name, len(data), manifest), io.BytesIO(data))
             for entry in manifest.files:
@@ -131,7 +129,9 @@ def unpack(archive: Path, folder: Path, known_formats: Mapping[str, int], progre
         done, total = 0, manifest.size or 1
         require_space(folder, total)
         for entry in manifest.files:
-            source, digest = _next_member(tar, entry.path, range(entry.size, entry.size + 1)), hashlib.sha256()
+            exact_size = range(entry.size, entry.size + 1)
+            source = _next_member(tar, entry.path, exact_size)
+            digest = hashlib.sha256()
             path = folder / entry.path
             path.parent.mkdir(parents=True, exist_ok=True)
             with path.open("xb") as file:

@@ -36,7 +36,11 @@ _ONLY = {STATE: "*.json", CANARY: "*.checks.json"}
 
 @dataclass(frozen=True)
 class Layout:
-    """The absolute folder of each section of the state, and the address of a history that is in a bucket."""
+    """Where an installation keeps its state.
+
+    ``folders`` has the absolute folder of each section, which is a top-level folder of the archive. ``run_by_up`` is
+    false if the components run separately. ``remote_history`` is the address of a history that is in a bucket.
+    """
 
     folders: dict[str, Path]
     run_by_up: bool
@@ -49,8 +53,10 @@ class Layout:
 
     def files(self, section: str) -> dict[Path, os.stat_result]:
         """Return the section's files that belong in a backup, by relative path."""
-        folder, files = self.folders[section], {}
-        for path in folder.glob(_ONLY[section]) if section in _ONLY else self._walk(folder):
+        folder = self.folders[section]
+        paths = folder.glob(_ONLY[section]) if section in _ONLY else self._walk(folder)
+        files = {}
+        for path in paths:
             try:
                 if not _is_skipped(path.name) and path.is_file():
                     files[path.relative_to(folder)] = path.stat()
@@ -124,6 +130,7 @@ def find_config_files(config: Config) -> ConfigFiles:
     if not tree.file:
         return ConfigFiles()
     settings = list(walk(config))
+    # Some settings are the name of a file. Others, such as a command, are a text that may mention files.
     named = {_absolute(file) for setting in settings for file in _named_files(setting)}
     mentioned = {file for setting in settings if File.MENTIONED in setting.marks for file in _mentioned_files(setting)}
     named |= {file for file in _with_imports(mentioned) if not file.is_relative_to(_absolute(config.state_dir))}
@@ -141,20 +148,27 @@ def _named_files(setting: Setting) -> list[Path]:
 
 def _mentioned_files(setting: Setting) -> Iterator[Path]:
     """Yield the existing files among the words of a text, such as a command's script, or the file of FILE:FUNCTION."""
-    text, folder = str(setting.value), getattr(setting.model, "cwd", None) or Path()
-    quoted = (match[2] for match in re.finditer(r"""(["'])(.*?)\1""", text))
-    for word in (text, text.rpartition(":")[0], *quoted, *re.split(r"""[\s=:;&|<>()@"']+""", text)):
+    text = str(setting.value)
+    folder = getattr(setting.model, "cwd", None) or Path()
+    # These are only guesses. A wrong one does no harm, because it names no existing file.
+    before_function = text.rpartition(":")[0]  # the "checks.py" of "checks.py:login"
+    quoted = [match[2] for match in re.finditer(r"""(["'])(.*?)\1""", text)]  # the "my job.sh" of "sh 'my job.sh'"
+    words = re.split(r"""[\s=:;&|<>()@"']+""", text)  # the "body.json" of "curl --data=@body.json"
+    for word in (text, before_function, *quoted, *words):
         if os.path.isfile(path := folder / expand_home(word)):  # noqa: PTH113 -- Path.is_file may raise
             yield _absolute(path)
 
 
 def _with_imports(files: set[Path]) -> set[Path]:
     """Add the modules and packages that Python files import from their own folder, directly or through each other."""
-    found, pending = set(files), [(file.parent, file) for file in files if file.suffix == ".py"]
+    found = set(files)
+    # Each entry has the folder in which imports are looked up, which stays that of the first file, and a file to read.
+    pending = [(file.parent, file) for file in files if file.suffix == ".py"]
     # The list grows during the loop, so the imports of each module that is found are followed too.
     for folder, file in pending:
         with suppress(OSError):  # ``copy_config`` reports an unreadable file
             lines = re.findall(r"(?m)^\s*(?:from|import)\s(.*)", file.read_text(encoding="utf-8", errors="replace"))
+            # Every word of an import statement is tried as the name of a module or a package.
             for name in set(re.findall(r"\w+", " ".join(lines))):
                 new = {*folder.glob(f"{name}.py"), *folder.glob(f"{name}/**/*.py")} - found
                 found |= new

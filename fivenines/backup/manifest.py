@@ -58,6 +58,8 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class _Header(msgspec.Struct):
+    """The fields that are read first, so that a newer release's manifest is not mistaken for a damaged one."""
+
     format: int
     release: str
     formats: dict[str, int] = {}
@@ -67,7 +69,8 @@ def decode_manifest(data: bytes, known_formats: Mapping[str, int]) -> Manifest:
     """Parse and check a manifest. Raises :class:`InvalidArchive`."""
     try:
         header = msgspec.json.decode(data, type=_Header)
-        if header.format > FORMAT or any(n > known_formats.get(name, 0) for name, n in header.formats.items()):
+        has_newer_data = any(version > known_formats.get(name, 0) for name, version in header.formats.items())
+        if header.format > FORMAT or has_newer_data:
             raise InvalidArchive(f"it was written by a newer fivenines ({header.release}); upgrade this one first")
         manifest = msgspec.json.decode(data, type=Manifest)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
@@ -77,8 +80,11 @@ def decode_manifest(data: bytes, known_formats: Mapping[str, int]) -> Manifest:
         section, *names = path.split("/")
         if section not in SECTIONS or not names or "\0" in path or {"", ".", ".."}.intersection(names):
             raise InvalidArchive(f"it names the path {path!r}, which is outside the folders of a backup")
-    named = [f"{OUTSIDE_CONFIG}/{name}" for name in manifest.outside_config]
-    named += [f"{CONFIG}/{manifest.config_file}"] if manifest.config_file else []
-    if len(set(paths)) != len(paths) or not set(named) <= set(paths) or any(file.size < 0 for file in manifest.files):
+    config_paths = {f"{OUTSIDE_CONFIG}/{name}" for name in manifest.outside_config}
+    if manifest.config_file:
+        config_paths.add(f"{CONFIG}/{manifest.config_file}")
+    has_duplicates = len(set(paths)) != len(paths)
+    lacks_config = not config_paths.issubset(paths)
+    if has_duplicates or lacks_config or any(file.size < 0 for file in manifest.files):
         raise InvalidArchive("its manifest contradicts itself")
     return manifest

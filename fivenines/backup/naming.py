@@ -25,11 +25,13 @@ def expired(names: Iterable[str], newest: str, keep: int) -> list[str]:
     """Return the scheduled backups of the same ledger to delete, so that ``keep`` remain, among them ``newest``."""
     matches = {name: match for name in (newest, *names) if (match := _NAME.fullmatch(name)) and not match["manual"]}
     ledger = matches.pop(newest)["ledger"]
-    return sorted((name for name, match in matches.items() if match["ledger"] == ledger), reverse=True)[keep - 1 :]
+    # Names of one ledger differ only in their times, so this puts the newest first.
+    others = sorted((name for name, match in matches.items() if match["ledger"] == ledger), reverse=True)
+    return others[keep - 1 :]
 
 
 def newest_of_each_ledger(names: Iterable[str]) -> list[str]:
     """Return the newest backup of each ledger, oldest first."""
     matches = sorted(filter(None, map(_NAME.fullmatch, names)), key=lambda match: match["time"])
-    newest = {match["ledger"]: match for match in matches}
-    return [match[0] for match in sorted(newest.values(), key=lambda match: match["time"])]
+    newest = {match["ledger"]: match for match in matches}  # a later backup replaces an earlier one
+    return [match.string for match in sorted(newest.values(), key=lambda match: match["time"])]

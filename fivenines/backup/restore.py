@@ -59,11 +59,14 @@ def stopped(layout: Layout) -> Iterator[None]:
 def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
     """Move the unpacked sections into their folders.
 
-    Existing state needs ``force``. After any error but :class:`PartlyRestored`, the state is as it was.
+    Existing state needs ``force``, and is then moved to a folder of its own. Everything that can be checked is checked
+    before the first move, so after any error but :class:`PartlyRestored`, the state is as it was.
     """
     existing = {section: entries for section in layout.folders if (entries := layout.entries(section))}
-    if not (unpacked / HISTORY).exists() and not layout.folders[HISTORY].is_relative_to(layout.folders[COLLECTOR]):
-        existing.pop(HISTORY, None)  # leave an external history in place, since other collectors may share it
+    # A history outside the collector's folder may be shared with other collectors. It stays unless the backup has one.
+    is_history_external = not layout.folders[HISTORY].is_relative_to(layout.folders[COLLECTOR])
+    if is_history_external and not (unpacked / HISTORY).exists():
+        existing.pop(HISTORY, None)
     if existing and not force:
         folders = _outermost([layout.folders[section] for section in existing])
         raise BackupError(
@@ -71,20 +74,20 @@ def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
             "use --force to set it aside, or restore in another folder"
         )
     make_folder(layout.state_dir, 0o700)
-    arrivals = {section: folder for section, folder in layout.folders.items() if (unpacked / section).exists()}
-    for section, folder in arrivals.items():
+    restored_folders = {section: folder for section, folder in layout.folders.items() if (unpacked / section).exists()}
+    for section, folder in restored_folders.items():
         make_folder(folder, 0o700)
         _require_movable(list((unpacked / section).iterdir()), folder)
     _require_movable([entry for entries in existing.values() for entry in entries], layout.state_dir)
     roles, subscriber_count = _mark_restored(unpacked)
 
     set_aside = _set_aside(existing, layout.state_dir) if existing else None
-    _move_in(unpacked, arrivals, set_aside)
+    _move_in(unpacked, restored_folders, set_aside)
     notes = [
         f"{contents} was set aside, and this backup has none; to keep it, move the contents of "
         f"{_place_aside(set_aside, section)} back to {layout.folders[section]}"
         for section, contents in MAIN_CONTENTS.items()
-        if set_aside and section in existing and section not in arrivals
+        if set_aside and section in existing and section not in restored_folders
     ]
     try:
         _finish(layout)
@@ -110,8 +113,9 @@ def _require_movable(entries: list[Path], target: Path) -> None:
 def _mark_restored(unpacked: Path) -> tuple[dict[str, str], int]:
     """Tell the components that their state is from a backup. Return its users' roles and its number of subscribers."""
     if (unpacked / COLLECTOR).exists():
-        # A journal without its marker of completeness looks like a power cut. The collector then skips the feed
-        # positions that the engine may have read before they were on disk, and records the gap as unobserved.
+        # A backup never has the marker that says that the ledger's journal is complete. A journal without it, even an
+        # empty one, tells the collector that there was a power cut. It then skips the feed positions that the engine
+        # may have read before they were on disk, and records the gap as unobserved.
         (unpacked / COLLECTOR / LEDGER_JOURNAL).touch(0o600)
     path = unpacked / ENGINE / ENGINE_DATABASE
     if not path.exists():
@@ -143,16 +147,17 @@ def _set_aside(existing: dict[str, list[Path]], state_dir: Path) -> Path:
 
 
 def _place_aside(set_aside: Path, section: str) -> Path:
-    names = {STATE: "", ENGINE: "cfa", HISTORY: "collector/history"}  # as in a state folder, so that it works as one
+    """Return a section's folder within ``set_aside``, which is laid out so that it can serve as a state folder."""
+    names = {STATE: "", ENGINE: "cfa", HISTORY: "collector/history"}
     return set_aside / names.get(section, section)
 
 
-def _move_in(unpacked: Path, arrivals: dict[str, Path], set_aside: Path | None) -> None:
+def _move_in(unpacked: Path, restored_folders: dict[str, Path], set_aside: Path | None) -> None:
     outcome = "The backup was only partly restored. Restore again with --force before you start fivenines."
     if set_aside:
         outcome += f" The whole former state is in {set_aside}."
     with _if_cut_short(outcome):
-        for section, folder in arrivals.items():
+        for section, folder in restored_folders.items():
             for entry in (unpacked / section).iterdir():
                 shutil.move(entry, folder / entry.name)
 

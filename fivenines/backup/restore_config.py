@@ -38,7 +38,8 @@ class ConfigRestore:
     def create_missing(self) -> None:
         """Create the files that are missing here. Raises :class:`BackupError` if the main file cannot be created.
 
-        If the main file differs, the files that the backup includes are not created, since it might include them too.
+        If a different main file is already here, no YAML or JSON files are created. That file might include them by a
+        pattern, and so change its meaning.
         """
         main, sources = self._main, self._sources_by_target()
         is_other_config = main in sources and main.exists() and not _is_same(main, sources[main])
@@ -84,6 +85,7 @@ class ConfigRestore:
         return notes
 
     def _sources_by_target(self) -> dict[Path, Path]:
+        """Map the place of each file here to its unpacked copy. The backup's main file may have had another name."""
         root, folder = self._unpacked / CONFIG, self._main.parent
         sources = {folder / path.relative_to(root): path for path in sorted(root.rglob("*")) if path.is_file()}
         if self._manifest.config_file:
@@ -94,6 +96,7 @@ class ConfigRestore:
         self._unused.append(_Unused(source, target.relative_to(self._main.parent), f"{target} {problem}"))
 
     def _save(self, file: _Unused, writable_folder: Path) -> Path:
+        """Copy a file into the configuration's folder, or if that fails into ``writable_folder``. Return the copy."""
         name = f"{file.name}{SUFFIX}"
         with suppress(OSError):
             return _copy(file.source, self._main.parent / name)

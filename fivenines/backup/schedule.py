@@ -75,6 +75,7 @@ class BackupSchedule:
         self._current_config, self._job, self._clock = current_config, job, clock
         self._path = current_config().state_dir / SCHEDULE_FILE
         self._failure: tuple[BackupConfig, float] | None = None
+        """The settings and the time of the last run, if it stored no backup."""
         self._last: LastBackup | None = None
         with contextlib.suppress(OSError, ValueError):
             self._last = msgspec.json.decode(self._path.read_bytes(), type=LastBackup)
@@ -91,7 +92,8 @@ class BackupSchedule:
         if (settings := config.backup) is None:
             TROUBLES.clear(TroubleKind.BACKUP_FAILED, COMPONENT)
         elif unset := [name for path, name in config.origin.unset_names.items() if path[0] == "backup"]:
-            # A separate collector starts without these variables, because results matter more than backups.
+            # The section ``backup`` uses environment variables that are not set. A separate collector starts without
+            # them, because results matter more than backups.
             _announce(f"no backup is taken, because the variable {unset[0]} is not set; set it for the collector")
         elif not is_due(settings, self._last, now):
             _announce(self._last.problem if self._last else None)
@@ -111,11 +113,13 @@ class BackupSchedule:
             _announce(outcome.problem)
 
     def _has_just_failed(self, settings: BackupConfig, now: float) -> bool:
+        """Return True if it is too early to retry a failed backup. With changed settings, it is retried at once."""
         failed_settings, at = self._failure or (None, 0.0)
         return failed_settings == settings and 0 <= now - at < min(RETRY_SECONDS, settings.every)
 
 
 def _announce(problem: str | None) -> None:
+    """Raise the ticket for a problem, or with None clear it."""
     if problem:
         TROUBLES.report(TroubleKind.BACKUP_FAILED, COMPONENT, without_secrets(problem))
     else:

@@ -28,6 +28,7 @@ def require_space(folder: Path, size_bytes: int) -> None:
     usage = shutil.disk_usage(folder)
     needed = size_bytes + min(RESERVE_BYTES_MAX, int(usage.total * RESERVE_RATIO))
     if usage.free < needed:
+        # The message names the folder that the user knows, instead of the scratch folder within it.
         place = next((path.parent for path in (folder, *folder.parents) if path.name.startswith(PREFIX)), folder)
         raise BackupError(
             f"the disk of {place} has {format_size(usage.free)} free, and {format_size(needed)} are needed "
@@ -39,7 +40,7 @@ def require_space(folder: Path, size_bytes: int) -> None:
 def scratch_folder(parent: Path) -> Iterator[Path]:
     """Yield a new private folder in ``parent``, and delete it afterwards, as well as any that a killed process left."""
     for leftover in parent.glob(f"{PREFIX}*"):
-        with contextlib.suppress(OSError), _locked(leftover):
+        with contextlib.suppress(OSError), _locked(leftover):  # a folder that is in use is locked, and is skipped
             if any(leftover.iterdir()):  # an empty one may be so new that its owner has yet to lock it
                 shutil.rmtree(leftover)
     try:
@@ -60,7 +61,9 @@ def _locked(folder: Path, *, wait: bool = False) -> Iterator[None]:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | (0 if wait else fcntl.LOCK_NB))
         except OSError:
-            if not wait:  # else a network disk without locks, where nobody can take the folder for a leftover either
+            # Waiting fails only on a disk without locks, such as some network disks. The owner can go on there,
+            # because nobody else can lock the folder and delete it as a leftover either.
+            if not wait:
                 raise
         yield
     finally:

@@ -1,8 +1,11 @@
 """Copy an installation's state to a folder while its components may be writing (shell).
 
-The copy is a state that a crash could have left, so the components recover from it as after kill -9. Each reader of a
-log is therefore copied before that log: the engine's checkpoints before its database, the engine and the positions of
-remote write before the ledger and the bulk counters, and the ledger before the history that it refers to.
+The copy is a state that a crash could have left, so the components recover from it as after kill -9. Some files refer
+to positions in others. Such a file is copied first, so that whatever it refers to is in the copy too:
+
+* the engine's checkpoints before its database,
+* the engine and the positions of remote write before the ledger and the bulk counters,
+* the ledger before the history.
 
 Both main databases are read as of the same instant. Otherwise the restored engine would evaluate again what happened
 during the copy, and repeat its pages.
@@ -71,12 +74,15 @@ def copy_state(layout: Layout, target: Path, progress: Progress) -> None:
     # that move from it to the ledger meanwhile are in at least one copy.
     with contextlib.suppress(FileNotFoundError):
         _copy_file(layout.folders[COLLECTOR] / LEDGER_JOURNAL, target / COLLECTOR / LEDGER_JOURNAL)
-    main = [(section, name) for section, name in _MAIN_DATABASES.items() if (layout.folders[section] / name).exists()]
+    main_databases = [
+        (section, name) for section, name in _MAIN_DATABASES.items() if (layout.folders[section] / name).exists()
+    ]
+    # The other databases of these two sections are copied one at a time, and then the main ones together.
     for section in _MAIN_DATABASES:
         for name in filter(is_database, layout.files(section)):
-            if (section, name) not in main:
-                _copy_databases(layout, [(section, name)], target, lambda _: None)
-    _copy_databases(layout, main, target, progress)
+            if (section, name) not in main_databases:
+                _copy_databases(layout, [(section, name)], target, progress=lambda _: None)
+    _copy_databases(layout, main_databases, target, progress)
     for section in (COLLECTOR, HISTORY):
         _copy_plain_files(layout, section, target / section)
 
@@ -152,9 +158,10 @@ def _explaining_errors(path: Path) -> Iterator[None]:
 
 
 def copy_config(files: ConfigFiles, layout: Layout, target: Path) -> tuple[dict[str, str], list[str]]:
-    """Copy the configuration; return the included files outside its folder by name, and a note for each file left out.
+    """Copy the configuration. Return the origins of the included files outside its folder, and notes on files left out.
 
-    A file that a setting names is copied only if it is in the configuration's folder.
+    Such an included file is stored under a numbered name like ``1-teams.yaml``, which the first result maps to its
+    original path. A file that a setting names is copied only if it is in the configuration's folder.
     """
     if files.main is None:
         return {}, []

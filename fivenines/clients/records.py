@@ -67,8 +67,13 @@ class HistorySource:
 class Records:
     """The places of an installation's counts and incidents. Every failure to read them is an ``OSError``.
 
-    ``counts`` is a collector's folder and history, or a history alone, or None for the collectors that ``config``
-    names. ``incidents`` is the alarm engine's file or its URL, or None if there is neither.
+    The type of ``counts`` says how the counts are read:
+
+    * ``CollectorConfig``: from the folder and the history of that collector.
+    * ``HistoryStorage``: from a history alone.
+    * None: through the APIs of the collectors that ``config`` names.
+
+    ``incidents`` is the alarm engine's file (a ``Path``) or its URL (a ``str``), or None if there is neither.
     """
 
     config: CfaConfig
@@ -82,27 +87,27 @@ class Records:
         # For settings that the file leaves out, assume what ``fivenines up`` does: the engine reads this collector, and
         # both keep their files in ``state_dir``.
         if "collector" not in cfa.model_fields_set:
-            cfa = cfa.model_copy(
-                update={
-                    "collector": listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file))
-                }
-            )
+            url = listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file))
+            cfa = cfa.model_copy(update={"collector": url})
         if "data_dir" not in collector.model_fields_set and (config.state_dir / "collector").exists():
             collector = collector.model_copy(update={"data_dir": config.state_dir / "collector"})
-        has_own_folder = "data_dir" in cfa.model_fields_set or not (config.state_dir / "cfa").exists()
-        incidents = (cfa.data_dir if has_own_folder else config.state_dir / "cfa") / INCIDENTS_FILE
+        engine_folder = cfa.data_dir
+        if "data_dir" not in cfa.model_fields_set and (config.state_dir / "cfa").exists():
+            engine_folder = config.state_dir / "cfa"
+        engine_file = engine_folder / INCIDENTS_FILE
         hosts = [urlsplit(url).hostname for url in cfa.ledger_urls]
-        is_local = len(hosts) == 1 and hosts[0] in (collector.host, "localhost", "127.0.0.1", "::1")
+        is_ledger_local = len(hosts) == 1 and hosts[0] in (collector.host, "localhost", "127.0.0.1", "::1")
         return cls(
-            cfa,
-            collector if is_local and database_path(collector.data_dir).exists() else None,
-            incidents if incidents.exists() else listener_url(cfa.host, cfa.port),
+            config=cfa,
+            counts=collector if is_ledger_local and database_path(collector.data_dir).exists() else None,
+            incidents=engine_file if engine_file.exists() else listener_url(cfa.host, cfa.port),
         )
 
     @contextlib.asynccontextmanager
     async def open_ledger(self, span: tuple[int, int] | None = None) -> AsyncIterator[LedgerSource]:
         """Yield the source of counts. If only a ``span`` of time will be read, it opens faster."""
         if span:
+            # What a run of failures at an edge of the span costs depends on the counts beyond that edge.
             span = (span[0] - REACH_SECONDS, span[1] + REACH_SECONDS)
         try:
             if self.counts is None:

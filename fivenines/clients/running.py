@@ -16,6 +16,7 @@ from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 
 RUNNING = "running.json"
 _STATE_DIR = re.compile(r"""(?m)^[^#\n]*?state_dir["']?[ \t]*:[ \t]*["']?([^"'\r\n,}#]+)""")
+"""Finds the folder in ``state_dir: /data`` or ``{"state_dir": "/data"}``, but not in a comment."""
 
 
 class Running(msgspec.Struct, frozen=True):
@@ -44,7 +45,8 @@ def find_running(path: Path | None, state_dir: Path | None = None) -> Running | 
     """Return the ``up`` that was started with ``path``, by default the file here, and still runs; or None."""
     path = path or next(filter(os.path.exists, DEFAULT_FILES), None)
     # A wrong guess of the folder does no harm, because the note names its file.
-    for folder in (state_dir,) if state_dir else (written_state_dir(path), DEFAULT_STATE_DIR):
+    folders = [state_dir] if state_dir else [written_state_dir(path), DEFAULT_STATE_DIR]
+    for folder in folders:
         running = running_in(folder)
         if running and (path is None or os.path.realpath(path) == os.path.realpath(running.config_file)):
             return running
@@ -61,11 +63,15 @@ def written_state_dir(path: Path | None) -> Path:
 
 
 def running_in(state_dir: Path) -> Running | None:
-    """Return the ``up`` that runs with this state directory, and not with one that it was copied from; or None."""
+    """Return the ``up`` that runs with this state directory, or None.
+
+    A note counts only if its process is alive, is the one named in the lock file, and runs in this very folder. A copy
+    of a state directory has the original's note, which must not lead commands to the original's process.
+    """
     try:
         running = _NOTE_DECODER.decode((state_dir / RUNNING).read_bytes())
         holder = msgspec.json.decode((state_dir / "lock").read_bytes(), type=_LockHolder)
-        os.kill(running.pid, 0)
+        os.kill(running.pid, 0)  # sends no signal, but raises if the process is gone
         is_here = state_dir.samefile(running.state_dir or state_dir)
     except (OSError, ValueError, msgspec.DecodeError):
         return None

@@ -48,9 +48,12 @@ async def fill_counts(
         await _add_span(records, sums, book, (sums.since, sums.until), progress)
         return book
     middle = sums.since + round(CHILD_SHARE * seconds / DAY_SECONDS) * DAY_SECONDS
-    empty = TrendCounts(sums.until, len(sums.weeks), sums.weeks[0].zone)
-    own_book = _book_for_child(book, sums.since, middle)
-    child = asyncio.create_task(run_in_child("sum", records, empty, own_book, (sums.since, middle), program=__name__))
+    # The child runs ``main`` for the time before ``middle``, while this process sums the rest.
+    child_sums = TrendCounts(sums.until, len(sums.weeks), sums.weeks[0].zone)
+    child_book = _book_for_child(book, sums.since, middle)
+    child = asyncio.create_task(
+        run_in_child("sum", records, child_sums, child_book, (sums.since, middle), program=__name__)
+    )
     try:
         await _add_span(records, sums, book, (middle, sums.until), progress)
         earlier_sums, earlier_shares = pickle.loads(await child)  # noqa: S301 -- a pipe from our own child

@@ -39,10 +39,13 @@ _UNIT_NAMES = {1000: "s", 1: "ms", 0.001: "us"}
 class CounterCheckResult(msgspec.Struct, frozen=True):
     """The result of scraping one server, or of sampling one log.
 
-    ``counter`` is the configured metric that counts all requests, or the log's files. ``message`` describes the result
-    to the user. ``problem`` is a short error code, or "" on success. ``doubts`` say why working settings may be wrong.
-    ``breakdown`` shows how each status is counted. ``for_terminal`` quotes a log, and so must reach no JSON or file.
-    ``route_lines`` list the routes of a log that have most failures.
+    * ``counter``: the configured metric that counts all requests, or the log's files.
+    * ``message``: the result in words, for the user.
+    * ``problem``: a short error code, or "" on success.
+    * ``breakdown``: how each status is counted.
+    * ``doubts``: why settings that work may still be wrong.
+    * ``for_terminal``: lines that quote a log, and so must reach no JSON or file.
+    * ``route_lines``: the routes of a log that have most failures.
     """
 
     server: str
@@ -85,12 +88,13 @@ async def _check_target(
             return await _check_server(name, counters, target, session, slow_ms, replica_labels)
 
     try:
-        servers = Roster().begin(await network.addresses(target.url), {}, time())
+        # The roster groups the name's addresses by server, as it does for the collector.
+        servers = Roster().begin(await network.addresses(target.url), earlier_numbers={}, now=time())
     except ScrapeError as failure:
         return [_unreadable(target.name, counters, failure)]
     # A Prometheus is asked once, however many addresses its name has.
     if counters.source == "prometheus" or len(servers) == 1:
-        return [await check(target.name, ())]
+        return [await check(target.name, addresses=())]
     return await asyncio.gather(*(check(f"{target.name} at {each.address}", each.addresses) for each in servers))
 
 
@@ -106,6 +110,10 @@ async def _check_server(
     slow_ms: float | None,
     replica_labels: Collection[str],
 ) -> CounterCheckResult:
+    """Read one server's metrics page, or ask a Prometheus. Return the first problem, or else the totals and doubts.
+
+    A Prometheus is asked twice: for its recent samples, and for the latest values.
+    """
     parts = ServiceParts(counters)
     is_page = counters.source == "page"
     reader = (
@@ -113,39 +121,40 @@ async def _check_server(
     )
     try:
         recent = ScrapeResult() if is_page else await _read_recent_samples(counters, target, session, replica_labels)
-        # Of the problems that only raw samples show, each comes with a warning that has the cause and the remedy.
+        # Some problems show only in the recent samples. Their warning has the cause and the remedy.
         if recent.problem in (INDISTINCT, "no_such_counter") and recent.warning:
             return CounterCheckResult(name, counters.total, recent.warning, recent.problem)
         text, _ = await fetch(reader, session)
-        parsed = await read_confirmed(reader, text, time(), session) if is_page else reader.read(text, time())
-        process = reader.parse(text)
-        durations, duration_problem = _check_histogram(counters, reader, process, slow_ms)
+        # The collector's way of reading finds the problems. The totals come from the raw values.
+        scrape = await read_confirmed(reader, text, time(), session) if is_page else reader.read(text, time())
+        raw_values = reader.parse(text)
+        histogram_text, histogram_error = _check_histogram(counters, reader, raw_values, slow_ms)
     except ScrapeError as failure:
         return _unreadable(name, counters, failure)
     except NotMetricsError as error:
         return CounterCheckResult(name, counters.total, f"not_metrics: {error}", "not_metrics")
-    if parsed.problem == INDISTINCT:
+    if scrape.problem == INDISTINCT:
         remedy = "list each replica's own address under scrape, or use prometheus"
-        message = f"replicas cannot be told apart: {parsed.detail}; {remedy}"
-        return CounterCheckResult(name, counters.total, message, parsed.problem)
-    if parsed.problem == "no_such_counter":
+        message = f"replicas cannot be told apart: {scrape.detail}; {remedy}"
+        return CounterCheckResult(name, counters.total, message, scrape.problem)
+    if scrape.problem == "no_such_counter":
         return CounterCheckResult(
             name,
             counters.total,
             f"there is no counter {counters.total}{_suggest_counters(counters, text)}",
-            parsed.problem,
+            scrape.problem,
         )
     # The only remaining problem is no_such_label.
-    if parsed.problem:
-        labels = ", ".join(reader.labels(process)) or "none"
+    if scrape.problem:
+        labels = ", ".join(reader.labels(raw_values)) or "none"
         return CounterCheckResult(
-            name, counters.total, f"the counter has no label {parsed.detail}; it has {labels}", parsed.problem
+            name, counters.total, f"the counter has no label {scrape.detail}; it has {labels}", scrape.problem
         )
-    if duration_problem:
-        return CounterCheckResult(name, counters.total, durations, duration_problem)
-    totals = format_totals([item for counts in reader.total(process).values() for item in counts.items()])
+    if histogram_error:
+        return CounterCheckResult(name, counters.total, histogram_text, histogram_error)
+    totals = format_totals([item for counts in reader.total(raw_values).values() for item in counts.items()])
     requests = ", ".join(filter(None, (parts.description, *totals)))
-    survey = reader.survey(process, text)
+    survey = reader.survey(raw_values, text)
     # ``departures`` compares the settings with those for a known program. It would mostly repeat the survey's doubts,
     # which have the better remedies.
     doubts = survey.doubts or tuple(departures(counters, text) if is_page else ())
@@ -155,7 +164,7 @@ async def _check_server(
     return CounterCheckResult(
         name,
         counters.total,
-        "; ".join(filter(None, (requests, durations))),
+        "; ".join(filter(None, (requests, histogram_text))),
         breakdown=survey.statuses,
         doubts=tuple(dict.fromkeys(doubts)),
     )
