@@ -16,10 +16,17 @@ from fivenines.log_report.refusal.proposals import A_STATUS
 from fivenines.log_report.refusal.showing import harmless
 
 BINARY_SHARE = 0.2
+"""A text is binary data if more than this share of it is control characters or could not be decoded."""
 LACKING_SHARE = 0.3
 _UNPACKERS = {".gz": "gzip", ".bz2": "bzip2", ".xz": "xz", ".zst": "zstd"}
 _W3C_ROW = re.compile(rf"\d{{4}}-\d\d-\d\d\s[\d:]{{8}}\s(?:\S+\s){{1,4}}(?:{METHODS})(?:\s\S+){{8}}")
+"""A date, a time, up to four fields, a method and eight more fields, as in the logs of IIS."""
 _CSV_ROW = re.compile(r"(?!\{)(?:[^,;]*[,;](?! )){3}")
+"""A line that is neither JSON nor prose: no blank follows any of its first three commas or semicolons."""
+_JSON_ARRAY = re.compile(r'\[\s*(?:$|\{\s*(?:$|"))')
+"""The first line of a JSON array of objects: ``[`` or ``[{`` alone, or ``[{"time": …``."""
+_LIST_WITHIN_JSON = re.compile(r'\{\s*"([A-Za-z]\w*)": ?\[\s*\{')
+"""The beginning of a text such as ``{"events": [{…``. The group is the list's key."""
 
 
 def cause_in_the_file(excerpt: Excerpt, line: str) -> str | None:
@@ -31,9 +38,9 @@ def cause_in_the_file(excerpt: Excerpt, line: str) -> str | None:
         )
     if line == UNREADABLE_LINE:
         return f"The line is cut off or damaged, or has more than {LINE_LENGTH_MAX:,} characters."
-    if re.match(r'\[\s*(?:$|\{\s*(?:$|"))', excerpt.heading):
+    if _JSON_ARRAY.match(excerpt.heading):
         return "This is a JSON array, which cannot be followed. Have each request written on a line of its own."
-    if listing := re.match(r'\{\s*"([A-Za-z]\w*)": ?\[\s*\{', text):
+    if listing := _LIST_WITHIN_JSON.match(text):
         return f"This is a list within JSON. Put each request on a line:\n{_through_jq(f'.{listing[1]}[]', excerpt)}"
     if excerpt.heading.strip() == "{":
         return f"This JSON is spread over many lines. Put each request on one:\n{_through_jq('.', excerpt)}"
@@ -84,7 +91,7 @@ def missing_header(excerpt: Excerpt, line: str) -> str | None:
         return (
             "This looks like a W3C log without its header. Put the server's line '#Fields: …' at the top of the file."
         )
-    if _CSV_ROW.match(line) and has_time(excerpt.heading):
+    if _CSV_ROW.match(line) and has_time(excerpt.heading):  # a line with a time is data, and names no columns
         return (
             "This looks like CSV without a header. Add a first line that names the columns, such as time,path,status."
         )

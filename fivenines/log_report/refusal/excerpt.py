@@ -14,9 +14,11 @@ from collector.logs.tally import Tally
 
 
 class Excerpt:
-    """A file's first ``block`` with too many unreadable lines, or else the one with the most.
+    """The ``block`` of a file's lines from which to explain why the file cannot be read, and that block's ``tally``.
 
-    ``heading`` is a line that may name the columns. Of a file that ``is_tail``, only the end is read.
+    It is the first block with too many unreadable lines, or else the one with the most. ``name`` is the file's path,
+    and ``valid`` says which times its lines may have. ``heading`` is a line that may name the columns. ``is_tail``
+    means that only the end of the file is read, so that its lines can only be numbered from the end.
     """
 
     def __init__(
@@ -53,7 +55,11 @@ class Excerpt:
         return StreamReader(parser, judge, self._zone).judge(parser.parse(block), self.valid)
 
     def find(self, log: LoggedRequests, has_line: Callable[[JudgedBlock], bool]) -> tuple[str, str]:
-        """Return the place and the text of a line. The parser keeps no line numbers, so this searches by halves."""
+        """Return the place, such as ``access.log, line 12``, and the text of the first line of a wanted sort.
+
+        ``has_line`` says whether some judged lines include a wanted one. The parser keeps no line numbers, so a binary
+        search finds the shortest beginning of the block for which that is true.
+        """
         lines = [f"{line}\n" for line in self.block.text.split("\n")[:-1]]
 
         def is_reached(index: int) -> bool:

@@ -1,4 +1,7 @@
-"""Put a refusal together: a line, the cause, and the settings that read the log (pure)."""
+"""Write a *refusal*: the message that explains why too many lines of a log cannot be read (pure).
+
+It quotes one such line, names the cause if that is known, and proposes settings with which the log is read.
+"""
 
 import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -20,6 +23,7 @@ from fivenines.log_report.refusal.proposals import Proposal, is_message, proposa
 from fivenines.log_report.refusal.showing import marked, shown, typical
 
 Spelling = Callable[[Mapping[str, str]], str]
+"""Writes proposed settings as the user would type them, such as :func:`as_options` or :func:`as_yaml`."""
 _OPTIONS = {"format": "--log-format", "skip": "--skip"}
 _BY_HAND = (
     "No format could be worked out. Give --log-format (the setting format) the server's log_format or LogFormat, or "
@@ -38,7 +42,10 @@ def as_yaml(settings: Mapping[str, str]) -> str:
 
 
 def explain(excerpt: Excerpt, log: LoggedRequests, spell: Spelling, elsewhere: str = "") -> Iterator[str]:
-    """Return the paragraphs of a refusal. ``elsewhere`` has lines from all over the log, which a format must read too."""
+    """Return the paragraphs of a refusal of a log that has the settings ``log``.
+
+    ``elsewhere`` has sample lines from beyond the excerpt. A warning is added if the proposed settings fail on them.
+    """
     judged = excerpt.read(log)
     is_format_unknown = 2 * len(judged.unknown) > judged.tally.unreadable
     if is_format_unknown:
@@ -50,24 +57,31 @@ def _explain_unreadable_values(
     excerpt: Excerpt, judged: JudgedBlock, log: LoggedRequests, spell: Spelling
 ) -> Iterator[str]:
     """Explain lines that are in a known format, but whose time, for example, cannot be used."""
-    place, text = excerpt.find(log, lambda part: part.tally.unreadable > len(part.unknown))
+    place, text = excerpt.find(log, _has_unreadable_line_of_known_format)
     duration_cause = unreadable_duration(judged, text) if log.fails_after_seconds else None
     if cause := spoilt_time(text) or duration_cause:
         yield f"{place}:\n{shown(text)}\n{cause}"
         return
     yield f"{place}:\n{shown(text)}\n{_cause_in_a_known_format(judged, excerpt.valid.now)}"
+    # If no format was given, a guessed one may read an unusual time. No format helps with times in the future.
     if log.format is None and judged.tally.of(Verdict.UNREADABLE) and not _is_ahead(judged, excerpt.valid.now):
         lines = list(map(without_wrapper, excerpt.block.text.splitlines()))
         yield from _offer(proposals_for(excerpt, log, lines), spell)
 
 
+def _has_unreadable_line_of_known_format(judged: JudgedBlock) -> bool:
+    return judged.tally.unreadable > len(judged.unknown)
+
+
 def _explain_unknown_format(
     excerpt: Excerpt, judged: JudgedBlock, log: LoggedRequests, spell: Spelling, elsewhere: str
 ) -> Iterator[str]:
+    """Explain lines that no format reads."""
+    # Prefer the lines that look like requests to the server's other messages, unless they are only a few strays.
     requests = [line for line in judged.unknown if not is_message(line)]
     lines = requests if len(requests) > STRAY_LINES else judged.unknown
     example = typical(lines)[0]
-    place, _ = excerpt.find(log, lambda part: example in part.unknown)
+    place, _ = excerpt.find(log, lambda first_lines: example in first_lines.unknown)
     if cause := cause_in_the_file(excerpt, example.text):
         yield f"{place}:\n{shown(example.text)}\n{cause}"
         return
@@ -80,6 +94,7 @@ def _explain_unknown_format(
     if cause := missing_header(excerpt, example.text):
         yield cause
     elif not proposals:
+        # A server's message between readable requests needs no time or status. It only needs to be skipped.
         are_messages_among_requests = judged.requests and is_message(example)
         if not are_messages_among_requests:
             cause = spoilt_time(example.text) or missing_field(lines)
@@ -99,6 +114,7 @@ def _is_ahead(judged: JudgedBlock, now: float) -> bool:
 
 def _cause_in_a_known_format(judged: JudgedBlock, now: float) -> str:
     if not judged.tally.of(Verdict.UNREADABLE):
+        # No value is invalid. A line of a known format is then unreadable only if it may repeat a server's failure.
         return "An application logs failures among its server's lines, and they may count twice. Give each its own log."
     if _is_ahead(judged, now):
         return (
@@ -109,6 +125,7 @@ def _cause_in_a_known_format(judged: JudgedBlock, now: float) -> str:
 
 
 def _offer(proposals: Sequence[Proposal], spell: Spelling) -> Iterator[str]:
+    """Yield a paragraph for each proposal. A second one differs from the first only in putting the month first."""
     if not proposals:
         return
     first, *others = proposals

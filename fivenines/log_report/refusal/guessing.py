@@ -1,4 +1,8 @@
-"""Guess a log's format from its lines. A guess is untested, and has no duration, whose unit is unknown (pure)."""
+"""Guess a log's format from its lines, as a value for ``--log-format`` (pure).
+
+:func:`guess_keys` is for lines whose fields have names, and :func:`guess_templates` for plain text. The guesses are not
+tested here; ``proposals.py`` tries them on the log. No guess includes a duration, because its unit would be unknown.
+"""
 
 import csv
 import re
@@ -48,13 +52,20 @@ _DATES = {
     r"\b\d\d?(/)\d\d?/\d\d": ("%d %m %y", "%m %d %y"),
     r"\b20\d\d()[01]\d[0-3]\d(?!\d)": ("%Y %m %d",),
 }
-"""The ways to read each kind of date. The pattern's group is the separator."""
+"""The ways to read each kind of date. The pattern's group is the separator, which replaces the blanks in each way.
+
+The patterns match ``2026-11-16``, ``16.11.2026``, ``16/Nov/2026``, ``16/11/26`` and ``20261116``, in that order.
+"""
 
 Name = TypeVar("Name")
 
 
 def guess_keys(lines: Sequence[str], heading: str) -> Iterator[str]:
-    """Yield the keys of the lines, taken as JSON, as key=value, and as CSV under this heading."""
+    """Yield formats such as ``{status: code, time: ts}``, which say under which key each field is logged.
+
+    The lines are read as JSON, as key=value, and as CSV under this heading. Each way that finds a time and a status
+    gives one guess.
+    """
     for entries in (map(object_behind_a_prefix, lines), map(pairs, lines), _rows(lines, heading)):
         columns = defaultdict(list)
         for entry in entries:
@@ -62,6 +73,7 @@ def guess_keys(lines: Sequence[str], heading: str) -> Iterator[str]:
                 columns[key].append(value)
         status = _status_among({key: columns[key] for key in columns if not re.search(_MEASURE, key.lower())})
         keys = {STATUS: status} if status else {}
+        # Each other field gets the first key whose first value looks like that field.
         for field, pattern in {TIME: f"{ANY_TIME}|{EPOCH}", **_VALUES}.items():
             for key, values in columns.items():
                 if re.fullmatch(pattern, values[0]):
@@ -85,7 +97,10 @@ def _flat(entry: Entry, outer: str = "") -> Iterator[tuple[str, str]]:
 
 
 def _status_among(columns: Mapping[Name, list[str]]) -> Name | None:
-    """Return the only column that may be the status. A size that is always 200 looks like one, so two are too many."""
+    """Return the column that holds the status, or None if that is not certain.
+
+    Another column, such as a size that is always 200, can look like a status too. If two do, neither is chosen.
+    """
     possible = [name for name, values in columns.items() if share_of_statuses(values) >= RIVAL_SHARE]
     if len(possible) != 1:
         return None
@@ -95,7 +110,7 @@ def _status_among(columns: Mapping[Name, list[str]]) -> Name | None:
 
 
 def share_of_statuses(values: Sequence[str]) -> float:
-    """Return the share of the numbers among some values that are usual statuses."""
+    """Return the share of the numbers that are usual statuses. Zeros, and values that are no numbers, are ignored."""
     numbers = [value for value in values if value.isdecimal() and value.strip("0")]
     return sum(bool(re.fullmatch(USUAL_STATUS, number)) for number in numbers) / max(1, len(numbers))
 
@@ -105,15 +120,20 @@ def guess_templates(example: str, lines: Sequence[str]) -> Iterator[str]:
 
     For ``2026-11-16T10:00:00Z INFO GET /cart 200``, it is ``$time_local $other $request_method $request_uri $status``.
     """
-    rows = [_WORD.split(_without_measures(_cut_out_time(line)[0])) for line in lines]
+    rows = [_split(_cut_out_time(line)[0]) for line in lines]
     text, time_variables = _cut_out_time(example)
-    pieces = _WORD.split(_without_measures(text))  # separators and words take turns
+    pieces = _split(text)
     words = {index: pieces[index].strip('"') for index in range(1, len(pieces), 2)}
-    numbers = [index for index, word in words.items() if re.fullmatch(r"\d{3}", word)]
-    status = _status_among({index: [row[index].strip('"') for row in rows if len(row) > index] for index in numbers})
-    if status is None or not time_variables:
+    # Any three-digit word of the example may be the status. The words at its index in all lines decide.
+    candidate_columns = {
+        index: [row[index].strip('"') for row in rows if len(row) > index]
+        for index, word in words.items()
+        if re.fullmatch(r"\d{3}", word)
+    }
+    status_index = _status_among(candidate_columns)
+    if status_index is None or not time_variables:
         return
-    variables = {status: "$status", pieces.index(_THE_TIME): _THE_TIME}
+    variables = {status_index: "$status", pieces.index(_THE_TIME): _THE_TIME}
     for variable, pattern in _VARIABLES.items():
         if fitting := [index for index, word in words.items() if re.fullmatch(pattern, word)]:
             variables[fitting[0]] = variable
@@ -121,15 +141,22 @@ def guess_templates(example: str, lines: Sequence[str]) -> Iterator[str]:
     for index in words:
         variable = variables.get(index, "$other")
         pieces[index] = f'"{variable}"' if pieces[index].startswith('"') else variable
-    last = max(variables)
-    # A variable at the end takes the rest of the line, so a separator and one more word follow it.
-    trailing_pieces = 0 if last == status else 2
-    template = "".join(pieces[: last + 1 + trailing_pieces]).replace("\t", r"\t")
+    # The template ends after the last word that was recognised. A variable at the end would take the rest of the line,
+    # so the next separator and its $other are kept too. That is not needed after $status, which reads only a status.
+    last_index = max(variables)
+    trailing_pieces = 0 if last_index == status_index else 2
+    template = "".join(pieces[: last_index + 1 + trailing_pieces]).replace("\t", r"\t")
     for variable in time_variables:
         yield template.replace(_THE_TIME, variable)
 
 
-def _without_measures(line: str) -> str:
+def _split(line: str) -> list[str]:
+    """Return a line's separators, at the even indexes, and its words: ``a 200`` gives ``["", "a", " ", "200", ""]``."""
+    return _WORD.split(_with_zero_measures(line))
+
+
+def _with_zero_measures(line: str) -> str:
+    """Turn ``took=200`` into ``took=0``, so that no size or duration is taken for the status."""
     return _MEASURED.sub(lambda measure: re.sub(r"\d+", "0", measure[0]), line)
 
 
@@ -139,16 +166,29 @@ def has_time(line: str) -> bool:
 
 
 def _cut_out_time(line: str) -> tuple[str, list[str]]:
-    """Return a line with a stand-in for its time, and the variables that may read that time."""
+    """Return a line with ``_THE_TIME`` in place of its time, and the variables that may read that time, if it has one.
+
+    An unusual time gets its own format. For ``03/11/2026 10:00:00``, the variables are ``%{%d/%m/%Y %H:%M:%S}t`` and
+    ``%{%m/%d/%Y %H:%M:%S}t``.
+    """
     if time := re.search(ANY_TIME, line):
         return line.replace(time[0], _THE_TIME, 1), ["$time_local"]
     for pattern, orders in _DATES.items():
         date = re.search(pattern, line)
-        clock = date and _CLOCK.search(line.replace(date[0], " " * len(date[0]), 1))
-        if date and clock:
-            text = line[min(date.start(), clock.start()) : max(date.end(), clock.end())]
-            dated = [text.replace(date[0], order.replace(" ", date[1])) for order in orders]
-            return line.replace(text, _THE_TIME, 1), [f"%{{{_CLOCK.sub(_clock_format, each)}}}t" for each in dated]
+        if date is None:
+            continue
+        date_text, separator = date[0], date[1]
+        # The date is blanked out, so that none of its digits are taken for the time of day and no position moves.
+        clock = _CLOCK.search(line.replace(date_text, " " * len(date_text), 1))
+        if clock is None:
+            continue
+        time_text = line[min(date.start(), clock.start()) : max(date.end(), clock.end())]
+        variables = []
+        for order in orders:
+            with_date_format = time_text.replace(date_text, order.replace(" ", separator))
+            time_format = _CLOCK.sub(_clock_format, with_date_format)
+            variables.append("%{" + time_format + "}t")
+        return line.replace(time_text, _THE_TIME, 1), variables
     if time := re.search(EPOCH, line):
         return line.replace(time[0], _THE_TIME, 1), ["$msec"]
     return line, []

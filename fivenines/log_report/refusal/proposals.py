@@ -17,10 +17,15 @@ from fivenines.log_report.refusal.showing import harmless
 EXAMPLES = 3
 BEGINNINGS_MAX = 20
 A_STATUS = re.compile(rf"(?<![\w./-])(?<!\d:)(?<!:\d\d,)(?:{USUAL_STATUS})(?![\w./:-])")
+"""A status that stands alone. The 200 in ``/items/200``, ``10.0.0.200`` or ``09:05:01,200`` is none."""
 
 
 class Proposal(NamedTuple):
-    """The settings ``format`` and ``skip`` as they are typed, the ``log`` that has them, and its excerpt's tally."""
+    """A change of settings with which the excerpt can be read.
+
+    ``settings`` has ``format``, ``skip`` or both, as the user would type them. ``log`` has all of the log's settings
+    after that change, and ``tally`` counts the excerpt's lines as they are then read.
+    """
 
     settings: dict[str, str]
     log: LoggedRequests
@@ -33,7 +38,11 @@ def is_message(line: Unwrapped) -> bool:
 
 
 def proposals_for(excerpt: Excerpt, log: LoggedRequests, lines: Sequence[Unwrapped]) -> list[Proposal]:
-    """Return the settings that read the most, guessed from these lines. Two differ in the order of day and month."""
+    """Guess settings from these lines, and return the proposal that leaves the fewest unreadable, if any works.
+
+    If the dates can be read just as well with the month before the day, that is a second proposal.
+    """
+    # The present format may be right, and only need the server's messages to be skipped.
     if only_skip := _tried(excerpt, log, {}):
         return [only_skip]
     guesses = dict.fromkeys(_guesses(lines, excerpt.heading))
@@ -41,9 +50,9 @@ def proposals_for(excerpt: Excerpt, log: LoggedRequests, lines: Sequence[Unwrapp
     if not working:
         return []
     best = min(working, key=lambda each: each.tally.unreadable)
-    swapped = re.sub("%d(.)%m", r"%m\1%d", best.settings["format"])
-    equals = [each for each in working if each.tally.unreadable == best.tally.unreadable]
-    return [each for each in equals if each is best or each.settings["format"] == swapped]
+    with_month_first = re.sub("%d(.)%m", r"%m\1%d", best.settings["format"])
+    equally_good = [each for each in working if each.tally.unreadable == best.tally.unreadable]
+    return [each for each in equally_good if each is best or each.settings["format"] == with_month_first]
 
 
 def _guesses(lines: Sequence[Unwrapped], heading: str) -> Iterator[str]:
@@ -62,17 +71,22 @@ def _tried(excerpt: Excerpt, log: LoggedRequests, settings: dict[str, str]) -> P
         changed = LoggedRequests.model_validate(log.model_dump() | settings)
     except ValueError:
         return None
-    judged, unknown, tally, _ = excerpt.read(changed)
-    statuses = [str(status) for _, requests in judged for status in requests.status.tolist()]
+    judged = excerpt.read(changed)
+    tally = judged.tally
+    statuses = [str(status) for _, requests in judged.requests for status in requests.status.tolist()]
+    # A guessed format may have taken some other number for the status.
     if "format" in settings and share_of_statuses(statuses) < STATUS_SHARE:
         return None
-    if tally.unreadable == tally.possible_requests or not all(map(str.isprintable, settings.values())):
+    reads_nothing = tally.unreadable == tally.possible_requests
+    if reads_nothing or not all(map(str.isprintable, settings.values())):
         return None
     if not tally.is_unreadable:
         # A format that reads only the successes would hide an outage.
-        misses_failures = "format" in settings and any(looks_like_a_failed_request(line.text) for line in unknown)
-        return Proposal(settings, changed, tally) if settings and not misses_failures else None
-    if "skip" not in settings and (pattern := _pattern_of_messages(unknown)):
+        if "format" in settings and any(looks_like_a_failed_request(line.text) for line in judged.unknown):
+            return None
+        return Proposal(settings, changed, tally) if settings else None
+    # Too many lines are still unreadable. Try once more, and skip those that are only messages.
+    if "skip" not in settings and (pattern := _pattern_of_messages(judged.unknown)):
         return _tried(excerpt, log, settings | {"skip": f"{log.skip}|{pattern}" if log.skip else pattern})
     return None
 
@@ -87,7 +101,10 @@ def _pattern_of_messages(unknown: Sequence[Unwrapped]) -> str | None:
 
 
 def _beginning(line: str) -> str:
-    """Return a pattern for a line up to the end of its first word, with any number in the place of its own."""
+    r"""Return a pattern for a line up to the end of its first word, in which each number may be any other.
+
+    For ``[12] worker started``, it is ``\[\d+\] worker``.
+    """
     first_word = re.match(r".{0,40}?[^\W\d]{2,30}", line)
     text = first_word[0] if first_word else line[:40]
     literal = re.sub(r"[\\.^$*+?{}\[\]|()]", r"\\\g<0>", text)  # re.escape would escape blanks too

@@ -16,7 +16,10 @@ BEFORE_THE_MARK = 100
 
 
 def typical(lines: Sequence[Unwrapped]) -> list[Unwrapped]:
-    """Return the lines whose punctuation begins in one of the commonest ways."""
+    """Return the lines whose shape is more than half as frequent as the commonest one.
+
+    A line's shape is its first three separators: blanks, and punctuation other than ``.``, ``:`` and ``_``.
+    """
     shapes = [re.sub(r"[\w.:]", "", line.text)[:3] for line in lines]
     counts = Counter(shapes)
     most = max(counts.values(), default=0)
@@ -30,7 +33,10 @@ def shown(line: str) -> str:
 
 
 def marked(line: str, setting: FormatSetting) -> str:
-    """Return a line, and below it a mark where the given format stops fitting, or the known one that fits longest."""
+    """Return a line, and below it a ``^`` at the place where the format stops fitting.
+
+    If ``setting`` gives no format, the mark is for the known format that fits the longest part of the line.
+    """
     formats = [each for each in formats_for(setting).exact if isinstance(each, TextFormat)]
     if not formats or (setting is None and line.startswith("{")):  # keys have no order
         return shown(line)
@@ -52,7 +58,8 @@ def harmless(text: str) -> str:
 
 def _fitting_length(pattern: str, line: str) -> int:
     """Return how much of a line matches, once enough fields are taken off the end of a pattern."""
-    pattern = re.sub(r"\?P<\w+>", "?:", pattern)
+    pattern = re.sub(r"\?P<\w+>", "?:", pattern)  # named groups become plain ones
+    # Cut the pattern before each opening bracket and after each blank, and try the longest remainder first.
     for cut in reversed(list(re.finditer(r"(?=\()|(?<= )", pattern))):
         with suppress(re.error):  # the cut lies within brackets
             if match := re.match(pattern[: cut.start()], line, re.ASCII):
