@@ -31,7 +31,11 @@ DAYS_MAX = 366
 
 
 class LogLedger:
-    """The counts of one service's clients or servers. It has no latencies."""
+    """Answers a report's queries from the sums of a log, as the collector's ledger would. It has no latencies.
+
+    ``parts`` has the name for each part number in ``sums``. ``source`` says whether the log stands for the service's
+    clients or its servers. ``kept_share`` is the share of failures from which the ledger would keep slots.
+    """
 
     def __init__(
         self,
@@ -53,14 +57,17 @@ class LogLedger:
         }
 
     async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
-        """Return the sums of the intervals that begin in ``[start, end)``."""
+        """Return the sums of the intervals that begin in ``[start, end)``.
+
+        ``kind`` selects how the ledger groups its counts; ``slots`` asks for the slots of intervals with failures.
+        ``parts`` can ask for one sum for each part (``summed``), or only for the rows with failures (``failing``).
+        """
         if kind != "slots" and kind not in self._keys:
             return Totals.empty(kind)
         sums = self._sums.between(start, end)
         if kind == "slots":
-            return slot_totals(
-                self._sums.slots_of(sums.start[sums.failed > 0]), self._series, kept_share=self._kept_share
-            )
+            failing_starts = sums.start[sums.failed > 0]
+            return slot_totals(self._sums.slots_of(failing_starts), self._series, kept_share=self._kept_share)
         if not len(sums.start):
             return Totals.empty(kind)
         if parts == "summed":
@@ -71,8 +78,11 @@ class LogLedger:
         keys = tuple(self._keys[kind][number] for number in np.flatnonzero(has_requests))
         # A log has only two outcomes. The others are added last, so that their zeros need not be sorted and summed.
         counts = np.array([sums.good, sums.failed])
-        totals = Totals(kind, keys, key_of_parts[sums.part], sums.start, np.ones_like(sums.start), counts)
-        return _with_all_outcomes(merge_totals([totals.take(sums.failed > 0) if parts == "failing" else totals]))
+        versions = np.ones_like(sums.start)  # every interval counts as sealed
+        totals = Totals(kind, keys, key=key_of_parts[sums.part], start=sums.start, version=versions, counts=counts)
+        if parts == "failing":
+            totals = totals.take(sums.failed > 0)
+        return _with_all_outcomes(merge_totals([totals]))
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:  # noqa: ARG002 -- a ledger's interface
         """Return nothing, since there are no probes."""
@@ -111,12 +121,13 @@ def covered_period(sums: IntervalSums, zone: str) -> Period:
 
 
 def computed_as_of(period: Period, sums: IntervalSums, now: float) -> float:
-    """Return the time as of which a period is computed.
-
-    Nothing in a log expires, as the alarm engine's records do. And the weeks since its last line are no silence, which
-    would end a run of failures.
-    """
-    return min(now, period.end + REACH_SECONDS, max(period.end, sums.last_at) + DAY_SECONDS)
+    """Return the time that the computation of a period is to take as the present. For an old log, it is in the past."""
+    # The computation drops records that are too old, but a log never expires. So stay as close to the period as
+    # possible: no count after this time can change its figures.
+    figures_final_at = period.end + REACH_SECONDS
+    # The weeks since the log's last line would be taken for a silence, which ends a run of failures.
+    day_after_log_and_period = max(period.end, sums.last_at) + DAY_SECONDS
+    return min(now, figures_final_at, day_after_log_and_period)
 
 
 async def build_report(
@@ -128,7 +139,7 @@ async def build_report(
     *,
     given: Sequence[GivenTime] = (),
 ) -> Report:
-    """Compute the report of the configuration's only service."""
+    """Compute the report of the configuration's only service. ``given`` has the times of --downtime and --idle."""
     (service,) = config.inventory.services
     (failure_rule,) = config.inventory.services[service].failure_rules.values()
     record = record_of(service, sums, given)

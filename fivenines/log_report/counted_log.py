@@ -1,4 +1,4 @@
-"""Define what a log is judged from under contracts, and the result for each customer (pure)."""
+"""The input and the result of judging a log by contracts: the counted log, and each customer's statement (pure)."""
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
@@ -15,7 +15,10 @@ from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.part import Part, ServiceOrPart
 
 WHOLE_LOG = "all"
-"""A log without tenants is judged as this one part, because only a part's proof has the counts of requests."""
+"""The name of the single part as which a log without tenants is judged.
+
+A statement lists the counts of requests that prove its result only for a part, and not for a whole service.
+"""
 
 
 class Statement(NamedTuple):
@@ -33,10 +36,12 @@ class CountedLog:
     parts: Sequence[str]
     sums: IntervalSums
     failure_rule: str
+    """The text that tells a report's reader which requests counted as failed."""
     unreadable_lines: int
     watched: Sequence[Span]
     """The time that the log itself has watched."""
     given: Sequence[GivenTime]
+    """The times that the operator has given with ``--downtime`` and ``--idle``."""
     real_parts: Collection[int]
     """The numbers of the parts with a success or a failure. A host that only got 4xx responses is a scanner's."""
 

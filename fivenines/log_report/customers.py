@@ -29,12 +29,17 @@ def service_with(parts: Collection[str], customers: Sequence[Customer]) -> str |
 def contracts_of_customers(
     log: CountedLog, settings: CfaConfig, chosen: Period | None, zone: str, now: float
 ) -> Iterator[ContractPeriod]:
-    """Yield the contracts, limited to the lines that the log has requests for. ``zone`` is for those without their own."""
+    """Yield each customer's contract, limited to the services and parts for which the log has requests.
+
+    ``chosen`` is the period that the user asked for; without one, each contract gets the default period of its unit.
+    ``zone`` is the time zone of the contracts that name none.
+    """
     usual_period = cache(partial(default_period, log))
     lines_in = cache(log.lines_in)
     sources = settings.inventory.services[log.service].uptime_from
     for customer in settings.customers:
         sla = customer.sla
+        # A contract that names no sources is judged by those to which the service's uptime is limited.
         if sla.counting.uptime_from is None and set(sources) != set(ALL_SOURCES):
             sla = replace(sla, counting=replace(sla.counting, uptime_from=tuple(sources)))
         own_zone = sla.time_zone or zone

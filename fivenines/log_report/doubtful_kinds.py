@@ -10,7 +10,12 @@ from fivenines_core.model.routes import matcher_for
 
 
 class DoubtfulKind(NamedTuple):
-    """``requests`` describes them, and ``reason`` why they are doubtful. Excluding the ``matcher`` has a ``risk``."""
+    """A group of failed requests that may be no outage, with the phrases for a note about it.
+
+    ``requests`` names the group, and ``reason`` says why its failures are doubtful. ``matcher`` is the value of
+    ``--excluded`` that leaves it out, and ``risk`` says what that could hide. With fewer failures than
+    ``least_failures``, the group gets no note.
+    """
 
     requests: str
     reason: str
@@ -32,7 +37,7 @@ FELL_IDLE = DoubtfulKind(
     "a response that stalls halfway then counts neither way",
 )
 LEAST_FAILURES_OF_A_ROUTE = 10
-"""A few failures are at one route by chance."""
+"""Fewer failures than this may share a route by chance."""
 
 
 def without_a_tenant(log: LoggedRequests) -> DoubtfulKind:

@@ -3,10 +3,12 @@
 A *kind* is a group of requests whose failures may be no outage: those whose caller gave up, those that fell idle, those
 without a tenant, or those for one route. A request may be of several kinds. A kind that also has most of the successes
 is simply the service's traffic, as the one route of a GraphQL API is.
+
+The tally counts every failure by kind, and a sample of the successes. Parts and kinds are known by their numbers.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from math import inf
 from typing import NamedTuple
 
@@ -26,11 +28,11 @@ from fivenines_core.model.spans import Span
 from fivenines_core.wire.traffic import OTHER
 
 QUARTER_SECONDS = 900
-"""In every time zone, a period begins at a full quarter of an hour."""
+"""Failures are counted by quarters of an hour, because in every time zone a period begins at a full quarter."""
 ROUTES_MAX = 50_000
 FIRST_SUCCESSES = 20_000
 SUCCESSES_OF_A_BLOCK = 50
-"""After the first successes, so many of each block are enough to show which kinds are usual."""
+"""Once ``FIRST_SUCCESSES`` have been counted, at most this many of each block are. That shows which kinds are usual."""
 WHOLE_SERVICE = -1
 """It stands in place of a part's number."""
 _ALL, _GAVE_UP, _FELL_IDLE, _NO_TENANT, _FIRST_ROUTE = range(5)
@@ -51,7 +53,7 @@ class Majority(NamedTuple):
 
 
 class KindTally:
-    """The failures of a log, and a sample of its successes, by kind. ``parts`` are the judge's numbers for them."""
+    """The failures of a log, and a sample of its successes, by kind. ``parts`` maps each part's name to its number."""
 
     def __init__(self, log: LoggedRequests, parts: Mapping[str, int]) -> None:
         self._log = log
@@ -60,6 +62,7 @@ class KindTally:
         self._failures: list[_Ints] = [np.zeros((0, 4), np.int64)]
         """Tables with four columns: the start of a quarter of an hour, the part, the kind and the failures."""
         self._successes = Counter[tuple[int, int]]()
+        """The sampled successes, by part (or ``WHOLE_SERVICE``) and kind."""
 
     def add(self, lines: ParsedLines, requests: Requests) -> None:
         """Add some lines. Those that have failed, and a sample of the others, must have their path."""
@@ -80,17 +83,21 @@ class KindTally:
             by_part[part][kind] += failures
             by_part[WHOLE_SERVICE][kind] += failures
         routes = list(self._route_numbers)
-        found = {part: next(self._majorities_of(part, by_kind, routes), None) for part, by_kind in by_part.items()}
+        found = {part: self._majority_of(part, by_kind, routes) for part, by_kind in by_part.items()}
         return {part: majority for part, majority in found.items() if majority}
 
-    def _majorities_of(self, part: int, by_kind: Counter[int], routes: list[str]) -> Iterator[Majority]:
-        others = {_GAVE_UP: GAVE_UP, _FELL_IDLE: FELL_IDLE, _NO_TENANT: without_a_tenant(self._log)}
-        for number, failures in sorted(by_kind.items()):
-            is_usual = 2 * self._successes[part, number] > self._successes[part, _ALL]
-            if number != _ALL and 2 * failures > by_kind[_ALL] and not is_usual:
-                kind = others.get(number) or at_route(routes[number - _FIRST_ROUTE])
+    def _majority_of(self, part: int, failures_by_kind: Counter[int], routes: list[str]) -> Majority | None:
+        """Return the first kind that has most of a part's failures, but not most of its successes."""
+        fixed_kinds = {_GAVE_UP: GAVE_UP, _FELL_IDLE: FELL_IDLE, _NO_TENANT: without_a_tenant(self._log)}
+        all_failures = failures_by_kind[_ALL]
+        for number, failures in sorted(failures_by_kind.items()):
+            has_most_failures = 2 * failures > all_failures
+            has_most_successes = 2 * self._successes[part, number] > self._successes[part, _ALL]
+            if number != _ALL and has_most_failures and not has_most_successes:
+                kind = fixed_kinds.get(number) or at_route(routes[number - _FIRST_ROUTE])
                 if kind and failures >= kind.least_failures:
-                    yield Majority(kind, failures, by_kind[_ALL])
+                    return Majority(kind, failures, all_failures)
+        return None
 
     def _add_failures(self, lines: ParsedLines, requests: Requests) -> None:
         quarters = (requests.ended_at // QUARTER_SECONDS * QUARTER_SECONDS).astype(np.int64)
@@ -105,8 +112,8 @@ class KindTally:
 
     def _sample_of_successes(self, lines: ParsedLines, requests: Requests) -> NDArray[np.bool_]:
         # In a large log, most successes are read without their path.
-        is_whole = lines.columns[PATH].converted(bool) if lines.has(PATH) else np.ones(len(lines), np.bool_)
-        indexes = np.flatnonzero(is_whole & (requests.verdict == Verdict.GOOD))
+        is_fully_read = lines.columns[PATH].converted(bool) if lines.has(PATH) else np.ones(len(lines), np.bool_)
+        indexes = np.flatnonzero(is_fully_read & (requests.verdict == Verdict.GOOD))
         if self._successes[WHOLE_SERVICE, _ALL] >= FIRST_SUCCESSES:
             step = 1 + len(indexes) // SUCCESSES_OF_A_BLOCK
             indexes = indexes[::step]
@@ -115,9 +122,15 @@ class KindTally:
         return is_sampled
 
     def _kinds_of(self, lines: ParsedLines, requests: Requests) -> tuple[_Ints, _Ints]:
-        """Return two arrays that pair the indexes of requests with their kinds. A request has one entry per kind."""
+        """Return two arrays that pair the indexes of requests with their kinds. A request has one entry per kind.
+
+        For two requests without a route, of which the second gave up, they are ``[0, 1, 1]`` and
+        ``[_ALL, _ALL, _GAVE_UP]``.
+        """
         paths = lines.columns[PATH]
-        routes = np.array(list(map(self._number_of_route, routes_of(paths.values))))[paths.indexes]
+        # A column holds its distinct values, and for each line the index of its value.
+        routes_of_distinct_paths = np.array(list(map(self._number_of_route, routes_of(paths.values))))
+        routes = routes_of_distinct_paths[paths.indexes]
         marks = {
             _ALL: np.ones(len(lines), np.bool_),
             _GAVE_UP: have_verdict(requests.verdict, (Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED)),
@@ -125,15 +138,17 @@ class KindTally:
             _NO_TENANT: self._without_tenant(lines, requests),
         }
         indexes = [np.flatnonzero(is_marked) for is_marked in marks.values()]
-        kinds = [np.full(len(own), kind) for kind, own in zip(marks, indexes, strict=True)]
-        # A route that the proxy has lost had been served, so its callers are no robots.
+        kinds = [np.full(len(of_kind), kind) for kind, of_kind in zip(marks, indexes, strict=True)]
+        # LOST_ROUTE means that a proxy no longer finds what it has recently served. That is an outage and no robot's
+        # doing, so such a failure does not make its route doubtful.
         with_route = np.flatnonzero((routes != _NO_ROUTE) & (requests.verdict != Verdict.LOST_ROUTE))
         return np.concatenate([*indexes, with_route]), np.concatenate([*kinds, routes[with_route]])
 
     def _without_tenant(self, lines: ParsedLines, requests: Requests) -> NDArray[np.bool_]:
         if self._log.part:
             return np.isin(requests.part, [self._parts[OTHER]] if OTHER in self._parts else [])
-        # A line that has a host field with a bare address differs from one of a log without hosts.
+        # The log is not divided into parts. Mark the lines whose host names nobody, such as a bare IP address, which
+        # has an empty label. An empty host is not marked, because the log may have no hosts at all.
         return lines.columns[HOST].converted(lambda host: bool(host) and not as_label(HOST, host))
 
     def _number_of_route(self, route: str) -> int:

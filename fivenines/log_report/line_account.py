@@ -61,7 +61,7 @@ def _with_reasons(counts: dict[str, int]) -> str:
 
 
 def remarks(reading: LogReading, period: Period, zone: str, now: float) -> Iterator[str]:
-    """Yield which lines were taken, and how. ``zone`` is that of times without an offset."""
+    """Yield notes on files and requests that were left out, and on the time ``zone`` of times without an offset."""
     for copy, original in reading.files.copies.items():
         yield f"{copy} is not counted, because its lines are in {original} too."
     if reading.judge.has_local_times:

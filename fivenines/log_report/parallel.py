@@ -21,9 +21,12 @@ from fivenines.log_report.possible_failures import PossibleFailures
 from fivenines.log_report.route_tally import ROUTE_FIELDS
 
 ALONE_CHARACTERS = 16_000_000
-"""A smaller log is parsed before further processes would have started."""
+"""This process parses the first characters alone. A log of this size is done before others could have started."""
 FULLY_READ_CHARACTERS = 4_000_000
-"""So much is read with the address of every line, because a sample of a small log would have too few."""
+"""In these first characters, every line is read with its path and its caller's address.
+
+After that, only possible failures and a sample of the other lines are. In a small log, that sample would be too small.
+"""
 PROCESSES_MAX = 6
 """The one process that reads and judges the lines cannot keep up with more."""
 WAITING_BLOCKS_EACH = 4
@@ -35,9 +38,10 @@ Place = TypeVar("Place")
 def parse_in_order(
     blocks: Iterable[tuple[Place, Block]], fields: tuple[str, ...], setting: FormatSetting, failures: PossibleFailures
 ) -> Iterator[tuple[Place, Block, ParsedBlock]]:
-    """Yield each block with its result. Its place in the files is only passed on.
+    """Parse the blocks in the format ``setting``, and yield each with its result.
 
-    The first lines, and all possible ``failures``, have the ``ROUTE_FIELDS`` too.
+    A block's place, such as its file, is passed on unchanged. The ``fields`` are read from every line. The
+    ``ROUTE_FIELDS`` are also read from the log's first lines, and from those that ``failures`` marks.
     """
     processes = min(PROCESSES_MAX, _cores())
     encoded_setting = msgspec.json.encode(setting)  # a mapping cannot be the key of a cache
@@ -51,7 +55,7 @@ def parse_in_order(
         if characters > ALONE_CHARACTERS and processes > 1:
             break
     else:
-        return
+        return  # this process has parsed the whole log
 
     waiting: deque[tuple[Place, Block, Future[ParsedBlock]]] = deque()
     with ProcessPoolExecutor(processes, multiprocessing.get_context("spawn"), _prepare_process) as pool:
@@ -90,7 +94,10 @@ def _prepare_process() -> None:
 
 
 def _keep_freed_memory() -> None:
-    """Stop glibc from returning each block's memory to the kernel. It keeps twice the largest piece that was freed."""
+    """Stop glibc from returning each block's memory to the kernel, only to ask for it again for the next block.
+
+    glibc keeps up to twice the size of the largest piece that was ever freed. So allocate a large one, and drop it.
+    """
     bytes(_KEPT_BYTES // 2)
 
 

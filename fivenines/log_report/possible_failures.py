@@ -24,12 +24,13 @@ class PossibleFailures(NamedTuple):
 
     def among(self, lines: ParsedLines) -> NDArray[np.bool_]:
         """Mark every line that :class:`~collector.logs.judging.Judge` may count as failed, and a few others."""
+        # Each distinct combination of these fields is judged once. ``indexes`` has each line's combination.
         combinations, indexes = lines.combinations((STATUS, FLAGS, METHOD))
         statuses = [common_status(*values) for values in combinations]
         bad = self._bad_statuses()
         may_fail = [verdict_of(status) in FAILURES or match_any(bad, {STATUS: status}) for status in statuses]
         is_marked: NDArray[np.bool_] = np.array(may_fail)[indexes]
-        if lines.conventions.routing:
+        if lines.conventions.routing:  # a proxy that drops the routes of a dead service answers its requests with 404
             is_marked |= np.array([status == "404" for status in statuses])[indexes]
         is_marked |= lines.seconds >= (self.fails_after_seconds or inf)
         is_marked[::SAMPLED_EVERY] = True

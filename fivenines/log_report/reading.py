@@ -40,7 +40,12 @@ AHEAD_SECONDS = 86_400
 
 
 class LogReading(WholeLog):
-    """The lines of some ``files``. Their times without an offset are in ``zone``. A ``period`` limits only ``routes``."""
+    """Reads log ``files`` once, and holds all that a report needs from them.
+
+    The base class keeps the ``tally`` of the lines' verdicts and the ``sums`` of the requests. This class adds the
+    failures by route (``routes``) and by doubtful kind (``kinds``). ``log`` has the settings by which the lines count.
+    ``zone`` is the time zone of times without an offset. ``period`` limits ``routes``, and nothing else.
+    """
 
     def __init__(self, log: LoggedRequests, zone: tzinfo, files: FoundFiles, period: Period | None = None) -> None:
         super().__init__(Judge(log))
@@ -51,12 +56,16 @@ class LogReading(WholeLog):
         self.routes = RouteTally(log, period)
         self.kinds = KindTally(log, self.judge.parts)
         self.real_parts: set[int] = set()
-        """The parts with a failure, or a success that is no 4xx. With ``good``, a scanner's 404 may be a success."""
+        """The numbers of the parts that have a failure, or a success that is no 4xx.
+
+        Any other part may be only a name that a scanner has tried, even if the setting ``good`` counts its 404s.
+        """
         self.samples: deque[Block] = deque(maxlen=SAMPLES)
         """The beginnings of the latest blocks of lines. A pipe could not be read again for a sample."""
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
         self.compose_services: set[str] = set()
+        """The names with which ``docker compose logs`` has prefixed requests."""
         self.unnamed_seconds = 0.0
         """The time at the start that is left out, because none of its requests has a part."""
 
@@ -65,8 +74,8 @@ class LogReading(WholeLog):
         failures = PossibleFailures(self._log.bad, self._log.fails_after_seconds)
         results = parse_in_order(self._blocks(show_progress), self.judge.fields, self._log.format, failures)
         try:
-            for path, own in groupby(results, key=lambda result: result[0]):
-                self._judge_file(path, own, ValidTimes(now, ahead_seconds=AHEAD_SECONDS))
+            for path, results_of_file in groupby(results, key=lambda result: result[0]):
+                self._judge_file(path, results_of_file, ValidTimes(now, ahead_seconds=AHEAD_SECONDS))
         except BrokenProcessPool as error:
             raise LogFileError(
                 "a process that was reading the logs has died, perhaps for lack of memory; try again, or use a single "
@@ -83,8 +92,9 @@ class LogReading(WholeLog):
         self.kinds.add(lines, requests)
         is_4xx = requests.status // 100 == 4
         is_success = (requests.verdict == Verdict.GOOD) & ~is_4xx
-        real_requests = np.bincount(requests.part[is_success | have_verdict(requests.verdict, FAILURES)])
-        self.real_parts.update(np.flatnonzero(real_requests).tolist())
+        is_real = is_success | have_verdict(requests.verdict, FAILURES)
+        real_requests_by_part = np.bincount(requests.part[is_real])
+        self.real_parts.update(np.flatnonzero(real_requests_by_part).tolist())
 
     def _blocks(self, show_progress: Callable[[float], None]) -> Iterator[tuple[Path, Block]]:
         sizes = {path: path.stat().st_size for path in self.files.paths}
@@ -106,7 +116,8 @@ class LogReading(WholeLog):
         tally = Tally()
         excerpt = Excerpt(str(path), valid, self._zone)
         for _, block, parsed in results:
-            if beginning := block.text[: block.text.rfind("\n", 0, SAMPLE_CHARACTERS) + 1]:
+            end_of_whole_lines = block.text.rfind("\n", 0, SAMPLE_CHARACTERS) + 1
+            if beginning := block.text[:end_of_whole_lines]:
                 self.samples.append(block._replace(text=beginning))
             self.compose_services |= parsed.services - {""}
             judged = reader.judge(parsed, valid)

@@ -24,7 +24,8 @@ class GivenTime(NamedTuple):
 def record_of(service: str, sums: IntervalSums, given: Iterable[GivenTime] = ()) -> UptimeRecord:
     """Return what an alarm engine would have recorded, had it followed the log."""
     with_lines = sums.with_lines()
-    until = {service: with_lines[-1][1]}
+    _, end_of_log = with_lines[-1]
+    until = {service: end_of_log}
     return UptimeRecord(
         watched=WatchedTime(traffic={service: with_lines}, logged_until=until, followed_until=until),
         recorded_times=[_as_recorded(each, service) for each in given],
@@ -47,7 +48,8 @@ def _as_recorded(given: GivenTime, service: str) -> RecordedTime:
 
 def watched_time(sums: IntervalSums) -> list[Span]:
     """Return the time that a log has watched."""
-    return traffic_times(record_of("", sums).watched, [""], intervals_with_counts=[]).watched
+    service = ""  # the result does not depend on the name
+    return traffic_times(record_of(service, sums).watched, [service], intervals_with_counts=[]).watched
 
 
 def given_downtime(given: Iterable[GivenTime], period: Span, names: Sequence[ServiceOrPart] = ()) -> list[Span]:

@@ -1,4 +1,8 @@
-"""Say which missed verdicts and credits rest on one doubtful kind of failed request (pure)."""
+"""Say which missed verdicts and credits rest on one doubtful kind of failed request (pure).
+
+For example, if most of a tenant's failures are callers that gave up waiting, the operator should know that before
+paying a credit. The note names the kind, and the ``--excluded`` matcher that would leave it out.
+"""
 
 import shlex
 from collections import defaultdict
@@ -22,15 +26,20 @@ THE_SERVICE = "the service"
 def what_results_rest_on(
     reports: Sequence[Report], tally: KindTally, log: CountedLog, known_robot: str | None
 ) -> Iterator[str]:
-    """Yield a note for each kind, the largest first. ``known_robot`` is the matcher of one that is pointed out anyway."""
+    """Yield a note for each kind on which a result rests, beginning with the kind that has the most failures.
+
+    If the report already points out a suspected robot, ``known_robot`` is the matcher of its route. That route gets no
+    second note.
+    """
     majorities_in = cache(tally.majorities)
-    numbers = {name: number for number, name in enumerate(log.parts) if name != OTHER} | {THE_SERVICE: WHOLE_SERVICE}
+    part_numbers = {name: number for number, name in enumerate(log.parts) if name != OTHER}
+    part_numbers[THE_SERVICE] = WHOLE_SERVICE
     by_kind: defaultdict[DoubtfulKind, dict[str, Majority]] = defaultdict(dict)
     for report in reports:
         for name in _missed_in(report, log):
-            if name not in numbers:
+            if name not in part_numbers:
                 continue
-            majority = majorities_in((report.span.start, report.span.end)).get(numbers[name])
+            majority = majorities_in((report.span.start, report.span.end)).get(part_numbers[name])
             if majority and majority.kind.matcher != known_robot:
                 by_kind[majority.kind][name] = majority
     ranked = sorted(by_kind.items(), key=lambda item: -max(each.failures for each in item[1].values()))

@@ -19,13 +19,19 @@ ROUTE_FIELDS = (PATH, CLIENT)
 LISTED_ROUTES = 5
 ROUTES_MAX = 1_000
 ADDRESSES_EACH_MAX = 200
-"""Beyond either limit, only half as many are kept: those with most failures."""
+"""The limits on the routes, and on the failing addresses of each. At a limit, the half with most failures is kept."""
 ADDRESSES_MAX = 10_000
+"""The callers of the whole log are counted only until there are this many."""
 
 
 @dataclass(slots=True)
 class _RouteCounts:
-    """One route's failures. ``by_address`` has hashes as its keys, because a stranger may choose their length."""
+    """One route's failures.
+
+    ``by_address`` is keyed by a hash of the caller's address, because a stranger can make that text very long.
+    ``most_addresses`` is the largest size that it has had. ``may_have_been_dropped`` means that routes had been dropped
+    to save memory before this one was added, so that earlier failures of it may be missing.
+    """
 
     may_have_been_dropped: bool
     failures: int = 0
@@ -60,6 +66,7 @@ class RouteTally:
         self._routes: dict[str, _RouteCounts] = {}
         self._has_dropped_routes = False
         self._addresses: set[int] = set()
+        """The hashes of the addresses of all callers, whether or not they failed."""
 
     def add(self, lines: ParsedLines, requests: Requests) -> None:
         """Add some lines. At least those that have failed must have the ``ROUTE_FIELDS``, if the log does."""
@@ -88,6 +95,7 @@ class RouteTally:
     def _add_failures(self, paths: Column, clients: Column) -> None:
         self._failures += len(paths.indexes)
         routes = [shorten(route, VALUE_LENGTH_MAX) for route in routes_of(paths.values)]
+        # A column holds its distinct values, and for each line the index of its value.
         pairs = Counter(zip(paths.indexes.tolist(), clients.indexes.tolist(), strict=True))
         for (path_index, client_index), failures in pairs.items():
             route = routes[path_index]
@@ -105,6 +113,7 @@ class RouteTally:
         return [(route, self._routes[route]) for route in routes[:count]]
 
     def _robot_at(self, route: str, counts: _RouteCounts) -> SuspectedRobot | None:
+        """Suspect a robot if a few callers of this route have nearly all failures, and the route can be excluded."""
         failing_addresses = few_addresses(counts.by_address.values(), self._failures, len(self._addresses))
         matcher = matcher_for(route)
         if failing_addresses is None or matcher is None:

@@ -40,7 +40,9 @@ def _values(setting: str | tuple[str, ...] | None) -> Sequence[str]:
 def _all_but(total: Matching | None) -> list[str]:
     """Return the conditions for the lines of other services, because the command has no option for ``total``.
 
-    A line is another's if it fails one matcher of each alternative.
+    ``total`` selects a line that meets all matchers of any one alternative. So a line belongs to another service if it
+    fails at least one matcher of every alternative. For the alternatives "A and B" and "C", the conditions are
+    "not A and not C" and "not B and not C".
     """
     if not total:
         return []

@@ -19,6 +19,7 @@ from fivenines_core.model.kept_slots import kept_share
 from fivenines_core.wire.traffic import TrafficSource
 
 _SECTIONS: dict[TrafficSource, str] = {"clients": "clients", "servers": "counters"}
+"""The section of a service's settings that configures each source."""
 
 
 async def statements_of(
@@ -38,7 +39,10 @@ async def statements_of(
 
 
 def _with_notes(report: Report, log: CountedLog) -> Report:
-    """No note may tell a customer of the downtime that was given for another tenant."""
+    """Add notes on where a statement's figures come from, and on what the log does not show.
+
+    They go only by the statement's own lines, so that no customer learns of downtime that was given for another.
+    """
     has_given_downtime = bool(log.downtime_in(report.span, report.covered))
     uncovered = uncovered_time(log, report.span, report.covered)
     source = origin(has_given_downtime=has_given_downtime)
@@ -56,7 +60,11 @@ def _source_and_period(contract: ContractPeriod) -> tuple[TrafficSource, Period]
 
 
 def _config_of(log: CountedLog, source: TrafficSource, settings: CfaConfig) -> CfaConfig:
-    """Return a configuration in which the log is the only source. Its lines are counted, so any ``part`` will do."""
+    """Return a configuration with one service, whose only source is a log that is divided into parts.
+
+    The lines have already been counted, so the values of ``log`` and ``part`` are only placeholders. The text that says
+    which requests fail is replaced with the rule by which they were counted.
+    """
     service = log.service
     written = {"title": settings.inventory.title_of(service), _SECTIONS[source]: {"log": "pushed", "part": "tenant"}}
     config = parse(json.dumps({"services": {service: written}}, ensure_ascii=False), "")

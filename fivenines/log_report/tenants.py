@@ -17,7 +17,10 @@ from fivenines_core.wire.traffic import OTHER
 
 
 def contracts_of_tenants(log: CountedLog, sla: Sla, period: Period) -> Iterator[ContractPeriod]:
-    """Yield a contract for each real part with requests. Those without a tenant have figures, but nobody to get a credit."""
+    """Yield a contract for each part that has requests in the period, unless only a scanner has called it.
+
+    The part ``other`` holds the requests without a tenant. It gets figures, but no credit, since nobody is owed one.
+    """
     is_whole_unit = is_as_long_as(period, sla.every)
     real_parts = {log.parts[number] for number in log.real_parts}
     for part in filter(real_parts.__contains__, log.parts_in(period)):
@@ -26,7 +29,11 @@ def contracts_of_tenants(log: CountedLog, sla: Sla, period: Period) -> Iterator[
 
 
 def report_of_tenants(log: CountedLog, sla: Sla, label: str, statements: Sequence[Statement]) -> Report:
-    """Return a report that has the lines of all statements, and no other figure."""
+    """Return a report that has the lines of all statements, the worst first, and no other figure.
+
+    The statements share their contract and period, so the first serves as a template. ``label`` is the name of the
+    field by which the log is divided into parts.
+    """
     ranked = sorted(statements, key=lambda each: (each.row.name == OTHER, worst_first(each.row)))
     reports = [each.report for each in ranked]
     lines = tuple(line for each in reports for line in each.uptime)
@@ -54,7 +61,8 @@ def _method(log: CountedLog, sla: Sla, report: Report, any_statement: Statement)
     """Yield a statement's notes on the method, with the first one changed so that it holds for all tenants."""
     period = report.span
     has_given_downtime = bool(log.downtime_in(period, report.covered))
-    # The longest silence is never a gap, recorded downtime or unwatched time, so without one there may still be those.
+    # NO_SILENCE claims that every interval has requests. It is not enough that ``longest_silence`` is None, because
+    # that field does not cover gaps, recorded downtime or unwatched time.
     has_other_silences = has_given_downtime or _has_gaps(report) or any(wording.long_silences(log.watched, period))
     if sla.counting.interval and not any_statement.row.longest_silence and not has_other_silences:
         yield wording.NO_SILENCE
@@ -67,6 +75,7 @@ def _has_gaps(report: Report) -> bool:
 
 
 def _as_part(line: ServiceUptime, label: str) -> ReportedPart:
+    """Convert a statement's line, such as that of ``api/acme``, to the part ``acme`` of the service ``api``."""
     shared = {field.name: getattr(line, field.name) for field in fields(ReportedPart) if hasattr(line, field.name)}
     part = ReportedPart(**shared, label=label, part=line.about.name)
     return replace(part, service=line.about.service)

@@ -28,6 +28,7 @@ UNDERSTATED_FAILURES = 10
 and their share exceeds both ``UNDERSTATED_SHARE`` and ``UNDERSTATED_FACTOR`` times its share of downtime.
 """
 NOTABLE_SHARE = 0.01
+"""A note says where the logs begin and end if more than this share of the period lies outside them."""
 UNNAMED_SERVICE = "service"
 SETTINGS_IGNORED = (
     "A configured service counts its log by other rules, which do not apply here. "
@@ -119,7 +120,11 @@ def long_silences(watched: Sequence[Span], period: Period) -> Iterator[str]:
 
 
 def downtime_and_divisor(report: Report) -> str:
-    """Return the times from which the uptime follows, such as ``down 3 min in 12 d of watched time``."""
+    """Return the downtime and the time that it is divided by, such as ``down 3 min in 12 d of watched time``.
+
+    Under a contract, the downtime is that of the worst line. A contract that counts in intervals divides by all the
+    time that it covers, and not by the watched time.
+    """
     watched = duration(max(line.watched_seconds for line in report.uptime))
     if report.contract is None:
         down = f"down {duration(report.uptime[0].downtime_seconds or 0.0)} in {watched} of watched time"
@@ -131,7 +136,7 @@ def downtime_and_divisor(report: Report) -> str:
 
 
 def _beside_the_verdict(report: Report) -> Iterator[str]:
-    """Yield what would otherwise make the service's verdict look wrong."""
+    """Yield remarks on a verdict that may surprise: it is met despite a low uptime, or tenants have missed theirs."""
     line = report.uptime[0]
     if line.uptime_verdict == "met" and (line.uptime or 0.0) < line.objective:
         yield f"that meets the objective, which allows {duration(line.downtime_allowed_seconds or 0.0)} in the whole period"
@@ -155,12 +160,12 @@ def no_credit(sla: Sla, period: Period) -> str:
 
 
 def worst_tenants(report: Report) -> list[tuple[str, ...]]:
-    """Return a table of the first tenants in a report under a contract."""
+    """Return a table of the worst tenants in a report under a contract, which lists them first."""
     return [(f"Worst of {len(report.parts):,}", *_CONTRACT_COLUMNS), *tenant_rows(report, WORST_PARTS)]
 
 
 def worst_customers(statements: Sequence[Statement]) -> list[tuple[str, ...]]:
-    """Return a table of the lines in the first statements."""
+    """Return a table of the worst customers' lines. The ``statements`` must be sorted with the worst first."""
     rows: list[tuple[str, ...]] = [(f"Customers, worst of {len(statements):,}", "Period", "For", *_CONTRACT_COLUMNS)]
     for row, report in statements[:WORST_PARTS]:
         rows += [(row.name, row.period, *cells) for cells in tenant_rows(report, WORST_PARTS)]
