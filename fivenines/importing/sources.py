@@ -69,7 +69,10 @@ def _read_other(text: str, file: str, findings: Findings) -> list[Node]:
             findings.entries += entries
             return []
         kind = "YAML" if re.search(r"(?m)^[\w-]+:\s*\n[ -]", text) else "text without a list of URLs"
-    kind = (kind or "YAML") if text.strip() else "empty"
+    if not text.strip():
+        kind = "empty"
+    elif not kind:
+        kind = "YAML"  # as the file's extension says
     if kind not in ("JSON", "YAML"):
         raise ValueError(f"{file} is {kind}; save the URLs as a plain list or a CSV file")
     findings.notes.append(f"{file} is {kind}, but does not look like a file of a tool that the import knows")

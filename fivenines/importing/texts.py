@@ -14,6 +14,7 @@ MAX_SERVICE_CHARS = 44
 """The longest service name. It leaves room for the suffixes that name the service's checks and destinations."""
 ALL_STATUSES = range(100, 600)
 VARIABLE = re.compile(r"(?<!\$)\$\{([A-Za-z_]\w*)(?::-([^}]*))?\}")
+"""Matches ``${NAME}`` and ``${NAME:-default}``, but not the escaped ``$${NAME}``."""
 _GO_DURATION = re.compile(r"(?:(?:\d+\.?\d*|\.\d+)(?:ms|s|m|h))+")
 
 
@@ -41,7 +42,9 @@ def duration_text(seconds: float) -> str:
 
 def go_seconds(text: str) -> float | None:
     """Return the seconds of a duration in Go's syntax, which has no days, or None for any other text."""
-    return parse_duration(re.sub(r"(?<![\d])\.", "0.", text)) if _GO_DURATION.fullmatch(text) else None
+    if not _GO_DURATION.fullmatch(text):
+        return None
+    return parse_duration(re.sub(r"(?<![\d])\.", "0.", text))  # Go allows .5s for 0.5s
 
 
 def plain_number(number: float) -> float:
@@ -101,9 +104,12 @@ def has_variable(text: str) -> bool:
 
 def scalars(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
     """Yield ``(key, scalar)`` for each scalar in nested mappings and lists, with the nearest key above it."""
-    if isinstance(value, dict | list):
-        for name, child in value.items() if isinstance(value, dict) else ((key, item) for item in value):
+    if isinstance(value, dict):
+        for name, child in value.items():
             yield from scalars(child, name)
+    elif isinstance(value, list):
+        for child in value:
+            yield from scalars(child, key)
     else:
         yield key, value
 

@@ -56,12 +56,14 @@ def _with_variables(entry: Entry, site: Node) -> Node:
 
     def respell(match: re.Match[str]) -> str:
         name = match["secret"] or match["braced"] or match["bare"]
-        if name and not match["bare"]:
+        if not name:
+            return "$${"
+        if not match["bare"]:
             entry.changes.append(f"Upptime does not fill in {match[0]}; it is imported as meant")
         elif name in ("DYNAMIC_RANDOM_NUMBER", "DYNAMIC_ALPHANUMERIC_STRING"):
             entry.changes.append(f"${name} is always 1, not a random value")
             return "1"
-        return f"${{{name}}}" if name else "$${"
+        return "${" + name + "}"
 
     return map_texts(site, lambda text: _DOLLAR.sub(respell, text))
 
@@ -97,7 +99,7 @@ def _site(entry: Entry, site: Section) -> None:
         entry.notes.append("it is probed from your canaries, not from Globalping's locations")
     kind = site.text("check", "http")
     timeout = site.number("requestTimeout") or DEFAULT_TIMEOUT_SECONDS
-    host = bracketed(re.sub(r"^\w+://|[/?#].*", "", re.sub(r"^\w+://", "", url)))
+    host = _host_of(url)
     if kind == "ssl":
         entry.checks = [{"url": f"tls://{host}:{site.text('port', '443')}", "min_days": CERTIFICATE_DAYS}]
         entry.notes.append(CERTIFICATE_NOTE)
@@ -114,9 +116,16 @@ def _site(entry: Entry, site: Section) -> None:
         entry.checks[0]["ip"] = 6 if site.flag("ipv6") else 4
     if kind in ("ssl", "tcp-ping"):
         site.ignore("method", "expectedStatusCodes")
-    if 0 < (limit := site.number("maxResponseTime") / 1000) < timeout:
-        entry.settings["slow"] = duration_text(limit)
+    slow_seconds = site.number("maxResponseTime") / 1000
+    if 0 < slow_seconds < timeout:
+        entry.settings["slow"] = duration_text(slow_seconds)
     entry.settings |= {"within": duration_text(timeout), "page_after": duration_text(CONFIRMATION_SECONDS)}
+
+
+def _host_of(url: str) -> str:
+    """Return ``shop.example`` for ``https://shop.example/health``. The scheme may be missing, or written twice."""
+    without_scheme = re.sub(r"^(\w+://){1,2}", "", url)
+    return bracketed(re.sub(r"[/?#].*", "", without_scheme))
 
 
 def _headers(entry: Entry, site: Section) -> dict[str, str]:
@@ -142,7 +151,8 @@ def _http(entry: Entry, site: Section, url: str, *, hosted: bool) -> Settings:
     body = site.text("body")
     if body and "content-type" not in map(str.lower, headers):
         headers["Content-Type"] = "application/x-www-form-urlencoded"  # as curl does
-    if hosted and with_scheme(url) != url:
+    lacks_scheme = with_scheme(url) != url
+    if hosted and lacks_scheme:
         url = f"https://{url}"
     if not hosted:
         site.ignore("port")  # Upptime takes it from the URL
@@ -151,7 +161,8 @@ def _http(entry: Entry, site: Section, url: str, *, hosted: bool) -> Settings:
     if not all(status.isdecimal() for status in statuses):
         raise ValueError("expectedStatusCodes must be numbers")
     check["status"] = status_setting([int(status) for status in statuses] or DEFAULT_STATUSES)
-    check["follow"] = False if hosted else site.number("maxRedirects", 3) or False
+    max_redirects = 0 if hosted else site.number("maxRedirects", 3)
+    check["follow"] = max_redirects or False
     if check["follow"] and "post" in check:
         entry.notes.append("after a redirect with status 301, 302 or 303, it sends a GET; Upptime kept the POST")
     if "connectTimeout" in site:

@@ -12,10 +12,14 @@ from fivenines.importing.requests import address_label, database_check, http_req
 from fivenines.importing.texts import literal, service_name
 
 _URL_HEADINGS = (r"(\w+[ _-]?)?ur[li]s?(\W.*)?", r"(web ?)?(site|address|link|target|endpoint|host|hostname|domain)s?")
-"""Patterns for the heading of the column of URLs. A column that matches the first pattern is preferred."""
+"""Patterns for the heading of the column of URLs. A column that matches the first pattern is preferred.
+
+The first matches ``url``, ``monitor_uri`` or ``url (public)``, and the second ``website`` or ``hosts``.
+"""
 _NAME_HEADING = re.compile(r"(\w+[ _-])?name|title|service|site|monitor")
 _URL = re.compile(r"""(?i)\b[a-z][a-z0-9+]{1,15}://[^\s<>"“”]+""")
 _HOST = re.compile(r"(([\w-]+\.)+[^\W\d_][\w-]+|\d+(\.\d+){3}|localhost)(:\d+)?([/?]\S*)?")
+"""An address without a scheme, such as ``shop.example/health``, ``10.0.0.1:8080`` or ``localhost``."""
 # These characters are stripped from both ends of an address or a name.
 _DECORATION = " \t\"'“”\u2018\u2019`<>,;|"
 
@@ -41,7 +45,9 @@ def read_url_list(text: str, file: str) -> list[Entry]:
     table = max(tables, key=lambda lines: sum(len(cells) > 1 for cells in lines.values()))
     rows = list(_below_heading(table))
     if not rows:
-        if not file.lower().endswith((".csv", ".tsv")):  # a comma may be part of a URL
+        if not file.lower().endswith((".csv", ".tsv")):
+            # In plain text, a comma, semicolon or bar may be part of a URL, as in https://a.example/?ids=1,2.
+            # So it separates cells only before a blank, a quote mark or another URL.
             table = _cells(re.sub(r'[,;|](?= |"|\w+://)', "\t", text), "\t")
         rows = list(_without_heading(table))
         # If fewer than half of the rows have an address, this is some other text.
@@ -62,16 +68,16 @@ def _cells(text: str, delimiter: str) -> dict[int, list[str]]:
 def _below_heading(table: dict[int, list[str]]) -> Iterator[_Row]:
     """Yield the rows below the heading, or nothing without one. The heading must come before the first address."""
     headings: list[str] = []
-    column, has_seen_address = 0, False
+    url_column, has_seen_address = 0, False
     for line, cells in table.items():
         names = [" ".join(cell.lower().split()) for cell in cells]
         has_seen_address = has_seen_address or any(_URL.search(cell) or _HOST.fullmatch(cell) for cell in cells)
-        found = [index for form in _URL_HEADINGS for index, name in enumerate(names) if re.fullmatch(form, name)]
-        if found and not has_seen_address:
-            headings, column = names, found[0]
-        elif headings and names != headings:
+        url_columns = [index for form in _URL_HEADINGS for index, name in enumerate(names) if re.fullmatch(form, name)]
+        if url_columns and not has_seen_address:
+            headings, url_column = names, url_columns[0]
+        elif headings and names != headings:  # a repeated heading is no row
             pairs = list(zip_longest(headings, cells, fillvalue=""))
-            _, address = pairs.pop(column)
+            _, address = pairs.pop(url_column)
             others = {heading or "without a heading": cell for heading, cell in pairs if cell}
             name_heading = next(filter(_NAME_HEADING.fullmatch, others), None)
             name = others.pop(name_heading) if name_heading else ""
@@ -79,7 +85,10 @@ def _below_heading(table: dict[int, list[str]]) -> Iterator[_Row]:
 
 
 def _without_heading(table: dict[int, list[str]]) -> Iterator[_Row]:
-    """Yield every address. The first other text in its row is its name."""
+    """Yield every address. The first other text in its row is its name.
+
+    A row without an address is yielded with an empty one, so that it can be counted and reported.
+    """
     for line, cells in table.items():
         plain = [re.sub(r"\[(.*?)\]\((\S+)\)", r"\1 \2", cell) for cell in cells]  # a link in Markdown
         # Remove a list's bullet or number, and a trailing comment.
