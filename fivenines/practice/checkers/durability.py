@@ -5,7 +5,8 @@ each replica has fsynced. It compares that record with each write that a leader 
 recovers after a restart.
 
 A log entry is identified by its LSN (log sequence number) and its ballot (the Paxos leadership term in which it was
-proposed). A group is the set of replicas of one partition.
+proposed). A group is the set of replicas of one partition. A parameter ``group`` is one node's replica in such a group:
+``group.name`` names the group, and ``group.node`` the node.
 """
 
 from collections.abc import Callable
@@ -73,6 +74,7 @@ class DurabilityChecker:
     def __init__(self, verdict: RunVerdict, now: Callable[[], float], zone_of: dict[str, str]) -> None:
         self._verdict, self._now, self._zone_of = verdict, now, zone_of
         self._stored: dict[str, dict[str, _DurableState]] = {}
+        """The state of each replica, by group and then by node."""
         self._exempt: set[str] = set()
         self._lost_to_damage: dict[tuple[str, str], dict[int, Ballot]] = {}
         """Entries that a node had stored before its disk was damaged on purpose. They still count as one copy."""
@@ -136,7 +138,7 @@ class DurabilityChecker:
         for effect in effects:
             if isinstance(effect, Append):
                 stored.pending_appends.append(effect)
-            elif isinstance(effect, Accepted):
+            elif isinstance(effect, Accepted):  # the leader acknowledges a write
                 self._check_copies(group, effect.lsn, stored.ballot)
         # A leader may accept a write and resign in one step, so the write belongs to the ballot from before the step.
         stored.ballot = group.replica.ballot

@@ -80,11 +80,18 @@ def _to_step(operation: Operation, slots: tuple[str, ...]) -> SearchStep | None:
         # If the response shows a different value than the condition required, no state can ever match.
         needs = (*needs, (slot, operation.expected))
     returned_at = UNRETURNED if unknown else operation.returned_at
-    return SearchStep(operation.called_at, returned_at, needs, slot, operation.value, unknown, operation)
+    return SearchStep(
+        operation.called_at, returned_at, needs, slot=slot, value=operation.value, optional=unknown, of=operation
+    )
 
 
 def _resolve_unknown_writes(steps: list[SearchStep]) -> list[SearchStep]:
-    """Resolve writes of unknown outcome by whether their value was seen, and sort the steps by call time."""
+    """Resolve writes of unknown outcome by whether their value was seen, and sort the steps by call time.
+
+    If a step that certainly happened needs the value of such a put, then the put happened too, at the latest when that
+    step returned. It becomes a required step with that time of return.
+    """
+    # For each value, the earliest return of a step that certainly happened and needs it.
     seen_at: dict[str, float] = {}
     for step in steps:
         for _, value in step.needs:
@@ -161,7 +168,7 @@ def _apply_reads(steps: list[SearchStep], done: int, first: int, state: State) -
     """
     while True:
         candidates: list[int] = []
-        until = UNRETURNED
+        earliest_return = UNRETURNED  # among the candidates so far
         applied = False
         while first < len(steps) and done >> first & 1:
             first += 1
@@ -169,13 +176,13 @@ def _apply_reads(steps: list[SearchStep], done: int, first: int, state: State) -
             if done >> i & 1:
                 continue
             step = steps[i]
-            if step.called_at > until:  # a candidate returned before this step began, so it must come first
+            if step.called_at > earliest_return:  # a candidate returned before this step began, so it must come first
                 break
             if step.slot == NO_SLOT and step.fits(state):
                 done |= 1 << i
                 applied = True
                 break
             candidates.append(i)
-            until = min(until, step.returned_at)
+            earliest_return = min(earliest_return, step.returned_at)
         if not applied:
             return done, first, candidates

@@ -6,6 +6,8 @@ Within a group (the replicas of one partition), four things must hold:
 * Each replica applies the entries in order.
 * Each ballot (leadership term) has only one leader.
 * At most one leader holds a valid lease at any instant.
+
+A parameter ``group`` is one node's replica in a group: ``group.name`` names the group, and ``group.node`` the node.
 """
 
 from collections.abc import Callable
@@ -24,9 +26,11 @@ class AgreementChecker:
     def __init__(self, verdict: RunVerdict, now: Callable[[], float]) -> None:
         self._verdict, self._now = verdict, now
         self._chosen: dict[tuple[str, int], tuple[object, ...]] = {}
+        """The value that was first applied at each position, by group and LSN."""
         self._applied: dict[ReplicaId, int] = {}
         self._leader_by_ballot: dict[tuple[str, Ballot], str] = {}
         self._leaders: dict[str, dict[str, Watched]] = {}
+        """The replicas that believe that they lead, by group and then by node."""
         self.elections = 0
 
     def opened(self, group: Watched, recovered: Recovered | None) -> None:  # noqa: ARG002 (asks the replica itself)

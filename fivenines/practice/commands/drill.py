@@ -196,10 +196,11 @@ async def _run_all(config: Config, runs: list[tuple[Scenario, int]]) -> list[Dri
             typer.echo(f"{scenario.name}: {scenario.about}", err=True)
             started = time.monotonic()
             if scenario.expect.mitigated and (mode := environment.alarm_engine.mitigation()["mode"]) != "act":
-                rows.append(DrillRow(scenario.name, None, f"cfa.mitigation.mode is {mode}, not act", 0.0))
+                skipped_for = f"cfa.mitigation.mode is {mode}, not act"
+                rows.append(DrillRow(scenario.name, verdict=None, reason=skipped_for, took=0.0))
                 continue
             if scenario.expect.region_loss and not environment.others:
-                rows.append(DrillRow(scenario.name, None, NEEDS_REGIONS, 0.0))
+                rows.append(DrillRow(scenario.name, verdict=None, reason=NEEDS_REGIONS, took=0.0))
                 continue
             try:
                 verdict = await run_scenario(scenario, environment, seed=seed, progress=progress)

@@ -36,7 +36,7 @@ async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, stat
     """Run a canary, and apply the resolved configuration in place whenever the supervisor asks."""
 
     def load_prepared() -> Config:
-        saved_variables(state_dir)
+        saved_variables(state_dir)  # so that the log masks any new secrets
         config = load(state_dir / RESOLVED)
         # Validating the checks also prepares them. That blocks, so it is done here, off the canary's event loop.
         if problem := next(check_problems(config), None):
@@ -69,7 +69,10 @@ def _console(config: Config) -> Awaitable[None]:
 
 
 def _write_sample_history(kind: str, config: Config) -> None:
-    """Write a component's part of the sample history. Its own process has to load the modules for that anyway."""
+    """Write a component's part of the demo's made-up history, if that is wanted and not yet written.
+
+    This is done here, and not in the supervisor, because the component has to load the same modules anyway.
+    """
     if kind == "collector":
         from fivenines.practice.demo.sample.ledger import write_sample_ledger  # noqa: PLC0415
 
@@ -116,7 +119,7 @@ def main() -> int:
     except ConfigError as error:
         print(error, file=sys.stderr)
         return 2
-    saved_variables(config.state_dir)  # the resolved file does not say which of its values are secret
+    saved_variables(config.state_dir)  # so that the log masks secrets, which the resolved file does not mark
     last_reload_gauge().set_function(lambda: not (config.state_dir / RELOAD_REJECTED_FILE).exists())
     _write_sample_history(arguments.kind, config)
     serve(arguments.kind, config, arguments.zone, arguments.parent_pipe)

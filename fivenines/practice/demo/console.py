@@ -158,6 +158,7 @@ def _is_local_browser(request: web.Request) -> bool:
 
     The ``Host`` header is checked too, because another site can point its own name at this machine (DNS rebinding).
     """
+    # Remove the port: localhost:8080 becomes localhost, and [::1]:8080 becomes [::1].
     host = request.host.rstrip("0123456789").removesuffix(":") if ":" in request.host else request.host
     is_direct = is_loopback(request.remote) and not any(name in request.headers for name in PROXY_HEADERS)
     is_own_page = request.method in READ_METHODS or request.headers.get("Origin", "").partition("//")[2] == request.host

@@ -1,4 +1,12 @@
-"""Decide whether a demo has sample history, and tell its components so (shell)."""
+"""Decide whether a demo has sample history, and tell its components so (shell).
+
+The sample history is five weeks of made-up results, so that a new demo has figures and reports to show. At the first
+start, :func:`plan_sample` puts a mark, with the time at which the history ends, into the data folders of the collector
+and the alarm engine. Whenever the configuration is resolved, :func:`with_sample` copies that time into it.
+
+Made-up results must never mix with real ones. A component that finds the mark, but no such time in its settings,
+therefore *sets the folder aside*: it renames the folder, and starts with an empty one.
+"""
 
 import datetime as dt
 from pathlib import Path

@@ -88,17 +88,17 @@ class SdkMonitor:
             "AttemptLatency": int(request.latency_ms),
             "XAmznRequestId": request.request_id,
         }
-        self._send("ApiCallAttempt", request, extra_fields, "")
+        self._send("ApiCallAttempt", request, extra_fields, result_prefix="")
 
     def call(self, request: SdkRequest) -> None:
         """Send an ``ApiCall`` event."""
-        self._send("ApiCall", request, {"Latency": int(request.latency_ms)}, "Final")
+        self._send("ApiCall", request, {"Latency": int(request.latency_ms)}, result_prefix="Final")
 
     def close(self) -> None:
         """Close the socket; nothing is buffered."""
         self._socket.close()
 
-    def _send(self, kind: str, request: SdkRequest, extra_fields: dict[str, Any], prefix: str) -> None:
+    def _send(self, kind: str, request: SdkRequest, extra_fields: dict[str, Any], *, result_prefix: str) -> None:
         event = {
             "Version": 1,
             "ClientId": self._client_id,
@@ -107,9 +107,9 @@ class SdkMonitor:
             "Api": request.api,
             "Region": REGION,
             "Timestamp": int(request.at * 1000),
-            f"{prefix}HttpStatusCode": request.status,
-            f"{prefix}AwsException": request.code,
-            f"{prefix}SdkException": request.exception,
+            f"{result_prefix}HttpStatusCode": request.status,
+            f"{result_prefix}AwsException": request.code,
+            f"{result_prefix}SdkException": request.exception,
             **extra_fields,
         }
         fields = {name: value for name, value in event.items() if value is not None}

@@ -162,17 +162,25 @@ def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec,
     zones = tuple(_zone_component(topology, index) for index in range(len(topology.zones)))
     if is_witness(config):
         return zones
-    # The arguments are the name, kind, zone, readiness URL, wave and listening addresses. Components start in two
-    # waves, 0 and 1. The store's name server is in wave 0, before the canaries in wave 1, which query it.
-    dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
-    traffic = ListenAddress(config.traffic.admin_host, config.traffic.admin_port)
-    traffic_wave = 0 if has_shop(config) else 1  # the shop must listen before the canaries probe it
-    return (
-        dns,
-        *zones,
-        *monitoring_components(config),
-        ComponentSpec("traffic", "traffic", None, f"{listener_url(*traffic)}/ready", traffic_wave, (traffic,)),
+    # Components start in two waves, 0 and 1. The canaries are in wave 1, and query the store's name server.
+    dns = ComponentSpec(
+        name="dns",
+        kind="dns",
+        zone=None,
+        ready_url=f"http://{topology.dns_admin}/ready",
+        wave=0,
+        listens=(topology.dns, topology.dns_admin),
     )
+    traffic_address = ListenAddress(config.traffic.admin_host, config.traffic.admin_port)
+    traffic = ComponentSpec(
+        name="traffic",
+        kind="traffic",
+        zone=None,
+        ready_url=f"{listener_url(*traffic_address)}/ready",
+        wave=0 if has_shop(config) else 1,  # the shop must listen before the canaries probe it
+        listens=(traffic_address,),
+    )
+    return (dns, *zones, *monitoring_components(config), traffic)
 
 
 def _zone_component(topology: Topology, index: int) -> ComponentSpec:
@@ -180,4 +188,11 @@ def _zone_component(topology: Topology, index: int) -> ComponentSpec:
     listens = [zone.transport, zone.admin, *(node.metrics for node in zone.nodes)]
     for router in zone.routers:
         listens += [router.https, *router.http.values()]
-    return ComponentSpec(f"zone-{zone.name}", "zone", zone.name, f"http://{zone.admin}/ready", 0, tuple(listens))
+    return ComponentSpec(
+        name=f"zone-{zone.name}",
+        kind="zone",
+        zone=zone.name,
+        ready_url=f"http://{zone.admin}/ready",
+        wave=0,
+        listens=tuple(listens),
+    )

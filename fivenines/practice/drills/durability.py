@@ -168,6 +168,7 @@ def find_unwritten_values(operations: Iterable[Operation]) -> list[str]:
             if value is None:
                 continue
             write = writes_by_value.get(value)
+            # A failed write explains no value, except in its own response.
             if (
                 write is not None
                 and write.called_at <= operation.returned_at

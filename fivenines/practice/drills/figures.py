@@ -114,6 +114,7 @@ class _SelectorReader:
         self.name, self._matchers = parse_selector(text)
         self._figure = figure
         self._last: dict[str, dict[object, float]] = {}
+        """The values of each server's latest scrape, by server and then by the labels of the series."""
         # This becomes True once any server has the metric, even if no sample matches the selector's labels.
         self.exists = False
 
@@ -152,7 +153,10 @@ _SUFFIXES = {"counter": ("_total",), "histogram": ("_bucket", "_count", "_sum")}
 
 
 class _Sample(NamedTuple):
-    """What one scrape adds to a figure. A line's value is its amount divided by its divisor, or else by that of ""."""
+    """What one scrape adds to a figure. A line's value is its amount divided by its divisor.
+
+    Both mappings are keyed by line. The divisor under the key ``""`` applies to every line that has none of its own.
+    """
 
     at: float
     amounts: dict[str, float]
@@ -172,12 +176,15 @@ class FigureRecorder:
 
     def add_sample(self, at: float, scrape: MetricsByServer) -> None:
         """Add a sample taken ``at`` seconds after the start of the drill."""
-        amounts, *divisors = [reader.read(scrape) for reader in self._readers]
+        # The first reader is that of ``value`` or ``rate``. There is a second one only if the figure has ``per``.
+        readings = [reader.read(scrape) for reader in self._readers]
+        amounts = readings[0]
         if self.figure.value:
-            self._samples.append(_Sample(at, amounts, dict.fromkeys(amounts, 1.0)))
+            self._samples.append(_Sample(at, amounts, divisors=dict.fromkeys(amounts, 1.0)))
         elif self._at is not None:
             # Divide by the increase of the ``per`` counter, or else by the seconds since the previous sample.
-            self._samples.append(_Sample(at, amounts, divisors[0] if divisors else {"": at - self._at}))
+            divisors = readings[1] if self.figure.per else {"": at - self._at}
+            self._samples.append(_Sample(at, amounts, divisors))
         self._at = at
 
     def evaluate(self, expectations: Iterable[ExpectedFigure]) -> MeasuredFigure:

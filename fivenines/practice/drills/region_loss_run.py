@@ -132,8 +132,8 @@ async def _write_during_outage(
 ) -> float | None:
     """Write to the surviving region during the outage, overwriting half of the failed region's items.
 
-    Return the seconds until the failed region's alarm engine, which the fault spares, stopped reporting OK for the
-    rest of the outage. Return None if it reported OK at the end.
+    The fault spares the failed region's alarm engine, which is polled meanwhile. Return the seconds from the start of
+    the outage until its state left OK for the last time, or None if it was OK at the end.
     """
     noticed, number = None, WRITES_BEFORE_OUTAGE // 2
     while time.time() - outage_began_at < outage_seconds:

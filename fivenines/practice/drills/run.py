@@ -242,12 +242,12 @@ def is_settled(
     """Return whether the drill can stop: the faults are over, and the expected incidents have opened and closed."""
     if over_at is None:
         return False
-    opened = [incident for incident in watcher.incidents if incident["state"] == "open" and holds_up_drills(incident)]
+    still_open = [each for each in watcher.incidents if each["state"] == "open" and holds_up_drills(each)]
     expected = scenario.expect.expected
     if not expected:
         # A scenario with ``lasts`` sets its own observation time.
         quiet = scenario.lasts is not None or now - over_at >= SETTLE_SECONDS
-        return not opened and not watcher.is_blind and quiet
+        return not still_open and not watcher.is_blind and quiet
     if in_force_at is None:
         return False
-    return len(watcher.incidents) >= len(expected) and not opened
+    return len(watcher.incidents) >= len(expected) and not still_open

@@ -2,6 +2,11 @@
 
 A scenario lists the faults to inject and the incidents and pages that must follow. ``verdict.py`` compares a run with
 the scenario.
+
+The file and the model spell ``faults`` differently. In the file, an entry is flat:
+``{at: 5s, for: 30s, kind: crash, zone: az1}``. In the model, it is a :class:`ScheduledFault` with the fault nested in
+it. An entry with the key ``random`` leaves the list, and becomes ``power_offs``. :func:`parse` converts the entries
+before it validates them, and translates the location of each error back, so that it points at what the user wrote.
 """
 
 from typing import Annotated, Literal, Self
@@ -277,7 +282,11 @@ def _to_file_location(
 
 
 def _is_other_union_branch(location: tuple[str | int, ...], kind: str, value: object) -> bool:
-    """Return whether an error is about the union branch that the input was not meant for (string or mapping)."""
+    """Return whether an error of type ``kind`` is about the form of ``expect.incident`` that the user did not mean.
+
+    That setting is a mapping, or the word ``none`` or ``any``. For a mistake in it, pydantic reports an error for each
+    form. Only the errors about the form that the user wrote are useful.
+    """
     branch = next((part for part in location if part in _UNION_BRANCHES), None)
     if branch is None:
         return False

@@ -65,9 +65,9 @@ class DrillStoreClient:
             async with self._session.post(url, data=body, headers=headers) as reply:
                 content = await reply.json(content_type=None)
         except aiohttp.ClientConnectorError as error:
-            return _no_response(False, error)
+            return _no_response(error, sent=False)
         except (aiohttp.ClientError, TimeoutError, OSError, ValueError) as error:
-            return _no_response(True, error)
+            return _no_response(error, sent=True)
         response_body = content if isinstance(content, dict) else {}
         return StoreResponse(
             status=reply.status,
@@ -86,7 +86,7 @@ def create_session() -> aiohttp.ClientSession:
     return http_session(timeout=timeout, connector=tcp_connector(limit=0, keepalive_timeout=10.0))
 
 
-def _no_response(sent: bool, error: Exception) -> StoreResponse:
+def _no_response(error: Exception, *, sent: bool) -> StoreResponse:
     return StoreResponse(
         status=0,
         sent=sent,

@@ -104,6 +104,7 @@ def evaluate_drill(
     """Check the observations against the scenario; the verdict's ``reason`` lists every unmet expectation."""
     expect = scenario.expect
     matches = match_incidents(expect.expected, observed.incidents)
+    # The verdict reports the scope and the timings of one incident, the primary one.
     if matches:
         first_expected, primary = matches[0]
         expected_scope = first_expected.scope

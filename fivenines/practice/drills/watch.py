@@ -124,6 +124,7 @@ async def wait_until_steady(zones: ZoneAdminApi, alarm_engine: AlarmEngineApi, p
             return
         if now > deadline:
             raise DrillFailed(f"the stack is not quiet: {problem}")
+        # A problem's kind is its text before the colon, such as "open" in "open: TITLE".
         same_kind = problem and problem.partition(":")[0] == reported.partition(":")[0]
         if problem and problem != reported and (not same_kind or now - reported_at >= PROGRESS_INTERVAL_SECONDS):
             progress(f"waiting for a quiet stack: {problem}")

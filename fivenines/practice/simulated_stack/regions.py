@@ -48,7 +48,8 @@ async def running_regions(
     inter_region_network.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
     environments = []
     async with AsyncExitStack() as running:
-        for region_seed, (config, topology) in enumerate(configs, seed * len(configs)):
+        for index, (config, topology) in enumerate(configs):
+            region_seed = seed * len(configs) + index  # no two regions share a seed, even in runs with different seeds
             if is_witness(config):
                 witness = NetworkedRegion(region_seed, recorder, config.cluster, inter_region_network)
                 await witness.start()

@@ -14,6 +14,7 @@ from types import ModuleType
 PATCHED_PACKAGES = ("canary", "cfa", "cluster", "collector", "fivenines")
 _REAL = {name: getattr(time, name) for name in ("time", "monotonic", "perf_counter", "time_ns", "monotonic_ns")}
 _in_force: dict[str, Callable[[], float]] = dict(_REAL)
+"""The clocks that apply now, by name: the virtual ones during a simulation, and otherwise the real ones."""
 
 
 def _forward_to_clock_in_force(name: str) -> Callable[[], float]:
@@ -24,7 +25,11 @@ def _forward_to_clock_in_force(name: str) -> Callable[[], float]:
 
 
 _FORWARDERS = {name: _forward_to_clock_in_force(name) for name in _REAL}
-"""A module that is first imported during a simulation keeps these for good, so they must not belong to one simulation."""
+"""The functions that are patched in. Each looks up the clock in force whenever it is called.
+
+A module that is first imported during a simulation keeps its copies for good. If they were that simulation's own
+clocks, the module would go on reading them after the simulation had ended.
+"""
 
 
 @contextmanager
@@ -37,6 +42,7 @@ def patched_clocks(monotonic: Callable[[], float], wall: Callable[[], float]) ->
         "time_ns": lambda: int(wall() * 1e9),
         "monotonic_ns": lambda: int(monotonic() * 1e9),
     }
+    # Each patch is a module, the name of an attribute, its real value and its replacement.
     patches = [(time, name, _REAL[name], _FORWARDERS[name]) for name in _REAL]
     patches += [
         (module, name, value, _FORWARDERS[clock_name])

@@ -55,7 +55,7 @@ class SimulatedDisk:
             self.fail_after(self._rng.randrange(6))
             with contextlib.suppress(OSError, apsw.Error):
                 self.current_work()
-        # A disk that is not in use gets its power back at once.
+        # Only close() turns the power on again. Without a node that could be closed, it must come back at once.
         self.off = self.in_use
         self.current_work = None
         self._changes_until_failure = None

@@ -31,7 +31,11 @@ FAILOVER_SHARE = 0.025
 
 
 class SampleCounts:
-    """``attempts`` has each series' attempts in one interval. ``failed`` has a row like it for each of ``starts``."""
+    """The counts of the sample history, which ends at ``until``.
+
+    ``starts`` has the start of each interval. ``attempts[s]`` is the number of attempts of ``series[s]``, which is the
+    same in every interval. ``failed[i, s]`` says how many of them failed in the interval that begins at ``starts[i]``.
+    """
 
     def __init__(self, config: Config, until: int) -> None:
         rates = dict(_store_rates(config)) | dict(_shop_rates(config))
@@ -45,9 +49,9 @@ class SampleCounts:
     def failed_in(self, outage: SampleOutage) -> Counts:
         """Return the part of ``failed`` that is due to one outage."""
         starts = np.array(self.starts)
-        seconds = np.minimum(starts + INTERVAL_SECONDS, outage.end) - np.maximum(starts, outage.start)
+        overlap_seconds = np.minimum(starts + INTERVAL_SECONDS, outage.end) - np.maximum(starts, outage.start)
         shares = np.array([_failed_share(outage, series) for series in self.series])
-        failed = np.outer(seconds.clip(min=0) / INTERVAL_SECONDS, self.attempts * shares)
+        failed = np.outer(overlap_seconds.clip(min=0) / INTERVAL_SECONDS, self.attempts * shares)
         return failed.round().astype(np.int64)
 
     def minutes_around(self, outage: SampleOutage) -> Iterator[Reading]:
@@ -104,7 +108,10 @@ def _requests(table: str, vantage: Vantage, operation: OperationClass) -> Series
 
 
 def _has_background_errors(series: Series) -> bool:
-    """Return True for the shop's clients and the store's probes. A failed check would need the record of a blip."""
+    """Return whether a series has rare failures outside outages, as the shop's clients and the store's probes do.
+
+    The shop's checks have none, because the alarm engine's record would need a matching blip for each.
+    """
     if owner_of(series.table) == SERVICE:
         return series.vantage is Vantage.CUSTOMER
     return series.vantage is Vantage.CANARY

@@ -71,11 +71,15 @@ def _by_hour(counts: SampleCounts) -> tuple[range, Counts]:
 
 
 def _add_probes(statistics: CanaryStatistics, counts: SampleCounts) -> None:
-    """Add each series of probes to the rolling windows of all its scopes."""
+    """Add each series of probes to the rolling windows of all its scopes.
+
+    The cube calls a scope a *node*. ``cube.membership[path]`` lists a path's nodes, with ``NO_NODE`` in unused places,
+    and ``cube.side[path]`` says whether the path reads or writes.
+    """
     cube = statistics.cube
     probed = {index: series for index, series in enumerate(counts.series) if series.vantage is Vantage.CANARY}
     paths = {index: cube.path_index(path_of(series)) for index, series in probed.items()}
-    statistics.reserve()
+    statistics.reserve()  # make room for the scopes that the new paths have added
     hours, by_series = _by_hour(counts)
     by_scope = np.zeros((len(hours), len(cube.nodes), len(SIDES), KINDS), np.int64)
     for index, path in paths.items():

@@ -40,10 +40,12 @@ def write_sample_ledger(config: Config) -> None:
 
 
 def _seal_intervals(ledger: Ledger, counts: SampleCounts) -> None:
+    """Store each interval as sealed, in version 1."""
     registry = ledger.series_registry
 
     @functools.cache  # packing is slow, and most intervals are alike
     def summary_and_body(failed: tuple[int, ...]) -> tuple[bytes, bytes]:
+        """Pack an interval in which each series has this many failures: summed into a summary, and in full."""
         rows = {}
         for series, attempts, bad in zip(counts.series, counts.attempts.tolist(), failed, strict=True):
             rows[registry.intern(series), NO_FLAGS] = _count_vector(series, attempts - bad, bad)
@@ -54,8 +56,11 @@ def _seal_intervals(ledger: Ledger, counts: SampleCounts) -> None:
     with ledger.transaction() as database:
         for start, failed in zip(counts.starts, counts.failed.tolist(), strict=True):
             sealed_at = start + INTERVAL_SECONDS
-            row = (start, sealed_at, *summary_and_body(tuple(failed)), FIRST)
-            database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, ?)", row)
+            summary, body = summary_and_body(tuple(failed))
+            database.execute(
+                "INSERT INTO sealed (start, version, sealed_at, summary, body, cause) VALUES (?, 1, ?, ?, ?, ?)",
+                (start, sealed_at, summary, body, FIRST),
+            )
 
 
 def _store_slots(ledger: Ledger, counts: SampleCounts, kept_share: float) -> None:

@@ -1,4 +1,9 @@
-"""Make up what the alarm engine would have recorded of a sample outage: its times and its incident (pure)."""
+"""Make up what the alarm engine would have recorded of a sample outage: its times and its incident (pure).
+
+There are four kinds of outage, by which the tables below are keyed. ``zone`` is the loss of one of the bundled store's
+zones. The others hit the demo's shop: one ``tenant`` fails, a ``balancer`` drops requests, or a ``deployment`` breaks
+the login.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -54,6 +59,7 @@ class SampleRecords:
         self._cfa = config.cfa
         self._sources = SEEN_BY[outage.kind]
         self._share = SHARES_DOWN[outage.kind]
+        # The counts of different sources are never added together, so take the failures that the first one saw.
         is_of_source = [series.vantage is VANTAGES[self._sources[0]] for series in counts.series]
         self._failures = int(counts.failed_in(outage)[:, is_of_source].sum())
         self._attempts = round(self._failures / self._share)
