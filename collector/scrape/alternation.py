@@ -59,7 +59,10 @@ def are_workers(counters: Counters) -> bool:
 
 
 def are_workers_by_start(counters: Counters, starts: Sequence[Sample]) -> bool | None:
-    """Return what the process's start times say about its falls, or None if they do not settle it."""
+    """Return True if the start times show several workers, False if they show only restarts, and None if unclear.
+
+    ``starts`` are the samples of the process's start time. A fall is a restart if that time moves forward with it.
+    """
     if any(after < before - WAVER_SECONDS for (_, before), (_, after) in pairwise(starts)):
         return True  # a restart never leads to an earlier start time
     main = _main(counters)
@@ -137,7 +140,10 @@ def _slight_fall(samples: Sequence[Sample]) -> float:
 
 
 def _dips_and_returns(main: Sequence[Sample]) -> bool:
-    """Recognise workers with similar counts: the counter falls to more than a new process could have, and is back later."""
+    """Recognise workers with similar counts, as in 5000, 4980, 5010.
+
+    The counter falls, but stays above what a new process could have counted. Later it reaches its former value again.
+    """
     steps = _steps(main)
     # A process that has just restarted has counted no more than twice the largest increase of one scrape.
     since_restart_max = max([SMALL_COUNT, *(2 * (step.after - step.before) for step in steps)])
@@ -148,7 +154,9 @@ def _dips_and_returns(main: Sequence[Sample]) -> bool:
 def _returns_to_distant_values(main: Sequence[Sample]) -> bool:
     """Recognise workers with very different counts: most leaps, up and down, end at or just above an earlier value.
 
-    The counts of a crash loop may be similar each time too, but they are as often below the last ones as above.
+    In 9000, 500, 9010, 505, the last two leaps are such *returns*. A leap that ends just below the latest similar value
+    is a *miss*, since a worker's own counter never falls. The counts of a crash loop may be similar each time too, but
+    they miss as often as they return.
     """
     leaps = [step for step in _steps(main) if not _are_close(step.before, step.after)]
     returns = []

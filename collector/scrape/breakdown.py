@@ -43,6 +43,11 @@ def break_down(settings: CountedRequests, all_series: Sequence[CountedSeries]) -
 
 
 def _status(series: CountedSeries, tested: list[str], settings: CountedRequests) -> str:
+    """Return the name under which a series is shown, such as ``503``, ``200 /health`` or ``no code``.
+
+    ``tested`` are the labels in ``bad`` and ``excluded``. A series of the counter ``errors`` is shown by its statuses,
+    or else by that counter's name.
+    """
     if counter := series.labels.get(ERRORS_LABEL):
         statuses = statuses_in(series.labels)
         return readable(" ".join(statuses.values())) or counter

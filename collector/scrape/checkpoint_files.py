@@ -36,6 +36,7 @@ RESUME_SECONDS = 5.0
 _FILE_NAME = re.compile(r"(?P<stem>\w+)-(?P<number>[0-9]+)-(?P<address>.+)")
 
 ReadFeed = Callable[[int, int], Awaitable[tuple[int | None, list[bytes]]]]
+"""Given a cursor and a limit, it returns the feed's oldest cursor and the entries after the given one."""
 
 
 class _Entry(msgspec.Struct):
@@ -116,7 +117,7 @@ class CheckpointFiles:
             return
         stored: dict[str, PartReadings] = {}
         cursor = min(checkpoint.cursor for checkpoint in checkpoints.values())
-        complete_after = cursor
+        complete_after = cursor  # the feed has no gap after this cursor
         while cursor < newest:
             _, bodies = await self._read_feed(cursor, PAGE_ENTRIES)
             if not bodies:

@@ -13,6 +13,7 @@ class ClockStep:
 
     def __init__(self) -> None:
         self._offset = inf
+        """The time of day less the monotonic time, when they were last compared. It jumps when the clock is set."""
         self._noticed_at = -inf
         self._seconds = 0
 

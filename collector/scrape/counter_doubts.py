@@ -42,7 +42,9 @@ def doubts_about_counter(
         yield f"{name} is no number of requests; name a counter of them in total, or a histogram's …_count"
     elif declared_type == "gauge":  # some exporters declare their counters wrongly, so this is no error
         yield f"{name} is a gauge; unless it only ever grows, its changes are not requests, so name a counter in total"
-    source_of_failures = name if settings.bad else parse_selector(settings.errors or name)[0]
+    source_of_failures = name
+    if not settings.bad:  # the failures are then in the second counter, if there is one
+        source_of_failures, _ = parse_selector(settings.errors or name)
     if source_of_failures in _INCOMPLETE:
         yield f"{source_of_failures} {_INCOMPLETE[source_of_failures]}"
     of_total = [series for series in examples if ERRORS_LABEL not in series.labels]
@@ -69,6 +71,7 @@ def _is_good_grpc_call(series: CountedSeries) -> bool:
 
 
 def _doubts_about_renamed_labels(settings: CountedRequests, examples: Sequence[CountedSeries]) -> Iterator[str]:
+    """Yield a doubt for each setting that names a label such as ``job``, although the program's is ``exported_job``."""
     _, of_total = parse_selector(settings.total)
     labels_by_setting = {
         # A condition such as namespace="shop" is usually meant to choose targets.

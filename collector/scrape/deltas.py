@@ -32,11 +32,14 @@ _OUTCOMES = frozenset(Outcome)
 
 
 def increases(before: ScrapedPage | None, now: ScrapedPage) -> dict[str, int]:
-    """Return each counter's increase between two scraped pages.
+    """Return each counter's increase from the baseline ``before``, which :func:`next_baseline` made, to a new page.
 
     The first page has no increases. It is only a baseline, since the requests before it were not observed. A counter
     that was reset, or was not on the previous page, began at zero, so its value is its increase. After a restart that
     holds for all counters. Requests between the last scrape and the restart are lost, but nothing is counted twice.
+
+    A *dip* is a fall too small for a reset, and the baseline keeps the value from before it for one page. So 100, 98,
+    103 gives an increase of 3. If the counter stays low, it counts from the dip, so 100, 98, 99 gives 1.
     """
     if before is None:
         return {}
@@ -50,7 +53,7 @@ def increases(before: ScrapedPage | None, now: ScrapedPage) -> dict[str, int]:
         if previous_value >= 0 and 1 <= value - previous_value < COUNT_MAX:
             increased[name] = int(value) - int(previous_value)
             continue
-        if value < previous_value:  # if it was low on the last page too, count from that lower value
+        if value < previous_value:  # if it dipped on the last page, count from that lower value
             previous_value = before.dipped.get(name, previous_value)
         if isfinite(value - previous_value) and (increase := growth(previous_value, value)) > 0:
             increased[name] = min(increase, COUNT_MAX)
@@ -69,12 +72,12 @@ def next_baseline(before: ScrapedPage | None, now: ScrapedPage) -> ScrapedPage:
     has_too_many_gone = len(before.counters) - len(now.counters) > GONE_SAMPLES_MAX
     if (is_complete and not has_lower_counter(before, now)) or has_too_many_gone or has_restarted(before, now):
         return now
-    numbers = {name: value for name, value in now.counters.items() if isfinite(value)}
+    new_values = {name: value for name, value in now.counters.items() if isfinite(value)}
     dipped = {}
-    for name in numbers.keys() - before.dipped.keys():
-        if is_dip(before.counters.get(name, 0.0), numbers[name]):
-            dipped[name] = numbers.pop(name)
-    return replace(now, counters=before.counters | numbers, dipped=dipped)
+    for name in new_values.keys() - before.dipped.keys():
+        if is_dip(before.counters.get(name, 0.0), new_values[name]):
+            dipped[name] = new_values.pop(name)
+    return replace(now, counters=before.counters | new_values, dipped=dipped)
 
 
 def has_restarted(before: ScrapedPage, now: ScrapedPage) -> bool:

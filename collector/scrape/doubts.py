@@ -3,6 +3,9 @@
 No doubt is an error, since the settings may be meant.
 
 The setting ``total`` selects the requests, ``bad`` the failures among them, and ``excluded`` those that do not count.
+Each has conditions on labels (*matchers*), such as ``code=~"5.."``. ``bad`` and ``excluded`` are lists of
+*alternatives*, of which one must match with all its conditions. The series of the optional second counter ``errors``
+have ``ERRORS_LABEL``.
 """
 
 import re
@@ -57,12 +60,12 @@ _LOOKS_LIKE_PATTERN = re.compile(r"\.[.*+]|[|*\[]|\\d")
 def doubts_about(settings: CountedRequests, all_series: Sequence[CountedSeries]) -> list[str]:
     """Return the doubts that a counter's series raise about its settings."""
     errors = [series for series in all_series if ERRORS_LABEL in series.labels and series.requests]
-    all_series = [series for series in all_series if ERRORS_LABEL not in series.labels]
-    with_requests = [series for series in all_series if series.requests]
+    series_of_total = [series for series in all_series if ERRORS_LABEL not in series.labels]
+    with_requests = [series for series in series_of_total if series.requests]
     distinct = _one_of_each_status(settings, with_requests)
     doubts = [
-        *_idle_conditions(settings, all_series),
-        *_failures_outside_total(settings, all_series),
+        *_idle_conditions(settings, series_of_total),
+        *_failures_outside_total(settings, series_of_total),
         *_wrong_outcomes(settings, distinct),
         *(doubt for series in errors for doubt in _wrongly_failed(series)),
         *_overruled_failures(settings, distinct),
@@ -122,7 +125,11 @@ def _is_meant_as_pattern(matcher: Matcher, seen: set[str]) -> bool:
 
 
 def _failures_outside_total(settings: CountedRequests, all_series: Sequence[CountedSeries]) -> Iterator[str]:
-    """Yield a doubt for each condition in ``total`` that drops failures before ``bad`` can see them."""
+    """Yield a doubt for each condition in ``total`` that drops failures before ``bad`` can see them.
+
+    For example, ``code!="503"`` in ``total`` hides the 503s from ``code=~"5.."`` in ``bad``, and ``method="GET"`` hides
+    every failed POST.
+    """
     _, of_total = parse_selector(settings.total)
     if not of_total:
         return
@@ -209,11 +216,15 @@ def _overruled_failures(settings: CountedRequests, all_series: Iterable[CountedS
     """Yield a doubt for each status that ``excluded`` seems to take by accident.
 
     Some overlap with ``bad`` is intended: ``excluded`` may narrow a condition such as ``code!~"2.."``, or leave out a
-    whole route.
+    whole route. These three cases are doubted:
+
+    * Both settings name the status, as ``code=~"5.."`` in ``bad`` and ``code="503"`` in ``excluded`` do.
+    * A pattern in ``excluded`` happens to match a failure, as ``code=~"4.."`` matches 499.
+    * ``excluded`` takes a success by its status, as ``code="204"`` does.
     """
     for series in all_series:
-        bad = [each for each in parse_alternatives(settings.bad) if match_all(each, series.labels)]
-        named_in_bad = {matcher.label for matchers in bad for matcher in matchers if not matcher.is_negative}
+        matching_bad = [each for each in parse_alternatives(settings.bad) if match_all(each, series.labels)]
+        named_in_bad = {matcher.label for matchers in matching_bad for matcher in matchers if not matcher.is_negative}
         for excluded in parse_alternatives(settings.excluded):
             if not match_all(excluded, series.labels):
                 continue

@@ -73,6 +73,7 @@ def read(text: str, family: str) -> ScrapedPage:
         elif line.startswith((_BUILD, _START)):
             identity_lines.append(line)
         elif line.startswith(DURABILITY_GAUGES):
+            # The name ends at a brace or a blank. Of a gauge's several samples, the highest value is kept.
             name, _, value = line.replace("{", " {", 1).partition(" ")
             if name in DURABILITY_GAUGES:
                 gauges[name] = max(gauges.get(name, 0.0), _parse_value(value[value.rfind("}") + 1 :]))

@@ -1,6 +1,7 @@
 """Remember the samples of the processes behind a Prometheus whose counters have fallen, and judge them (pure).
 
-With one scrape a minute, a response has too few samples to show workers that respond in turn.
+With one scrape a minute, a response has too few samples to show workers that respond in turn. Those are several
+processes at one address, each with its own counters, so their increases mean nothing and are *withheld*.
 """
 
 from collections import defaultdict
@@ -18,6 +19,8 @@ _Labels = frozenset[tuple[str, str]]
 
 @dataclass(slots=True)
 class _Suspect:
+    """A process with a recent fall. It keeps the latest samples of its counters and of its start time."""
+
     samples: dict[_Labels, Sequence[Sample]] = field(default_factory=dict)
     starts: Sequence[Sample] = ()
     withheld_until: float = 0.0
@@ -26,7 +29,7 @@ class _Suspect:
     def judge(self, fell_at: float) -> None:
         counters = self.samples.values()
         self.keeps_falling = keeps_falling(counters)
-        by_start = are_workers_by_start(counters, self.starts)
+        by_start = are_workers_by_start(counters, self.starts)  # None if the start times do not settle it
         if by_start is False:
             self.withheld_until = 0.0
         elif by_start or are_workers(counters):
@@ -78,6 +81,10 @@ class FallingProcesses:
 
 
 def _joined(known: Sequence[Sample], new: Sequence[Sample]) -> list[Sample]:
-    """Return the latest samples. Those that do not overlap may be from two servers behind a balancer, and are not mixed."""
+    """Return the latest of a series' known and new samples.
+
+    If the first new sample is not among the known ones, those are dropped. The two lists may then be from different
+    Prometheus servers behind a load balancer.
+    """
     older = [sample for sample in known if sample[0] < new[0][0]] if new[0] in known else []
     return [*older, *new][-SAMPLES_JUDGED:]

@@ -106,8 +106,10 @@ async def _follow_redirects(
 
 def is_same_server(first: URL, later: URL) -> bool:
     """Return True if both URLs have one origin, or if the later only moves to HTTPS on the default ports."""
-    ends = (first.scheme, first.port), (later.scheme, later.port)
-    return first.host == later.host and (ends[0] == ends[1] or ends == (("http", 80), ("https", 443)))
+    before = (first.scheme, first.port)
+    after = (later.scheme, later.port)
+    moves_to_https = before == ("http", 80) and after == ("https", 443)
+    return first.host == later.host and (before == after or moves_to_https)
 
 
 def _redirect_target(url: URL, location: str) -> URL:
@@ -125,7 +127,8 @@ def _credentials(access: ScrapeAccess, url: URL) -> tuple[dict[str, str], ssl.SS
     headers = access.headers | ({"X-Scope-OrgID": access.tenant} if access.tenant else {})
     files = (access.ca_file, access.certificate_file, access.key_file)
     try:
-        if token := read_token(access.token_file) if access.token_file else access.token:
+        token = read_token(access.token_file) if access.token_file else access.token
+        if token:
             headers["Authorization"] = f"Bearer {token}"
         if access.username is not None:
             password = read_secret(access.password_file) if access.password_file else access.password

@@ -2,7 +2,8 @@
 
 Nearly every sample is *steady*: no counter of its process has fallen or appeared, so its increase is the difference to
 the sample before. All others are *judged* by the :class:`~collector.scrape.series_tracker.SeriesTracker`, which has the
-rules for restarts, dips, new series and pairs. It is shown only those samples, and the one before each.
+rules for restarts, dips, new series and pairs. It is shown only those samples, and the one before each. A
+*dip* is a fall too small for a restart.
 
 A *pair* is two Prometheus servers that scrape the same processes, and whose series differ only in the
 ``replica_labels``.
@@ -94,7 +95,8 @@ def increases_of(
 
     tracker = SeriesTracker(replica_labels)
     tracker.began_at = since
-    # Take the baselines from the samples up to ``since`` of both servers of a pair. The earlier range counts those.
+    # A first pass over the samples up to ``since`` only sets the baselines, from both servers of a pair. The requests
+    # of those samples are counted with the earlier time.
     tracker.commit(tracker.advance(list(_up_to(tracks, since))))
     by_track: defaultdict[int, list[tuple[float, ...]]] = defaultdict(list)
     for increase in websockets.taken_off(tracker.advance(tracks).increases):
@@ -103,7 +105,8 @@ def increases_of(
     tables = []
     for counter, is_judged, track in zip(counters, all_judged, tracks, strict=True):
         tracked = np.array(by_track[id(track)], np.float64).reshape(-1, _COLUMN_COUNT)
-        # The tracker's other increases reach across the steady samples that it was not shown.
+        # Only the increases that end at a judged sample are used. The others may reach across steady samples that the
+        # tracker was not shown, and those are counted below.
         ending_samples = counter.times.searchsorted(tracked[:, AT])
         judged = tracked[is_judged[ending_samples]]
         steady = _differences(counter, ~is_judged & (counter.times > since))
@@ -117,13 +120,14 @@ def _judged_samples(
     """Return for each counter which of its samples are not steady."""
     if _has_two_servers(counters, replica_labels):
         return [np.ones(len(counter.times), bool) for counter in counters]
-    # The tracker judges a fall or a new series by the other counters of the same scrape.
+    # An *event* is a scrape in which a counter of the process has fallen or appeared. The tracker judges it by the
+    # other counters of that scrape, so their samples are judged too.
     events: defaultdict[Process, set[float]] = defaultdict(set)
     for counter in counters:
         events[process_of(counter.labels)] |= {counter.times[0], *(fall.at for fall in _falls(counter))}
     # With infinity at the end, every sample has a next event.
     event_times = {process: np.array([*sorted(times), inf]) for process, times in events.items()}
-    # It takes the time between two scrapes from the counter with the most samples.
+    # The tracker takes the time between two scrapes from the counter with the most samples, so it gets all of those.
     fullest = max(counters, key=lambda counter: len(counter.times), default=None)
 
     all_judged = []
@@ -135,6 +139,7 @@ def _judged_samples(
         has_fallen = np.zeros(len(counter.values), bool)
         has_fallen[1:] = counter.values[1:] < counter.values[:-1]
         is_judged[1:] |= has_fallen[:-1]
+        # Envoy's resets are always judged, because only the tracker's increases have the ended WebSockets taken off.
         if counter is fullest or websockets.are_among(counter.labels):
             is_judged[:] = True
         all_judged.append(is_judged)

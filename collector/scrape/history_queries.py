@@ -34,7 +34,7 @@ class HistoryQueries:
         self._target = target
         self._seconds = INTERVAL_SECONDS
         self._seconds_max = QUERY_SECONDS_MAX
-        """It only shrinks. Otherwise it would grow in a time without samples, and then ask for far too many."""
+        """This limit only shrinks. If it grew in a time without samples, a later query would ask for far too many."""
 
     def begin_again(self) -> None:
         """Let the next query be a short one."""
@@ -46,7 +46,8 @@ class HistoryQueries:
         If the server refuses them as too many, the window stays as it is, and the next call asks for fewer. Raises
         :class:`ScrapeError` or :class:`NotMetricsError`.
         """
-        start = max(oldest, interval_of(window.start - 1) + INTERVAL_SECONDS - self._seconds)
+        rounded_up = interval_of(window.start - 1) + INTERVAL_SECONDS  # so that the query begins with an interval
+        start = max(oldest, rounded_up - self._seconds)
         seconds = window.start - start
         try:
             text = await self._ask(session, seconds, window.start)
@@ -61,7 +62,8 @@ class HistoryQueries:
                 raise
         else:
             self._seconds *= 2
-            # The first query may cover only the few seconds around one scrape.
+            # The limit is the length that would give ``SAMPLES_PER_QUERY``. The first query may cover only the few
+            # seconds around one scrape, so it is taken to be at least an interval long.
             self._limit(max(seconds, INTERVAL_SECONDS) * SAMPLES_PER_QUERY / max(1, sample_count))
 
     def _limit(self, seconds: float) -> None:

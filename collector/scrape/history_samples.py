@@ -1,4 +1,7 @@
-"""Hold the raw samples of a stretch of Prometheus' history in arrays, while it is read backwards (pure)."""
+"""Hold the raw samples of a stretch of Prometheus' history in arrays, while it is read backwards (pure).
+
+The history is counted one *range* of time after another, from the newest to the oldest.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping

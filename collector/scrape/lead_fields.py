@@ -35,6 +35,7 @@ _DEPLOYED = re.compile(r"server|upstream|backend|destination|instance|pod|node|v
 _EMAIL = re.compile(r"(@|%40)[\w-]+\.\w")
 _IP_ADDRESS = re.compile(r"\d+(\.\d+){3}|(?<!\w)[0-9a-f]{0,4}(:[0-9a-f]{0,4}){2,}(?!\w)", re.IGNORECASE)
 _PLACEHOLDER = re.compile(r"\{[a-z_]+\d?(\?|:\[.*)?\}|<[a-z_:]+\d?>|:[a-z_]+\d?", re.IGNORECASE)
+"""A variable in a framework's template of a route, such as ``{id}``, ``<int:id>`` or ``:id``."""
 
 
 class LeadFields:
@@ -74,6 +75,7 @@ def _may_lead(label: str) -> bool:
 
 
 def _has_word(label: str, word: re.Pattern[str]) -> bool:
+    """Return whether one word of a label's name matches. ``client_ip`` and ``clientIp`` both have the word ``ip``."""
     return any(word.fullmatch(each.lower()) for each in re.findall("[A-Z]?[a-z]+|[A-Z]+", label))
 
 

@@ -12,15 +12,20 @@ from fivenines_core.wire.series import PartReadings
 
 BUSY_REQUESTS_PER_SECOND = 200
 USUAL_SECONDS = 600
+"""The usual rate of requests and the usual share of failures are averages over about this long."""
 USUAL_SHARE_MAX = 0.005
-"""The usual share of failures is the average over so long. The limit keeps a long outage from becoming usual."""
+"""This limit on the usual share keeps a long outage from becoming usual."""
 ALERT_SECONDS = 60
 """Everything is tallied for this long after unusual failures."""
 _WHOLE = "whole"
 
 
 class _Excess:
-    """Sums by name the failures beyond ``factor`` times the usual share, since a quiet part has few in each scrape."""
+    """Keeps for each part, or for the whole, a running sum of its failures beyond ``factor`` times the usual share.
+
+    Failures raise the sum up to ``limit``, and good requests lower it. A quiet part has too few failures in a single
+    scrape to stand out, so they are added up over several.
+    """
 
     def __init__(self, factor: int, limit: int) -> None:
         self._factor = factor
@@ -43,6 +48,7 @@ class LeadSchedule:
     def __init__(self) -> None:
         self._requests = 0.0
         self._failures = 0.0
+        """In these two sums, older counts fade, so that they hold about the last ``USUAL_SECONDS``."""
         self._noted_at = 0.0
         self._of_whole = _Excess(factor=2, limit=10)
         self._of_parts = _Excess(factor=10, limit=5)  # of thousands of parts, some are always unlucky

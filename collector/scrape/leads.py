@@ -30,7 +30,9 @@ class CounterTallies:
         self._schedule = LeadSchedule()
         self._tallying = Tallying()
         self._first_values: dict[str, str] = {}
+        """The first value that each field has had."""
         self._varied: list[str] = []
+        """The fields that have had another value since."""
 
     def of(self, result: ScrapeResult, now: float) -> tuple[FieldTally, ...]:
         """Return the tally of a scrape, if one is due. The time is monotonic."""
@@ -46,19 +48,22 @@ class CounterTallies:
         # The origin of a series is the fields from its labels, and those of its writer. Many series share one.
         origins = [(self._fields.of(each.sample), each.writer) for each in growth.series]
         incomparable = self._incomparable(growth)
-        fields = {
+        fields_by_origin = {
             (labels, writer): _combined(labels, writer, incomparable) for labels, writer in dict.fromkeys(origins)
         }
-        names = self._chosen(fields.values())
-        values = {origin: tuple(own.get(name, ABSENT) for name in names) for origin, own in fields.items()}
+        names = self._chosen(fields_by_origin.values())
+        values_by_origin = {
+            origin: tuple(fields.get(name, ABSENT) for name in names) for origin, fields in fields_by_origin.items()
+        }
+        # A row is a part, and the values of the chosen fields in the order of ``names``.
         good = Counter[tuple[str, tuple[str, ...]]]()
         failed = Counter[tuple[str, tuple[str, ...]]]()
         for series, origin in zip(growth.series, origins, strict=True):
             part = OTHER if growth.is_undivided else series.meaning.part
             if series.meaning.outcome is Outcome.SUCCESS:
-                good[part, values[origin]] += series.requests
+                good[part, values_by_origin[origin]] += series.requests
             elif series.meaning.outcome is Outcome.SERVER_FAULT:
-                failed[part, values[origin]] += series.requests
+                failed[part, values_by_origin[origin]] += series.requests
         if not self._config.bad:  # the errors are among the requests of total
             good -= failed
         rows = list({**good, **failed})
@@ -66,11 +71,14 @@ class CounterTallies:
             good=np.array([good.get(row, 0) for row in rows], np.int64),
             failed=np.array([failed.get(row, 0) for row in rows], np.int64),
             part=Values.of([part for part, _ in rows]),
-            fields={name: Values.of([own[index] for _, own in rows]) for index, name in enumerate(names)},
+            fields={name: Values.of([values[index] for _, values in rows]) for index, name in enumerate(names)},
         )
 
     def _incomparable(self, growth: Growth) -> set[str]:
-        """Return the fields in which new ``errors`` differ from every series of ``total``, and so from all successes."""
+        """Return the fields in which a series of ``errors`` differs from every series of ``total``.
+
+        Such a field, for example a label that only ``errors`` has, would set all failures apart and be a false lead.
+        """
         if not self._config.errors:
             return set()
         errors = [dict(self._fields.of(each.sample)) for each in growth.series if ERRORS_LABEL in each.sample]

@@ -52,6 +52,9 @@ class PageReader:
     """Reads the pages of one target.
 
     A sample's *head* is its name and labels, as written. Heads rarely change between pages, so each is parsed once.
+
+    A reader parses one counter, that of the setting ``total``. For the second counter ``errors``, and for the metrics
+    of Envoy's WebSockets, it keeps further readers that each get that metric as their ``total``.
     """
 
     def __init__(self, counters: CountedRequests) -> None:
@@ -162,7 +165,10 @@ class PageReader:
 
 
 def _sample_pattern(names: Iterable[str]) -> re.Pattern[str]:
-    """Return a pattern whose groups are a sample's name, labels, value and timestamp."""
+    """Return a pattern whose groups are a sample's name, labels, value and timestamp.
+
+    It matches ``requests_total{code="200"} 17 1700000000000``, in which the labels and the timestamp are optional.
+    """
     name = "|".join(map(re.escape, names))
     return re.compile(rf"^[ \t]*(?P<name>{name})(?:[ \t]*{_LABELS}|[ \t]+){_VALUE}{_TIMESTAMP}", re.MULTILINE)
 

@@ -70,6 +70,8 @@ class OutcomeRules:
         """
         needed = []
         for matchers in self._bad:
+            # If an alternative's conditions on the status all match without any label, it fails such requests. One that
+            # tests no status is judged by all its conditions.
             deciding = [matcher for matcher in matchers if is_status_label(matcher.label)] or matchers
             if all(matcher.matches({}) for matcher in deciding):
                 needed.append({matcher.label for matcher in deciding})

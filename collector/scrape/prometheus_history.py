@@ -2,6 +2,13 @@
 
 The increases are computed as they are live, because Prometheus' ``increase`` extrapolates, and misses a series that is
 born with its first failure.
+
+Each increase becomes a row with the columns ``START`` (of its interval), ``SERIES`` (a number), ``GOOD`` and
+``FAILED``. Summed, the rows give the counts of the intervals. Those near failures are also spread over ten-second
+slots.
+
+A series may have no sample for over five minutes because its process was not scraped. The time without scrapes is a
+*hole*. The requests that the next sample shows are spread evenly over it, and get no slots.
 """
 
 from collections import defaultdict
@@ -48,7 +55,10 @@ _COVERED_SINCE, _COVERED_UNTIL = FAILED + 1, FAILED + 2
 
 
 class HistoryCounter:
-    """Applies a source's settings to the history of its counters."""
+    """Applies a source's settings to the history of its counters.
+
+    Slots are kept where at least ``kept_share`` of a minute's requests have failed.
+    """
 
     def __init__(
         self,
@@ -72,7 +82,7 @@ class HistoryCounter:
         counters, scrapes = self._with_scrapes(countable)
         all_increases = increases_of(counters, since, self._replica_labels, self._websockets(all_series))
 
-        numbers: dict[Series, int] = {}
+        series_numbers: dict[Series, int] = {}
         tally = _Tally(since)
         for counter, increases in zip(counters, all_increases, strict=True):
             labels = counter.labels
@@ -81,13 +91,14 @@ class HistoryCounter:
             if column is None or not increases.size:
                 continue
             series = self._series(labels, OTHER if is_undivided else self._named.name_in(labels))
-            tally.add(increases, scrapes[self._scraper_of(labels)], numbers.setdefault(series, len(numbers)), column)
+            number = series_numbers.setdefault(series, len(series_numbers))
+            tally.add(increases, scrapes[self._scraper_of(labels)], number, column)
 
         samples = tally.sample_rows()
         all_rows = np.concatenate([samples[:, :_COVERED_SINCE], tally.hole_rows()])
         rows = np.column_stack(self._added_up(all_rows[:, [START, SERIES]], all_rows))
         watched = clip(union([*_scraped_time(scrapes.values()), *tally.holes]), *span)
-        counts = PastCounts(span, watched, list(numbers), rows, holes=tally.holes)
+        counts = PastCounts(span, watched, list(series_numbers), rows, holes=tally.holes)
 
         # Both ends need slots even if they are healthy, since failures may lie just outside.
         ends = [interval_of(since), interval_of(ceil(until) - 1)]
@@ -96,8 +107,11 @@ class HistoryCounter:
         return replace(counts, slots=self._slots(readings, *ends), samples=readings)
 
     def _added_up(self, keys: Ints, rows: Ints) -> tuple[Ints, Ints, Ints]:
-        """Return the distinct rows of ``keys`` that have requests, in order, with their good and failed requests."""
-        order = np.lexsort(keys.T[::-1])
+        """Sum the ``rows`` that have the same row in ``keys``, like SQL's GROUP BY.
+
+        Return the sorted keys that have requests, their good requests, and their failed ones.
+        """
+        order = np.lexsort(keys.T[::-1])  # it sorts by the last column that it is given first
         keys = keys[order]
         firsts = firsts_of_runs(keys)
         good = np.add.reduceat(rows[order, GOOD], firsts)
@@ -108,7 +122,7 @@ class HistoryCounter:
         return keys[firsts[has_requests]], good[has_requests], failed[has_requests]
 
     def _readings(self, samples: Ints, all_series: Sequence[Series]) -> Iterator[PartReadings]:
-        """Yield the requests by part of each time that samples cover."""
+        """Yield a reading for each distinct time that ``samples`` cover, with each part's requests in it."""
         vantage = VANTAGE_OF[self._config.counted_by]
         series = Series(vantage=vantage, host="", zone="", operation=OperationClass.CHECK, table=self._config.service)
         names, part_of_series = np.unique(
@@ -129,7 +143,11 @@ class HistoryCounter:
             yield PartReadings(series=series, at=until - 1, counts=counts, covered_seconds=until - since)
 
     def _slots(self, readings: Iterable[PartReadings], first_interval: int, last_interval: int) -> Totals:
-        """Return the slots that are worth keeping, and all those of the intervals to which other ranges may add."""
+        """Return the slots that are worth keeping. A *sheet* holds one source's slots in one interval.
+
+        The first and last intervals, and any beyond them, keep all their slots. The time next to this span is counted
+        separately, and may add failures to them.
+        """
         sums = SlotSums()
         for parts in readings:
             sums.add_parts(parts)
@@ -184,9 +202,9 @@ class HistoryCounter:
             counter = series.where((series.values >= 0) & (series.values < inf))
             if counter.times.size:
                 by_process[self._scraper_of(counter.labels)].append(counter)
-        scrapes = {process: Scrapes(own) for process, own in by_process.items()}
-        # Of a pair, the tracker takes all samples of the server that it gets first, and only later ones of the other.
-        # So the server whose samples begin earlier comes first, or else the one that has more.
+        scrapes = {process: Scrapes(counters) for process, counters in by_process.items()}
+        # If two Prometheus servers scrape a process, all samples of the one that comes first here are counted, and only
+        # later ones of the other. So the server whose samples begin earlier comes first, or else the one that has more.
         in_order = sorted(scrapes, key=lambda each: (scrapes[each].first_interval, -len(scrapes[each].times)))
         return [scrapes[process].with_zeros(each) for process in in_order for each in by_process[process]], scrapes
 
@@ -220,7 +238,7 @@ class _Tally:
 
     def add(self, increases: Floats, scrapes: Scrapes, series: int, column: int) -> None:
         """Add the increases of one counter to a series' column of good or failed requests."""
-        increases = increases[~scrapes.are_withheld(increases[:, AT])]
+        increases = increases[~scrapes.are_withheld(increases[:, AT])]  # several workers responded in turn then
         ends_hole = np.zeros(len(increases), bool)
         for row in np.flatnonzero(increases[:, AT] - increases[:, SINCE] > INTERVAL_SECONDS):
             since, at, requests = increases[row].tolist()
@@ -264,6 +282,7 @@ def _intervals_near_failures(counts: PastCounts, kept_share: float) -> list[int]
     rows = counts.rows
     _, parts = np.unique([series.table for series in counts.series], return_inverse=True)
     # A cell is one part in one interval. Each row gets the number of its cell, by which the requests are summed.
+    # ``len(parts)`` exceeds every part's number, so no two cells get the same code.
     _, cells = np.unique(rows[:, START] * len(parts) + parts[rows[:, SERIES]], return_inverse=True)
     good, failed = (np.bincount(cells, rows[:, column]) for column in (GOOD, FAILED))
     failed_min = (kept_share * QUIETEST_MINUTE_SHARE * (good + failed)).round(6)

@@ -44,12 +44,17 @@ class InstanceWatch:
     def update(
         self, counters: Iterable[QuerySeries], ups: Collection[QuerySeries], uncounted: Collection[Process], now: float
     ) -> Instances:
-        """Take in a response. The ``uncounted`` processes are scraped, but their counters cannot be used."""
+        """Take in a response. The ``uncounted`` processes are scraped, but their counters cannot be used.
+
+        Judging a process takes two responses. The first shows that it is silent, which puts it in doubt. The next one
+        then has its ``up``, which shows whether it is down or was removed.
+        """
         due_at, newest = _next_samples(counters)
         prometheus_time = self._prometheus_time(newest, now)
         silent = {process for process, at in due_at.items() if at + GRACE_SECONDS < prometheus_time}
         # If all are silent, their samples may only be late on their way to Prometheus.
         overdue = {process for process, at in due_at.items() if at + GRACE_SECONDS < newest}
+        # Prometheus has an ``up`` for each process that it still tries to scrape.
         targets = {process_of(series.metric) for series in ups}
         # Of two redundant Prometheus servers, one may still reach a process.
         scraped = {process_of(series.metric) for series in ups if series.last_value}
@@ -59,7 +64,7 @@ class InstanceWatch:
         asked = set(self.to_ask_about)
         # A silent process whose ``up`` was asked for and is missing is no longer a target, so it was shut down.
         self._removed |= {process for process in self._in_doubt - targets if _instance(process) in asked}
-        self._removed &= silent
+        self._removed &= silent  # one that has new samples again, or none at all any more, is forgotten
         down = (self._in_doubt & targets) - scraped
         # After two minutes a process is in no response any more, and Prometheus may have been away for that long.
         vanished = self._present - due_at.keys() - self._in_doubt

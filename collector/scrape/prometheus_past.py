@@ -47,7 +47,11 @@ class PrometheusPast:
         return None if body is None else msgpack.decode(body, type=float)
 
     async def bookmarks_for(self, result: ScrapeResult) -> tuple[Bookmark, ...]:
-        """Return the bookmarks to store with a live result."""
+        """Return the bookmarks to store with a live result.
+
+        The first result of a new source also says where its past ends. The first one after a gap marks that gap as
+        owed. Reading begins only with a later result, which shows that those bookmarks have been stored.
+        """
         if result.counted is None:
             return ()
         began_at, newest = result.counted
@@ -86,6 +90,7 @@ class PrometheusHistory:
         self._window: SampleWindow | None = None
         self._reading_ahead: asyncio.Task[None] | None = None
         self._owed_since = inf
+        """The oldest time that will be asked for, beyond which nothing is read ahead."""
 
     async def prepare(self, since: float) -> float:
         """Note how far reading will go, and return that nothing else has to be prepared."""
@@ -117,7 +122,11 @@ class PrometheusHistory:
         return await asyncio.to_thread(self._counter.count, all_series, (since, until))
 
     async def _start_of_range(self, window: SampleWindow, earliest: float) -> float:
-        """Fill the window for the next range, and return where that begins. It is made longer to hold a whole hole."""
+        """Fill the window for the next range, and return where that range begins.
+
+        A range should not begin in a *hole*, a time without samples of a process, whose requests are spread over all
+        of it. So the range is doubled until it has a time outside all holes at which it can begin.
+        """
         seconds = self._range_seconds
         while True:
             since = max(earliest, interval_of(window.end) - seconds)

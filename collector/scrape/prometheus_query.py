@@ -98,7 +98,10 @@ def latest_query(selector: str) -> str:
 
 
 def survey_query(config: CountedRequests) -> str:
-    """Return the query for the counter's latest values, one bucket for each bound, and any native histogram."""
+    """Return the query for the counter's latest values, one bucket for each bound, and any native histogram.
+
+    A plain ``or`` drops a series whose labels the left side has already. ``or on (__name__)`` compares only the names.
+    """
     _, matchers = parse_selector(config.total)
     query = latest_query(config.total)
     if config.duration:

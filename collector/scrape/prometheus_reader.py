@@ -2,6 +2,10 @@
 
 Requests are always counted from raw samples. So are the durations of a small service. For a large one they would be
 pods x routes x buckets series, so Prometheus sums them, in a query of its own that cannot delay the request counts.
+
+The setting ``total`` names the counter of requests, and ``bad`` selects its failures by their labels. ``errors`` may
+name a second counter, of failures only. A *track* holds the recent samples of one counter or histogram, and the
+:class:`~collector.scrape.series_tracker.SeriesTracker` turns tracks into increases.
 """
 
 from collections import Counter
@@ -93,6 +97,7 @@ class PrometheusReader:
         self._replica_labels = replica_labels
         self._observers = Observers(counters.counted_by, target)
         self._labels = [*_meaningful_labels(counters), ERRORS_LABEL]
+        """The labels that decide a request's part and outcome."""
         self._meaning_of = parts.meaning_of
         self._rules = parts.rules
         self._unmatched: Unmatched = {}
@@ -100,6 +105,7 @@ class PrometheusReader:
         self._instances = InstanceWatch()
         self._falling = FallingProcesses()
         self._series_returned_at = -inf
+        """When a series last reappeared that its process had dropped without restarting."""
         self._found_name: str | None = None
         """The counter's name in the last response, with or without ``_total``."""
         self._reads_buckets = False  # until the first response shows that the service is small
@@ -153,14 +159,15 @@ class PrometheusReader:
             return ScrapeResult(problem="stale_page", detail=f"the samples' clock was set back by {behind:.0f} s")
 
         # The caller runs this once the readings are stored. Until then, each response counts the same requests again.
-        def commit(unmatched: Unmatched = self._unmatched) -> None:
+        def commit(unmatched: Unmatched) -> None:
             self._tracker.commit(progress)
             self._adapt_to_size(len(counters), len(response.data.result))
             self._unmatched = unmatched
 
-        names = set[str]().union(*(series.metric for series in counters))
-        if counters and (missing := self._rules.missing_labels(names.__contains__)):
-            return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
+        label_names = set[str]().union(*(series.metric for series in counters))
+        if counters and (missing := self._rules.missing_labels(has_label=label_names.__contains__)):
+            detail = ", ".join(missing)
+            return ScrapeResult(problem="no_such_label", detail=detail, commit=partial(commit, self._unmatched))
         increases = list(websockets.taken_off(progress.increases))
         warning = self._check_histogram(buckets) if self._reads_buckets else ""
         self._falling.update(tracks, counter_tracks(response.named(START)), progress)
@@ -172,9 +179,9 @@ class PrometheusReader:
         renamed = with_renamed_status(self._rules, counters)
         uncounted = withheld | {process_of(each.metric) for each in renamed}
         instances = self._instances.update(counters, response.named("up"), uncounted, at)
-        counted = counters
+        countable = counters
         if renamed:
-            counted, increases = _leave_out(renamed, counters, increases)
+            countable, increases = _leave_out(renamed, counters, increases)
             missing = [label for label in self._rules.tested_labels if label not in renamed[0].metric]
             warning = f"processes without the label {', '.join(missing)} are not counted"
         problem = "partial_response" if response.warning else ""
@@ -199,8 +206,8 @@ class PrometheusReader:
             detail=detail,
             warning=warning,
             commit=partial(commit, unmatched),
-            survey=partial(self._survey, counted, errors, websockets, at),
-            growth=partial(self._growth, increases, builds, counted, is_undivided=is_undivided),
+            survey=partial(self._survey, countable, errors, websockets, at),
+            growth=partial(self._growth, increases, builds, countable, is_undivided=is_undivided),
             instances=instances,
             withheld=instance_names(withheld),
             counted=(min(self._tracker.began_at, progress.newest), progress.newest) if tracks else None,
@@ -220,6 +227,7 @@ class PrometheusReader:
     def _growth(
         self, increases: Iterable[Increase], builds: _Builds, counters: Iterable[QuerySeries], *, is_undivided: bool
     ) -> Growth:
+        """Return the new requests of each series with all its labels, in which leads are sought."""
         series = []
         for track, _, sampled_at, counts in increases:
             requests = counts[0]  # a counter has only this one count
@@ -240,6 +248,7 @@ class PrometheusReader:
     def _survey(
         self, counters: list[QuerySeries], errors: list[QuerySeries], websockets: WebSockets, now: float
     ) -> Survey:
+        """Check the settings against the latest value of each series."""
         samples = [(series.metric, series.last_value) for series in one_of_each_pair(counters, self._replica_labels)]
         for series in one_of_each_pair(errors, self._replica_labels):
             at, value = series.values[-1]
@@ -268,23 +277,27 @@ class PrometheusReader:
         return tuple(readings)
 
     def _sums_by_version(self, increases: Iterable[Increase], builds: _Builds) -> dict[str, dict[str, int]]:
-        """Sum the increases by software version, and by the labels that matter."""
+        """Sum the increases by software version, and by the labels that matter.
+
+        The labels are written as on a metrics page, so a result is like ``{"1.4": {'{code="500"}': 3}}``.
+        """
         sums: Counter[tuple[str, str | None, tuple[str, ...], _Labels]] = Counter()
         for track, _, sampled_at, counts in increases:
             kept = {label: track.labels.get(label, "") for label in self._labels}
             if not track.bounds:  # a 4xx may be in a label that no setting tests
                 kept |= labels_with_4xx(track.labels)
-            values = tuple(kept.items())
+            kept_labels = tuple(kept.items())
             if self._config.build_info:
                 version = _version_at(builds.get(process_of(track.labels), []), sampled_at)
             else:
                 version = track.labels.get(self._config.version_label or "", "")
+            # A histogram has a count for each bound. A counter has a single count, whose bound is None here.
             for bound, count in zip(track.bounds or (None,), counts, strict=True):
                 if count or bound:  # a histogram needs all its buckets, even those that did not grow
-                    sums[version, bound, track.bounds, values] += count
+                    sums[version, bound, track.bounds, kept_labels] += count
         by_version: dict[str, dict[str, int]] = {}
-        for (version, bound, bounds, values), count in sums.items():
-            labels = dict(values)
+        for (version, bound, bounds, kept_labels), count in sums.items():
+            labels = dict(kept_labels)
             if bound:  # the label __bounds__ keeps apart histograms with different bounds, which cannot be added
                 labels |= {"le": bound, "__bounds__": " ".join(bounds)}
             by_version.setdefault(version, {})[_format_labels(labels)] = count
@@ -312,6 +325,7 @@ class SummedDurations:
         self._config, self._service, self._tracker, self._replica_labels = counters, service, tracker, replica_labels
         self._version_label = counters.version_label or ("version" if counters.build_info else "")
         self._period_end = 0
+        """The end of the next period to sum, by Prometheus' clock. It is 0 until summing begins."""
 
     @property
     def has_begun(self) -> bool:

@@ -77,6 +77,7 @@ def parse_response(text: str) -> QueryResponse:
     Raises :class:`~collector.scrape.exposition.NotMetricsError`.
     """
     try:
+        # The decoder reads "Inf" as a number, but not "+Inf". The bracket limits this to values, and spares le="+Inf".
         decoded = _DECODER.decode(text.replace('"+Inf"]', '"Inf"]'))
     except (msgspec.DecodeError, RecursionError) as error:
         raise NotMetricsError(f"not an answer of Prometheus: {error}") from error

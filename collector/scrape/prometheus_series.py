@@ -32,7 +32,7 @@ def _selected(response: QueryResponse, selector: str) -> list[QuerySeries]:
 def one_of_each_pair(all_series: list[QuerySeries], replica_labels: Collection[str]) -> list[QuerySeries]:
     """Return each series once, from that one of two redundant Prometheus servers which has counted more."""
     kept = {}
-    for series in sorted(all_series, key=lambda each: each.last_value):
+    for series in sorted(all_series, key=lambda each: each.last_value):  # the higher one overwrites the lower
         kept[frozenset((name, value) for name, value in series.metric.items() if name not in replica_labels)] = series
     return all_series if len(kept) == len(all_series) else list(kept.values())
 
@@ -79,5 +79,6 @@ def _series_without(labels: set[str], counters: Collection[QuerySeries]) -> list
     for series in counters:
         if not labels.isdisjoint(series.metric):
             process = process_of(series.metric)
-            labelled_until[process] = max(series.values[-1][0], labelled_until.get(process, 0.0))
+            last_at, _ = series.values[-1]
+            labelled_until[process] = max(last_at, labelled_until.get(process, 0.0))
     return [each for each in unlabelled if labelled_until.get(process_of(each.metric), 0.0) < each.values[0][0]]

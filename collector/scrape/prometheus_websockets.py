@@ -1,4 +1,9 @@
-"""Apply :mod:`collector.scrape.websockets` to the samples in a response of Prometheus (pure)."""
+"""Apply :mod:`collector.scrape.websockets` to the samples in a response of Prometheus (pure).
+
+Envoy's counter of *resets*, which the setting ``errors`` may name, also counts each WebSocket that closes cleanly.
+Those are no failures. Two further metrics say how many were opened and how many are still open, and so how many have
+ended.
+"""
 
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

@@ -62,6 +62,7 @@ class ScrapeRecorder:
         self._sources = sources
         self._unreadable = UnreadableWriters(TROUBLES, round_seconds)
         self._lost_instances: dict[str, Sequence[str]] = {}
+        """By target, the instances that its Prometheus could not scrape at the last response."""
         self._good_errors = GoodErrors(sources, TROUBLES)
         self.tallies: dict[str, CounterTallies] = {}
         """By the name of each target that has leads, the tallies of its source."""
@@ -89,7 +90,10 @@ class ScrapeRecorder:
         server: Server = _WHOLE_TARGET,
         bookmarks: tuple[Bookmark, ...] = (),
     ) -> None:
-        """Store a scrape's counts and any change of its target's state, and make it the baseline of the next."""
+        """Store a scrape's counts and any change of its target's state, and make it the baseline of the next.
+
+        ``at`` is the scrape's time of day. ``now``, here and in the methods below, is monotonic.
+        """
         now = asyncio.get_running_loop().time()
         state = self._states.setdefault(target.name, TargetState(target))
         self._note_change(target, server, state.problem_of(server), result)
@@ -99,7 +103,7 @@ class ScrapeRecorder:
         self._report_problems(target, state, result, at)
         self._record_readability(target, server, result.problem)
         if result.instances:
-            # Withheld instances are a trouble of their own.
+            # Instances are withheld if several processes respond there in turn. That is a trouble of its own.
             lost = [instance for instance in result.instances.unreadable if instance not in result.withheld]
             self._record_instances(target, lost, now)
         # If the clock was set forward, the skipped time is taken off the time that the counts cover.
@@ -166,7 +170,10 @@ class ScrapeRecorder:
         self._unreadable.record(source, server_name(target.name, server.number), detail, now)
 
     def _record_instances(self, target: ScrapeTarget, unreadable: Sequence[str], now: float) -> None:
-        """Follow each instance that a Prometheus cannot scrape by itself, so that a rolling restart is no trouble."""
+        """Record which instances a Prometheus cannot scrape. An empty detail says that one is readable again.
+
+        Each instance is timed separately, so that the short absences of a rolling restart do not add up to a trouble.
+        """
         source = self._sources.get(target.name)
         if source is None:
             return

@@ -3,6 +3,14 @@
 A load balancer lets its replicas respond in turn, and only the start time on a page shows whose it is. That time may be
 missing, shared by two replicas, or waver in one. One process's counters never fall, however. So whenever a page is in
 doubt, the scraper fetches several more at once (a *burst*), and sees whether counters fall under one start time.
+
+For each page, the reader asks :class:`Replicas` in this order:
+
+1. ``is_in_doubt`` says whether a burst is needed, and ``learn`` takes in that burst.
+2. ``is_indistinct`` says whether the page cannot be counted. That is so for a while after several processes have shown
+   one start time. Such replicas are called *confused*.
+3. ``increases`` gives the page's new requests.
+4. ``commit`` makes the page its replica's baseline, once they are stored.
 """
 
 from collections.abc import Sequence
@@ -94,7 +102,7 @@ class Replicas:
         """Take over a replica from before a restart."""
         baseline = ScrapedPage(counters=saved.page.counts.counters | saved.gone)
         self._known[saved.page.start] = _Replica(
-            baseline, saved.page, saved.seen_at, peak_rate=saved.peak_rate, is_resumed=True
+            baseline=baseline, page=saved.page, seen_at=saved.seen_at, peak_rate=saved.peak_rate, is_resumed=True
         )
 
     def is_resumed(self, page: ProcessSnapshot) -> bool:
@@ -111,7 +119,7 @@ class Replicas:
             return True
         if replica is None:
             return self._strangers >= STRANGERS_MAX
-        return _is_another_process(replica.page, page) or _has_returned(replica, page)
+        return _is_another_process(replica.page, page) or _is_back_after_failover(replica, page)
 
     def is_in_doubt(self, page: ProcessSnapshot) -> bool:
         """Return True if a burst is needed before the page is counted: it is a new replica's, or counters jumped."""
@@ -123,10 +131,12 @@ class Replicas:
         """Learn the replicas from pages that were fetched one right after the other."""
         for page in pages:
             if self._replica_of(page) is None:
-                if same := next((start for start in self._known if self._is_wavering(start, page.start, pages)), None):
-                    self._aliases[page.start] = same
+                wavering = (start for start in self._known if self._is_wavering(start, page.start, pages))
+                if known_start := next(wavering, None):
+                    self._aliases[page.start] = known_start
                 else:
-                    self._known[page.start] = _Replica(self._baseline_for(page) or page.counts, page, at)
+                    baseline = self._baseline_for(page) or page.counts
+                    self._known[page.start] = _Replica(baseline=baseline, page=page, seen_at=at)
         for start in {self._key(page) for page in pages}:
             if _are_several(self._known[start].page, [page for page in pages if self._key(page) == start]):
                 self._known[start] = self._known[start]._replace(seen_at=at, pages_to_skip=STEADY_PAGES)
@@ -158,20 +168,29 @@ class Replicas:
         """Make the page its replica's baseline, once its increases are stored."""
         replica = self._replica_of(page)
         is_indistinct = self.is_indistinct(page)
+
+        # Each page shortens the wait of confused replicas, unless it shows the confusion again.
         pages_to_skip = max(0, replica.pages_to_skip - 1) if replica else 0
-        if is_indistinct and replica and (_has_fallen(replica.page, page) or _has_returned(replica, page)):
+        if is_indistinct and replica and (_has_fallen(replica.page, page) or _is_back_after_failover(replica, page)):
             pages_to_skip = STEADY_PAGES
-        has_history = replica is not None and replica.seen_at < at
-        self._strangers = 0 if has_history else self._strangers + 1
-        before = _without_expired(replica, page) if replica and not is_indistinct else None
-        baseline = deltas.next_baseline(before, page.counts)
+        was_known = replica is not None and replica.seen_at < at  # ``learn`` may have added it in this very scrape
+        self._strangers = 0 if was_known else self._strangers + 1
+
+        # An indistinct page takes nothing over from the old baseline, which may be another process's.
+        old_baseline = _without_expired(replica, page) if replica and not is_indistinct else None
+        baseline = deltas.next_baseline(old_baseline, page.counts)
         if replica and not is_indistinct and _returned_series(replica, page):
             self.series_returned_at = at
         highest = max(replica.highest if replica else 0.0, page.counts.total)
         peak_rate = _peak_rate(replica, page, at) if replica else None
-        self._known[self._key(page)] = _Replica(baseline, page, at, pages_to_skip, highest, peak_rate)
+        self._known[self._key(page)] = _Replica(
+            baseline=baseline, page=page, seen_at=at, pages_to_skip=pages_to_skip, highest=highest, peak_rate=peak_rate
+        )
+
+        # If the confused start times were taken for one that wavers, they are two replicas' after all. Forgetting the
+        # process also drops its aliases below, so the next burst learns both.
         if pages_to_skip and self._key(page) in self._aliases.values():
-            del self._known[self._key(page)]  # it did not waver after all: the next burst sees two replicas
+            del self._known[self._key(page)]
         self._known = {key: known for key, known in self._known.items() if at - known.seen_at < FORGET_AFTER_SECONDS}
         self._aliases = {alias: key for alias, key in self._aliases.items() if key in self._known}
         self._last_scrape_at = at
@@ -256,12 +275,17 @@ def _flickers(burst: Sequence[ProcessSnapshot]) -> bool:
 
 
 def _is_leap(baseline: ScrapedPage, total: float) -> bool:
+    """Return True if ``total`` is over twice the sum of the baseline's counters, and over ``LEAP_MIN`` above it."""
     before = baseline.total
     return total - before > max(before, LEAP_MIN)
 
 
-def _has_returned(replica: _Replica, page: ProcessSnapshot) -> bool:
-    """Return True if the counters leap back to where they were before a seeming restart, which was a failover."""
+def _is_back_after_failover(replica: _Replica, page: ProcessSnapshot) -> bool:
+    """Return True if the counters leap back to where they were before a seeming restart, which was a failover.
+
+    For example, their sum goes from 90,000 to 40 when a standby takes over, and to 90,010 when the first server is
+    back.
+    """
     return _is_leap(replica.baseline, replica.highest) and page.counts.total >= replica.highest
 
 

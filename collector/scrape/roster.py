@@ -67,21 +67,26 @@ class Roster:
     def begin(self, addresses: Iterable[str], earlier_numbers: Mapping[str, int], now: float) -> list[Server]:
         """Return the first servers. Those that were read before a restart keep their numbers."""
         self._began_at = now
-        for own in sorted(_by_server(addresses), key=lambda own: own[0] not in earlier_numbers):
-            self._add(own, Replicas(), earlier_numbers.get(own[0], 1))
+        # A server is known by its first address. Those with an earlier number come first, so that no new one takes it.
+        for of_server in sorted(_by_server(addresses), key=lambda each: each[0] not in earlier_numbers):
+            self._add(of_server, Replicas(), lowest_number=earlier_numbers.get(of_server[0], 1))
         return list(self.servers.values())
 
     def update(self, addresses: Iterable[str], now: float) -> list[Server]:
         """Take in the name's present addresses, and return the servers that are new."""
-        listed = {own[0]: own for own in _by_server(addresses)}
+        listed = {of_server[0]: of_server for of_server in _by_server(addresses)}
         for address, server in self.servers.items():
             if address in listed:
                 server.unlisted_since = None
             elif server.unlisted_since is None:
                 server.unlisted_since = now
-        self._former = {key: former for key, former in self._former.items() if now - former[0] < FORGET_AFTER_SECONDS}
-        new = [own for address, own in listed.items() if address not in self.servers]
-        return [self._add(own, self._baselines_for(own[0], now)) for own in new]
+        self._former = {
+            address: (left_at, replicas)
+            for address, (left_at, replicas) in self._former.items()
+            if now - left_at < FORGET_AFTER_SECONDS
+        }
+        new = [address for address in listed if address not in self.servers]
+        return [self._add(listed[address], self._baselines_for(address, now)) for address in new]
 
     def remove(self, server: Server, now: float) -> None:
         """Take a server off the list, and free its number."""

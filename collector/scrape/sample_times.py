@@ -10,7 +10,11 @@ from typing import NamedTuple
 DELAY_SECONDS_MAX = 60.0
 """A sample shows on the page within this time. If it seems older, or is from the future, its clock is wrong."""
 PERIOD_SECONDS_MAX = 120.0
-"""Some exporters give the time of a counter's last change. A longer step from that is a pause, and no period."""
+"""A period may be this much longer than the time between the scrapes.
+
+Some exporters give the time of a counter's last change. A longer step between two such times means that the counter was
+idle, and does not say when its new requests were made.
+"""
 
 
 class Period(NamedTuple):
@@ -27,7 +31,7 @@ def periods_by_sample(before: Mapping[str, float], now: Mapping[str, float], scr
     """
     # Samples with one timestamp were reported together. So a series that is new, such as that of the first failures,
     # has the period of the others.
-    previous_reports: dict[float, float] = {}
+    previous_reports: dict[float, float] = {}  # for each timestamp on the new page, that of the report before it
     for sample in before.keys() & now.keys():
         previous_reports[now[sample]] = max(before[sample], previous_reports.get(now[sample], 0.0))
 

@@ -2,6 +2,12 @@
 
 Remote write delivers one scrape in several batches, so a response may hold only part of it. The samples of a single
 series do arrive in order. Each series therefore has its own baseline, and late samples count when they arrive.
+
+:meth:`SeriesTracker.advance` works out a response's increases without changing the tracker, and ``commit`` adopts the
+new baselines once those increases are stored.
+
+A *pair* is two redundant Prometheus servers that scrape the same processes. Their copies of a series share one
+baseline, so a value may seem to fall only because one server is slightly behind the other.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -83,19 +89,21 @@ class Progress:
     """The increases in one response, and the baselines that apply once they are stored."""
 
     newest: float
+    """The time of the newest sample."""
     is_complete: bool
     resumed: dict[_Scrape, float]
-    """By scrape, the time of the previous one if that is too old to be in a response, as after an outage."""
+    """For the first scrape after an outage, the time of the last one before it, which no response has any more."""
     fell_at: dict[Process, float]
     """When a counter of each process last fell from one scrape to the next."""
     returns: list[_Scrape] = field(default_factory=list)
-    """For each series that is back after scrapes without it, the last scrape that had it."""
+    """For each series that has reappeared after scrapes without it, the last scrape that had it before."""
     increases: list[Increase] = field(default_factory=list)
     baselines: dict[str, _Baseline] = field(default_factory=dict)
 
     @property
     def has_returned_series(self) -> bool:
         """True if a series is back that a process had dropped without restarting."""
+        # If a counter of the process has fallen since the series was last seen, a restart explains its absence.
         return self.is_complete and any(self.fell_at.get(process, -inf) <= at for process, at in self.returns)
 
     def note_fall(self, track: Track, at: float) -> None:
@@ -214,7 +222,8 @@ class SeriesTracker:
             elif self._was_complete and _resumes(track, baseline):
                 progress.resumed[process_of(track.labels), track.first_at] = baseline.last[TIME]
             progress.baselines[key] = _follow(track, baseline, began_at, response, progress)
-            if baseline.first_at == track.first_at:
+            is_first_sample_uncounted = baseline.first_at == track.first_at
+            if is_first_sample_uncounted:
                 unproven[key] = track
         if unproven and is_complete:
             _count_new_series(unproven, tracks, progress)
@@ -263,7 +272,16 @@ def _note_earlier_falls(track: Track, baseline: _Baseline, progress: Progress) -
 
 
 def _follow(track: Track, baseline: _Baseline, began_at: float, response: _Response, progress: Progress) -> _Baseline:
-    """Add the increases of the samples after the baseline to ``progress``, and return the new baseline."""
+    """Add the increases of the samples after the baseline to ``progress``, and return the new baseline.
+
+    ``counted`` has the values up to which requests have been counted. A sample below them has one of four causes:
+
+    * The series was absent, and has begun again at zero. All of its value is new requests.
+    * One server of a pair is behind the other. The sample is skipped.
+    * It is a *dip*, a fall too small for a reset, as in 100, 98, 103. It is skipped too, unless the next sample is also
+      low. Then counting goes on from the lower value.
+    * The process has restarted, as in 100, 3. All of the value is new requests.
+    """
     if track.last_at <= baseline.last[TIME]:
         return baseline
     counted_at = baseline.last[TIME]
@@ -281,13 +299,13 @@ def _follow(track: Track, baseline: _Baseline, began_at: float, response: _Respo
             if _has_dropped(counted, values):  # its exporter had forgotten it, and has begun at zero
                 counted = (0.0,) * len(values)
         elif _has_dropped(counted, values):
+            # If this track has not fallen from its own previous sample, the higher values were the other server's.
             kept_rising = index > 0 and not _has_dropped(track.samples[index - 1][VALUES], values)
-            is_close = at - counted_at < REPLICA_SKEW_SECONDS or 2 * sum(values) > sum(counted)
+            is_over_half = 2 * sum(values) > sum(counted)
+            is_close = at - counted_at < REPLICA_SKEW_SECONDS or is_over_half
             if at - counted_at < SAME_SCRAPE_SECONDS or (kept_rising and is_close):
                 continue  # no restart: the other server of a pair is slightly behind, or its clock is ahead
             progress.note_fall(track, at)
-            # A dip is a fall too small for a reset. If the next sample is low too, counting goes on from the lower
-            # value.
             if is_dip(max(counted), max(values)) and (process_of(track.labels), at) not in response.restarts:
                 following = track.samples[index + 1 :]
                 if not following or not _has_dropped(counted, following[0][VALUES]):

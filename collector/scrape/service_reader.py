@@ -2,6 +2,10 @@
 
 The configured label matchers sort requests into successes, failures and excluded requests. One label may also split
 them by part, such as a route.
+
+A *sample* is identified here by its labels as text, such as ``{code="500"}``. A parsed page is called ``process``,
+since it shows one process at one moment. Its ``counters`` hold the samples of the setting ``total``, and those of the
+optional second counter ``errors``. :mod:`collector.scrape.replicas` keeps the baselines with which it is compared.
 """
 
 from collections import Counter, defaultdict
@@ -82,11 +86,14 @@ class ServiceReader:
         return repr((self.target.url, config.counted_by, *meaning, config.errors, config.part_pattern))
 
     def checkpoint(self, cursor: int) -> Checkpoint:
-        """Return the last counter values to save. The ledger's feed has their counts up to the position ``cursor``."""
+        """Return the baselines to save. ``cursor`` is the feed's latest position, up to which it has their counts."""
         return Checkpoint(cursor, self._replicas.saved())
 
     def resume(self, checkpoint: Checkpoint, stored_since: PartReadings | None, now: float) -> None:
-        """Go on from a checkpoint, unless it is older than a count can cover, or the clock was set back."""
+        """Go on from a checkpoint, unless it is older than a count can cover, or the clock was set back.
+
+        ``stored_since`` is the sum of the counts that the collector's last run stored after the checkpoint.
+        """
         if stored_since and stored_since.has_overflowed:
             return  # a part that was stored as ``other`` may now have its own name, and would be counted twice
         self._stored_since_checkpoint = stored_since
@@ -139,12 +146,12 @@ class ServiceReader:
                 "several processes respond, with the same process_start_time_seconds, none, or one that keeps changing"
             )
             return ScrapeResult(problem=INDISTINCT, detail=detail, commit=commit)
-        requests = self._samples_of_total(process)
+        of_total = self._samples_of_total(process)
         # If total counts only responses, it is absent for as long as every request ends in an error.
-        has_only_errors = not requests and self._config.bad and any(process.counters.values())
-        if not (requests or has_only_errors or self._page_reader.is_idle(text)):
+        has_only_errors = not of_total and self._config.bad and any(process.counters.values())
+        if not (of_total or has_only_errors or self._page_reader.is_idle(text)):
             return ScrapeResult(problem="no_such_counter", detail=self._config.total, commit=commit)
-        if requests and (missing := self.missing_labels(requests)):
+        if of_total and (missing := self.missing_labels(of_total)):
             return ScrapeResult(problem="no_such_label", detail=", ".join(missing), commit=commit)
         since = self._replicas.counted_since(process, at)
         # After a restart, the first increase reaches back to the checkpoint, and some of it is in the ledger already.
@@ -168,13 +175,14 @@ class ServiceReader:
             by_part, stored_left = without_stored(by_part, stored)
         return ScrapeResult(
             by_part=by_part,
-            warning=histogram_problem(self._config, set(map(bound_of, process.buckets))) if requests else "",
+            warning=histogram_problem(self._config, set(map(bound_of, process.buckets))) if of_total else "",
             commit=partial(self._commit_counted, process, at, stored_left, unmatched),
             survey=partial(self._survey_at, process, text, at),
             growth=None if stored else partial(self._growth, process, increases),
         )
 
     def _growth(self, process: ProcessSnapshot, increases: Mapping[str, int]) -> Growth:
+        """Return the new requests of each series with all its labels and its writer, in which leads are sought."""
         role = SERVER if self._config.counted_by == "servers" else CLIENT
         target = self.target.name.removeprefix(f"{self._config.service}/").removeprefix("clients/")
         version = self._built_version(process) if self._config.build_info else ""
@@ -203,7 +211,11 @@ class ServiceReader:
     def _dated_readings(
         self, process: ProcessSnapshot, increases: Mapping[str, int], scraped: Period, periods: Mapping[str, Period]
     ) -> tuple[PartReadings, ...]:
-        """Return a page's readings, oldest first. A sample that has no period of its own grew in the ``scraped`` one."""
+        """Return a page's readings, oldest first.
+
+        ``periods`` says when the samples grew that carry their own timestamps. All others grew in ``scraped``, the time
+        between the scrapes.
+        """
         undated = dict(increases)
         by_sampling: defaultdict[Sampling, dict[str, int]] = defaultdict(dict)
         for sample, period in periods.items():
@@ -259,6 +271,7 @@ class ServiceReader:
 
     def total(self, process: ProcessSnapshot) -> dict[str, dict[Outcome, int]]:
         """Return each part's counts since the process started."""
+        # Compared with an empty page, each counter's whole value is its increase.
         counted = deltas.increases(ScrapedPage(), ScrapedPage(counters=values_without_websockets(process)))
         any_time = Sampling(self.observer, at=0, covered_seconds=1)
         by_part: tuple[PartReadings, ...] = (self._by_part(counted, any_time, version=None),)
@@ -291,7 +304,10 @@ class ServiceReader:
         return self._parts.rules.missing_labels(partial(_has_label, samples))
 
     def _by_part(self, increases: Mapping[str, int], sampling: Sampling, version: str | None) -> PartReadings:
-        """Sum the increases of one software version by part and outcome."""
+        """Sum the increases of one software version by part and outcome.
+
+        A *refusal* is a 4xx that does not count as failed. ``refused_successes`` are those that count as good.
+        """
         counts: defaultdict[Outcome, dict[str, int]] = defaultdict(dict)
         statuses: defaultdict[str, dict[str, int]] = defaultdict(dict)
         refusals = Counter[str]()

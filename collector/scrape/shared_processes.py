@@ -1,7 +1,8 @@
 """Count a process once although several addresses of a name lead to it, as those of a load balancer do (shell).
 
 The address at which a start time is first seen *owns* that process. Two pods may well have the same start time, so
-when another address shows it, both are read in turn: only one process's counters never fall.
+when another address shows it, both are read in turn. If no counter falls from one page to the next, they are taken to
+lead to the same process.
 """
 
 import asyncio
@@ -47,9 +48,13 @@ class SharedProcesses:
 
     def __init__(self) -> None:
         self._owners: dict[StartTime, tuple[Address, float]] = {}
+        """The owner of each process, and when it last showed that process."""
 
     async def is_counted_elsewhere(self, address: Address, now: float, *, has_grown: bool) -> bool:
-        """Return whether another address counts the process that this one has just shown, or has done so until now."""
+        """Return whether another address counts the process that this one has just shown, or has done so until now.
+
+        ``has_grown`` says whether the page that this address has just shown had new requests.
+        """
         self._owners = {start: (owner, at) for start, (owner, at) in self._owners.items() if now - at < OWNED_SECONDS}
         process = address.reader.last_process
         if process is None or not _is_recognisable(process) or process.start in address.own_processes:
@@ -57,7 +62,7 @@ class SharedProcesses:
         owner, _ = self._owners.get(process.start, (address, now))
         if owner is address or not owner.is_readable:
             self._owners[process.start] = (address, now)
-            # Some of this page's increases were on the former owner's last page too.
+            # If the owner has just changed, this page is left out: the former owner has counted some of its increases.
             return owner.reader.server.address != address.reader.server.address
         if not has_grown:  # idle processes cannot be told apart
             return False
@@ -75,7 +80,10 @@ class SharedProcesses:
 
 
 def _is_recognisable(process: ProcessSnapshot) -> bool:
-    """Return False if two pods that started together, and get their requests in turn, could have the same page."""
+    """Return whether a page has a start time, and either its CPU time or a fraction of a second in that start time.
+
+    Otherwise two pods that started together, and get their requests in turn, could have the very same page.
+    """
     return bool(process.started_at) and (process.cpu_seconds > 0 or not process.started_at.is_integer())
 
 
