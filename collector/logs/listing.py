@@ -35,7 +35,11 @@ def _matches(name: str, pattern: str) -> bool:
 
 
 def _rotated_behind(links: Iterable[Path]) -> dict[Path, Path]:
-    """Return the rotated files beside links' targets, as in Kubernetes, each with its path if it lay beside the link."""
+    """Return the rotated files that lie beside the links' targets, each with the path under which to list it.
+
+    In Kubernetes, ``containers/web.log`` may link to ``pods/web/0.log``. The rotated ``pods/web/0.log.1`` is then
+    listed as ``containers/web.log.1``, so that it belongs to the same log.
+    """
     by_folder: dict[Path, dict[str, Path]] = defaultdict(dict)
     for link in links:
         target = Path(os.path.realpath(link))
@@ -77,7 +81,8 @@ class Listing:
         paths = self._paths()
         links = list(filter(os.path.islink, paths))
         self._note_broken(links, now)
-        for path, listed_as in [*_rotated_behind(links).items(), *zip(paths, paths, strict=True)]:
+        under_own_name = [(path, path) for path in paths]
+        for path, listed_as in [*_rotated_behind(links).items(), *under_own_name]:
             with self.noting_errors(path):
                 if file := self._file_at(path):
                     file.listed_as = listed_as
@@ -88,6 +93,7 @@ class Listing:
                 seen[file.look(is_listed=file in listed)] = file
             except LogFileError as error:
                 self._note(file.path, error)
+                # A listed file whose content was refused stays open, so that it is not examined again in each round.
                 if file not in listed or not file.refusal:
                     self.release(file)
         return seen

@@ -27,7 +27,7 @@ OLDEST_FILE_SECONDS = 10 * 366 * 86_400
 
 
 class FileLines:
-    """The lines in a log's files. They may be ``late_seconds`` older than the source."""
+    """The lines in a log's files. One is too old if it is dated over ``late_seconds`` before counting began."""
 
     def __init__(
         self, log: LoggedRequests, bookmarks: Mapping[str, bytes], published: Collection[str], late_seconds: float
@@ -73,11 +73,13 @@ class FileLines:
         )
 
     def _valid_times(self, now: float) -> ValidTimes:
-        # The arrival of a backlog does not say when its lines were written, so an old outage would pass for a new one.
+        # A line from the future is usually dated by its arrival. In a backlog it is refused instead, because it may
+        # have been written long before it is read, and an old outage would pass for a new one.
         is_backlog = now - self._caught_up_at > FRESH_SECONDS
         return ValidTimes(now, self._oldest, FUTURE_SECONDS if is_backlog else WRONG_CLOCK_SECONDS)
 
     def _left_writers(self) -> tuple[str, ...]:
+        """Return the files that had lines of late, and have been removed."""
         if self._problem_of_files():  # the server of a file that cannot be found or read may still fail
             return ()
         return tuple(sorted(self._counter.condition.heard_at.keys() - self._follower.origins))
@@ -92,9 +94,10 @@ class FileLines:
 
 
 class PushedLines:
-    """The lines that shippers send. They may be ``late_seconds`` old. Those before the ``cut`` belong to the past.
+    """The lines that shippers send. They may be ``late_seconds`` old.
 
-    The alerts get those too, because they are new if their server's clock is behind.
+    The ``cut`` is the time at which counting began, if the log has a past. Earlier lines are counted from the files of
+    that past. If they are pushed, they still go to the alerts, because they are new if their server's clock is behind.
     """
 
     def __init__(

@@ -28,7 +28,9 @@ class LocalTimes:
             return ended_at
         quarters, indexes = np.unique(lines.logged_at[lines.is_local] // QUARTER_SECONDS, return_inverse=True)
         offsets = np.array([self._offsets(quarter * QUARTER_SECONDS) for quarter in quarters.tolist()])
-        # Each local time has two meanings, which differ only in the hour that repeats. ``repeated`` has the later one.
+        # Each local time has two meanings, which differ only in the hour that repeats. ``times`` begins with the
+        # earlier one, and ``repeated`` has the later. Each ambiguous time is then settled in turn, by the line before
+        # it.
         times, repeated = ended_at[lines.is_local] - offsets[indexes].T
         if self._previous is None:
             self._previous = repeated[0] if _begin_after_the_change(times, repeated) else times[0]
@@ -49,13 +51,21 @@ class LocalTimes:
 
 
 def _begin_after_the_change(times: NDArray[np.float64], repeated: NDArray[np.float64]) -> bool:
-    """Return whether a file's first lines leave the repeated hour without the clock being set back among them."""
-    first_certain = int(np.argmin(repeated > times))
+    """Return whether a file begins in the second pass of the repeated hour.
+
+    That is so if its first times are ambiguous, and reach an unambiguous one without jumping back. From the first pass,
+    they would have jumped back when the clock was changed.
+    """
+    first_certain = int(np.argmin(repeated > times))  # it is 0 as well if all are ambiguous
     return first_certain > 0 and bool((np.diff(times[: first_certain + 1]) > -QUARTER_SECONDS).all())
 
 
 def _likelier(first: float, second: float, previous: float, now: float) -> float:
-    """Return the time that has only just passed, or else the one that better follows the line before."""
+    """Choose between the two meanings of a local time.
+
+    The ``second`` is ruled out if it lies in the future, and is chosen if it is about now. Otherwise the one is taken
+    that better follows the time of the ``previous`` line.
+    """
     if second >= now + QUARTER_SECONDS:
         return first
     if second > now - QUARTER_SECONDS:

@@ -2,6 +2,9 @@
 
 A line answers two questions, each in its program's own words: was it a customer's request, and who ended it? The first
 row of ``MEANINGS`` that fits decides. ``docs/reference/log-formats.md`` has the same table for users.
+
+A line's *flags* are the field in which its program says why a request ended, such as Envoy's ``UH`` or Heroku's
+``H18``.
 """
 
 import re
@@ -113,7 +116,7 @@ def no_requests_among(lines: ParsedLines) -> NDArray[np.bool_]:
     is_marked: NDArray[np.bool_] = agents.converted(lambda agent: agent.endswith(_APACHES_AGENT))
     is_marked &= lines.columns[METHOD].converted(("OPTIONS", "").__contains__)
     if lines.conventions.is_cloudflare:
-        lacks_source = flags.converted("".__eq__)
+        lacks_source = flags.converted("".__eq__)  # Cloudflare's flags are its field ClientRequestSource
         is_marked |= lacks_source & agents.converted(lambda agent: agent.endswith(_CLOUDFLARES_AGENT))
     if lines.conventions.may_be_traefik:
         # Traefik logs a duration but no status for a WebSocket, and older versions also for a scanner's 404.

@@ -1,4 +1,9 @@
-"""Read whole lines at any offset of one log file, which may be compressed, or be truncated meanwhile (shell)."""
+"""Read whole lines at any offset of one log file, which may be compressed, or be truncated meanwhile (shell).
+
+*Packed* means compressed, and offsets in such a file count its unpacked bytes. A file's *head* and *marks* are
+checksums of its beginning, by which :mod:`collector.logs.positions` recognises it. A *heading* is a line that names the
+fields.
+"""
 
 import os
 import time
@@ -28,7 +33,7 @@ from collector.logs.unpacking import MAGIC_BYTES, DamagedError, ExpansionError, 
 SKIPPED_BLOCKS_AT_ONCE = 16
 """Finding an offset in a large compressed file takes long, and must not hold up the current one."""
 TRIED_BYTES = 6 * 1024
-"""This much of a compressed file is unpacked at once, so that filler is refused before anything is parsed."""
+"""This much of a compressed file is unpacked at once, so that a decompression bomb is refused before any parsing."""
 WRITING_SECONDS = 3600
 """A current compressed file that has changed within this time is taken to be still written to."""
 
@@ -50,7 +55,7 @@ class OpenFile:
     def __init__(self, path: Path) -> None:
         self.path = path
         self.listed_as = path
-        """A rotated file behind a link is listed as if it lay beside the link."""
+        """Its path in the listing. A rotated file beside a link's target is listed as if it lay beside the link."""
         with explaining_errors(path):
             self._file = path.open("rb", buffering=0)
         status = os.fstat(self._file.fileno())
@@ -63,13 +68,14 @@ class OpenFile:
         self._headings = Headings()
         self._packed: PackedFile | None = None
         self._packed_for_headings: PackedFile | None = None
+        """A second reader, because going back for a heading would make the first one unpack the file anew."""
 
     def close(self) -> None:
         """Close the file."""
         self._file.close()
 
     def look(self, *, is_listed: bool) -> SeenFile:
-        """Return what the file is now."""
+        """Return what the file is now. ``is_listed`` says whether the log's patterns still find it."""
         with explaining_errors(self.path):
             status = os.fstat(self._file.fileno())
             if (status.st_size, status.st_mtime) != (self._seen.size, self._seen.modified_at):
@@ -104,6 +110,8 @@ class OpenFile:
         return seen._replace(is_packed=True) if self._packed else seen._replace(marks=marks_of(marked))
 
     def _renew_packed(self, magic: bytes, size: int) -> None:
+        """Keep the readers of a compressed file if it has only grown, or else replace them. A plain file has none."""
+
         def renewed(packed: PackedFile | None) -> PackedFile | None:
             if packed and packed.grow_to(size):
                 return packed
@@ -116,7 +124,7 @@ class OpenFile:
     def _first_bytes(self, size: int) -> bytes:
         if self._packed is None:
             return _first_lines(self._read_plain, self._after_hole(0))
-        self._packed.up_to(min(size, TRIED_BYTES)).end_of_lines()
+        self._packed.up_to(min(size, TRIED_BYTES)).end_of_lines()  # only to raise an error if it expands too far
         return _first_lines(self._packed.up_to(size).read, 0)
 
     def _read_plain(self, size: int, offset: int) -> bytes:
@@ -180,6 +188,7 @@ class OpenFile:
             return _whole_lines(data, start) if begin_alike(head, self._seen.head) else None
 
     def _read_packed(self, packed: PackedFile, offset: int, end: int) -> Lines:
+        # If the offset is far ahead, unpack only as far as a stopover, and let the caller ask again.
         stopover = packed.unpacker.unpacked_bytes + SKIPPED_BLOCKS_AT_ONCE * BLOCK_BYTES
         if stopover < offset and packed.read(1, stopover):
             return Lines(b"", offset, has_more=True)
@@ -201,7 +210,8 @@ def _first_lines(read: Callable[[int, int], bytes], offset: int) -> bytes:
     first_bytes = b""
     while len(first_bytes) < HEAD_BYTES and first_bytes.count(b"\n") < HEAD_LINES and (data := read(8192, offset)):
         offset += len(data)
-        if first_bytes or data != bytes(len(data)):  # far faster than stripping nothing but zeros
+        # Leading zeros, which a truncation may leave, are dropped. A whole block of them is compared, which is faster.
+        if first_bytes or data != bytes(len(data)):
             first_bytes = (first_bytes + data).lstrip(b"\0")
     return first_bytes
 
@@ -210,6 +220,7 @@ def _whole_lines(data: bytes, offset: int) -> Lines:
     has_more = len(data) == BLOCK_BYTES
     length = data.rfind(b"\n") + 1
     if has_more and not length:
-        # Enough of an endless line is left for it to be still too long. Otherwise its end could pass for a request.
+        # The block is part of one endless line. Only half of it is skipped, so that the rest is still too long to be
+        # parsed. Otherwise the line's end could pass for a request.
         return Lines(b"", offset + BLOCK_BYTES // 2, has_more)
     return Lines(data[:length], offset + length, has_more)

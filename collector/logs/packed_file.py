@@ -18,6 +18,7 @@ class PackedFile:
     def _rewind(self) -> None:
         self.unpacker = Unpacker(self._compression)
         self._last_packed = b""
+        """The compressed bytes that were read last. If the file still has them in that place, it has only grown."""
         self._kept = b""
         """The end of what has been unpacked, since an unfinished line is asked for again."""
 

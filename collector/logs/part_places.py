@@ -10,6 +10,7 @@ from typing import NamedTuple
 from fivenines_core.wire.traffic import OTHER
 
 VISIT_SECONDS = 60
+"""Requests within this time are one *visit*, such as a scanner's."""
 VISITOR_IDLE_SECONDS = 3_600
 """A part whose requests all came within one visit gives up its place after this long."""
 IDLE_SECONDS = 4 * 86_400
@@ -37,6 +38,7 @@ class PartPlaces:
         self._places = dict(list((saved or {}).items())[:size])
         self.has_overflowed = False
         self.admissions = 0
+        """How many times a part has been given a place."""
 
     def __len__(self) -> int:
         return len(self._places)

@@ -49,7 +49,9 @@ async def wait_for_new_copies(patterns: Sequence[Path], seconds: float) -> None:
         seconds -= STILL_SECONDS
         before = latest
         latest = await asyncio.to_thread(_changed_at, patterns)
-        if latest == before and (latest != first or seconds <= 0):
+        are_still = latest == before
+        have_changed = latest != first
+        if are_still and (have_changed or seconds <= 0):
             return
 
 

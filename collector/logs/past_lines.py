@@ -44,8 +44,11 @@ STEP_SECONDS = 1.0
 class PastLines:
     """The sums of a log's past. Its methods raise :class:`~collector.logs.files.LogFileError`.
 
-    ``bookmarks`` say where in each file counting began. A pushed log has a ``cut`` instead, and its past is the earlier
-    lines in its ``past_files``. The ``published`` parts, such as tenants, are always counted by name.
+    Call :meth:`read_some` until it returns 1, and then ask for the :meth:`counts` of any time.
+
+    ``bookmarks`` say where in each file counting began. A pushed log has a ``cut`` instead, the time at which it began,
+    and its past is the earlier lines in its ``past_files``. The ``published`` parts, such as tenants, are always
+    counted by name. Slots are kept where at least ``kept_share`` of a minute's requests have failed.
     """
 
     def __init__(
@@ -59,6 +62,7 @@ class PastLines:
         self._log = log
         self._cut = cut
         self._reaching_the_cut: set[SeenFile] = set()
+        """The files that have a line from the cut on, and so were not copied too early."""
         self._published = published
         self._kept_share = kept_share
         self._positions = positions_in(bookmarks)
@@ -117,18 +121,19 @@ class PastLines:
         shipped = None if self._cut is None else (self._cut, now + FUTURE_SECONDS)
         valid = ValidTimes(now, counted_elsewhere=shipped)
         tally = Tally()
-        read = Lines(b"", offset=0, has_more=True)
-        while read.has_more:
-            further = file.read(read.offset, end)
+        lines = Lines(b"", offset=0, has_more=True)
+        while lines.has_more:
+            further = file.read(lines.offset, end)
             if further is None:
                 raise LogFileError(f"{file.path} was rotated while it was read; reading begins again")
-            read = further
+            lines = further
             self._time_limit.begin_block()
-            for block in reader.read(decoded(read.data), valid):
+            for block in reader.read(decoded(lines.data), valid):
                 self._whole.add(block, file.listed_as)
                 tally.add(block.tally)
-            yield file.fraction_before(read.offset)
-        self._whole.add(reader.judge(self._parser.parse(reader.stream.finish()), valid), file.listed_as)
+            yield file.fraction_before(lines.offset)
+        unfinished_lines = self._parser.parse(reader.stream.finish())
+        self._whole.add(reader.judge(unfinished_lines, valid), file.listed_as)
         if reader.has_passed_over:
             self._reaching_the_cut.add(seen)
         if tally.is_unreadable:
@@ -190,7 +195,10 @@ class PastLines:
 
     @cached_property
     def _stored_numbers(self) -> NDArray[np.int64]:
-        """The number under which each part is stored, which is that of ``other`` unless it is among the busiest."""
+        """For each part, the number under which it is stored: its own if it keeps its name, or else ``other``'s.
+
+        The published parts keep their names, and so do the ``parts_max`` busiest of the rest.
+        """
         places = PartPlaces(self._log.parts_max, self._published)
         places.admit(self._requests_by_part, now=0)
         return np.array([self._numbers[places.counted_as(part)] for part in self._judge.parts], np.int64)

@@ -27,6 +27,7 @@ _MARKED_OFFSETS = (0, 512, 768, 1024, 1536, 2048, 3072, 4096, 6144, 8192, 12_288
 
 _NUMBER_OR_DATE = r"\.[0-9]{1,3}|[._-][0-9]{4}-?[0-9]{2}-?[0-9]{2}(?:[._:T-]?[0-9])*(?:-size|-time)?"
 _ROTATED = re.compile(rf"(?:(?:{_NUMBER_OR_DATE})(?P<extension>\.(?:log|json|txt))?)?(?:\.(?:gz|bz2|xz|zst))?$")
+"""What rotation adds to a name: a number or a date, perhaps before the extension, and the suffix of a compression."""
 
 Head = tuple[int, ...]
 Marks = tuple[int, ...]
@@ -104,7 +105,8 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
 
     def found_in(self, file: SeenFile) -> "Position":
         """Return this position with what its file is now."""
-        # While a log is copied over itself, only a backup may be left. The position must return from there.
+        # While a log is copied over itself, only a backup such as access.log.bak may have its lines. The position then
+        # keeps its origin, so that it prefers the log itself once that has them again.
         is_backup = file.origin.startswith(self.origin)
         return msgspec.structs.replace(
             self,
@@ -118,7 +120,11 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
 
 
 def find_again(positions: Mapping[str, Position], files: Collection[SeenFile]) -> dict[str, SeenFile]:
-    """Return the file of each position that has one, by the position's name. No two get the same."""
+    """Return the file of each position that has one, by the position's name.
+
+    All pairs of a position and a file that could hold its content are ranked. The best pairs are taken first, and no
+    two positions get the same file.
+    """
     current = _current_paths(files)
     by_first_line = defaultdict(list)
     for file in files:
@@ -157,6 +163,7 @@ def _rank(file: SeenFile, position: Position) -> tuple[bool, ...]:
 
 
 def _has_started_over(file: SeenFile, position: Position) -> bool:
+    """Return whether the position's file was emptied, and has other lines now behind the same head."""
     return _is_same_current_file(file, position) and not agree(file.marks, position.marks)
 
 

@@ -1,4 +1,8 @@
-"""Have the batches of one pushed log counted in turn, and each of them once (shell)."""
+"""Have the batches of one pushed log counted in turn, and each of them once (shell).
+
+A log with the setting ``past`` has a *cut*, the time at which counting its pushed lines began. Earlier lines are
+counted from copies of its files.
+"""
 
 import asyncio
 import hashlib
@@ -67,6 +71,7 @@ class PushedLog:
         self._past = LogPast(source)
         # Lines may be pushed to any collector, but only one may count the files.
         self._reads_past = bool(source.log.past_seconds) and source.ledger.config.should_scrape(source.log)
+        # The lambda runs at each start of the worker, which so gets the cut that is stored by then.
         self._worker = Worker(
             lambda: partial(PushedLines, source.log, source.bookmarks, source.published, late_seconds, self._past.cut())
         )
@@ -80,7 +85,7 @@ class PushedLog:
         return self.source.state(self._past.notes(), is_reading_past=is_reading_past)
 
     async def push(self, body: bytes, key: str | None, shipper: str) -> Counted | None:
-        """Return a batch's result once it is stored, or None if it had been before.
+        """Return a batch's result once it is stored, or None if it was stored earlier with the same ``key``.
 
         Raises :class:`TooManyBatchesError` or :class:`~collector.logs.files.LogFileError`, having stored nothing.
         """

@@ -1,4 +1,7 @@
-"""Decide whose lines count if an application and its server log the same requests into one stream (pure)."""
+"""Decide whose lines count if an application and its server log the same requests into one stream (pure).
+
+Each format has a *rank*. Servers' formats have the lowest, and the lowest rank that has enough recent lines counts.
+"""
 
 from collections.abc import Iterable
 
@@ -18,6 +21,7 @@ class Ranks:
 
     def add(self, requests: Iterable[ParsedLines]) -> None:
         """Take in the requests of a block."""
+        # The earlier lines are scaled down, so that together they weigh at most ``RECENT_LINES``.
         weight = RECENT_LINES / max(RECENT_LINES, sum(self._lines.values()))
         self._lines = {rank: weight * lines for rank, lines in self._lines.items()}
         for lines in requests:
@@ -26,6 +30,6 @@ class Ranks:
 
     @property
     def counted(self) -> int:
-        """The highest rank that counts."""
+        """The lowest rank that has enough lines. The lines of higher ranks do not count."""
         enough = SHARE_OF_BUSIEST * max(self._lines.values(), default=0)
         return min((rank for rank, lines in self._lines.items() if lines >= enough), default=SERVERS_RANK)

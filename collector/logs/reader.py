@@ -80,6 +80,8 @@ class StreamReader:
             tally.by_verdict[Verdict.NOTE] += len(with_repeats) - len(lines)
             if not lines:
                 continue
+            # An application may log the same requests as its server. Its format then has a higher rank, and does not
+            # count.
             if lines.conventions.rank > self._ranks.counted:
                 tally.add_verdicts(lines.columns[STATUS].converted(_as_repetition))
                 continue
@@ -98,7 +100,8 @@ class StreamReader:
                     ended_at = ended_at[~is_elsewhere]
                 if not lines:
                     continue
-            ended_at[(ended_at < valid.oldest) | (ended_at > valid.now + valid.ahead_seconds)] = np.nan
+            has_invalid_time = (ended_at < valid.oldest) | (ended_at > valid.now + valid.ahead_seconds)
+            ended_at[has_invalid_time] = np.nan  # such a line is judged to be unreadable
             requests = self._judge.judge(lines, ended_at, valid.now)
             tally.add_verdicts(requests.verdict)
             judged.append((lines, requests))
@@ -115,5 +118,8 @@ def _as_unknown(line: Unwrapped) -> Verdict:
 
 
 def _as_repetition(status: str) -> Verdict:
-    """Judge an application's line beside its server's. Nothing proves that the server has logged a failure too."""
+    """Judge an application's line about a request that its server should have logged too.
+
+    It is a mere note, unless it shows a failure. That counts as unreadable, since the server may not have logged it.
+    """
     return Verdict.UNKNOWN_FORMAT if verdict_of(status) in FAILURES else Verdict.NOTE

@@ -50,18 +50,19 @@ def readings(requests: Requests, parts: Sequence[str], series: Series, now: floa
     """Yield a reading for each step that has requests of the service, the oldest first."""
     steps = _Steps(requests, parts, now)
     by_outcome = _by_outcome(requests)
-    counts = {outcome: steps.counts(own) for outcome, own in by_outcome.items()}
+    counts = {outcome: steps.counts(of_outcome) for outcome, of_outcome in by_outcome.items()}
     latencies = steps.latencies(by_outcome[Outcome.SUCCESS])
-    statuses = {status: steps.counts(own) for status, own in _by_status(by_outcome[Outcome.SERVER_FAULT]).items()}
+    failures_by_status = _by_status(by_outcome[Outcome.SERVER_FAULT])
+    statuses = {status: steps.counts(failures) for status, failures in failures_by_status.items()}
     left_out = by_outcome[Outcome.CUSTOMER_FAULT]
     refusals = steps.by_status(left_out.where(np.isin(left_out.verdict, _REFUSALS)))
     for step in sorted(set[int]().union(*counts.values())):
         yield PartReadings(
             series=series,
             at=steps.last_seconds[step],
-            counts={outcome: own[step] for outcome, own in counts.items() if step in own},
+            counts={outcome: by_step[step] for outcome, by_step in counts.items() if step in by_step},
             latency=latencies.get(step, {}),
-            statuses=commonest({status: own[step] for status, own in statuses.items() if step in own}),
+            statuses=commonest({status: by_step[step] for status, by_step in statuses.items() if step in by_step}),
             refusals=with_few_statuses(refusals.get(step, {})),
             covered_seconds=steps.last_seconds[step] + 1 - steps.first_seconds[step],
         )
@@ -69,15 +70,17 @@ def readings(requests: Requests, parts: Sequence[str], series: Series, now: floa
 
 def status_counts(requests: Requests) -> StatusCounts:
     """Return the statuses that count as good, as failed, and not at all."""
-    good, failed, left_out = (
-        commonest_of({status.removeprefix("HTTP "): len(own.part)} for status, own in _by_status(each).items())
-        for each in _by_outcome(requests).values()
-    )
+    good, failed, left_out = map(_commonest_statuses, _by_outcome(requests).values())
     return StatusCounts(good, failed, left_out)
 
 
+def _commonest_statuses(requests: Requests) -> dict[str, int]:
+    by_status = _by_status(requests)
+    return commonest_of({status.removeprefix("HTTP "): len(of_status.part)} for status, of_status in by_status.items())
+
+
 def _by_outcome(requests: Requests) -> dict[Outcome, Requests]:
-    return {outcome: requests.where(np.isin(requests.verdict, own)) for outcome, own in _VERDICTS.items()}
+    return {outcome: requests.where(np.isin(requests.verdict, verdicts)) for outcome, verdicts in _VERDICTS.items()}
 
 
 def _by_status(requests: Requests) -> dict[str, Requests]:
@@ -105,10 +108,12 @@ class _Steps:
         self.last_seconds: list[int] = np.maximum.reduceat(times, firsts).astype(np.int64).tolist()
 
     def counts(self, requests: Requests) -> dict[int, dict[str, int]]:
+        """Return the number of these requests by step and part."""
         cells, counts = np.unique(self._cells_of(requests), return_counts=True)
         return self._by_step_and_part(cells, counts.tolist())
 
     def latencies(self, good: Requests) -> dict[int, dict[str, tuple[int, ...]]]:
+        """Return a histogram by step and part. WebSockets are left out, since they last as long as a connection."""
         timed = good.where(~np.isnan(good.seconds) & (good.status != HTTPStatus.SWITCHING_PROTOCOLS))
         buckets = np.searchsorted(LATENCY_BOUNDS_MS, np.round(1000 * timed.seconds, 6))
         cells, rows = np.unique(self._cells_of(timed), return_inverse=True)

@@ -18,15 +18,15 @@ class Repeats:
         self._statuses: OrderedDict[int, int] = OrderedDict()
 
     def one_for_each_request(self, lines: ParsedLines) -> ParsedLines:
-        """Return each request's line with the highest status, since its middleware logs 200 whatever follows.
+        """Return one line for each request, that with the highest status. Middleware logs 200 even if it then fails.
 
-        A higher status in a later block counts too, as it may be the failure.
+        If a later block has a higher status for the same request, that line counts too, as it may be the failure.
         """
         if not lines.conventions.repeated_by:
             return lines
         requests = lines.columns[lines.conventions.repeated_by].converted(hash).tolist()
         statuses = lines.columns[STATUS].converted(lambda status: 0 if status == "-" else int(status)).tolist()
-        kept: dict[int, int] = {}
+        kept: dict[int, int] = {}  # the index of each request's line, by the hash of its id
         for index, (request, status) in enumerate(zip(requests, statuses, strict=True)):
             if status > self._statuses.get(request, _MERE_MESSAGE):
                 self._statuses[request] = status

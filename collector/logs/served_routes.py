@@ -26,7 +26,11 @@ PLACES_MAX = 200_000
 """Further places are not learned. An application that answers every path with 200 has no end of them."""
 _CACHED_VALUES = 30_000
 _START_OF_PATH = re.compile(r"^((?:/(?:api|v\d{1,2}|\.well-known)(?=/)){0,4}/?[^/?\n]{0,200}).*", re.MULTILINE)
-"""The first segment, behind those that scanners and services share. ``/api/.env`` is not within ``/api/orders``."""
+"""The start of a path is its first segment, together with any usual prefixes such as ``/api`` and ``/v1`` before it.
+
+So ``/shop/cart`` gives ``/shop``, and ``/api/orders/7`` gives ``/api/orders``, which a scanner's ``/api/.env`` does
+not.
+"""
 
 Successes = dict[int, dict[int, tuple[float, float]]]
 """For each place's checksum and each day's number, the times of the first and the last success."""
@@ -50,8 +54,8 @@ class ServedRoutes:
 
         ``tenants`` are given if they are a piece of the path, as in ``/t/acme``. Each may then have a route of its own.
         """
-        is_none = re.compile(routing.none).fullmatch
-        has_no_route = lines.columns[routing.route].converted(lambda route: is_none(route) is not None)
+        no_route = re.compile(routing.none)  # what this proxy logs in place of a route
+        has_no_route = lines.columns[routing.route].converted(lambda route: no_route.fullmatch(route) is not None)
         is_dated = ~np.isnan(ended_at)
         is_served = is_dated & ~has_no_route & (status > 0) & (status < HTTPStatus.BAD_REQUEST)
         places = _places_of(lines, routing)
@@ -105,7 +109,10 @@ class ServedRoutes:
 
 
 def _places_of(lines: ParsedLines, routing: Routing) -> NDArray[np.int64]:
-    """Return the checksum of each line's place. Strangers choose hosts and paths, so they are not kept."""
+    """Return the checksum of each line's place, which is the XOR of those of its path's start, host and entry point.
+
+    Strangers choose hosts and paths, so they are not kept.
+    """
     paths = lines.columns[PATH]
     # One search through all paths is far faster than one for each.
     starts = Column.of(_START_OF_PATH.findall("\n".join(path.replace("\n", " ") for path in paths.values)))

@@ -39,6 +39,7 @@ class ServerLines:
 
     def __init__(self) -> None:
         self._by_file: defaultdict[PurePath, list[_Ints]] = defaultdict(list)
+        """For each block of a file, the numbers of its intervals. Intervals and hours are numbered from the epoch."""
 
     def add(self, file: PurePath, ended_at: NDArray[np.float64]) -> None:
         """Add the times of some lines, of which the unknown ones are NaN."""
@@ -50,27 +51,27 @@ class ServerLines:
 
     def gaps(self) -> list[ServerGap]:
         """Return the gaps of all servers. One that was added or retired has none before its first line or after its last."""
-        blocks: defaultdict[PurePath, list[_Ints]] = defaultdict(list)
-        for file, own in self._by_file.items():
-            blocks[server_of(file)] += own
-        if len(blocks) <= 1:
+        blocks_by_server: defaultdict[PurePath, list[_Ints]] = defaultdict(list)
+        for file, blocks in self._by_file.items():
+            blocks_by_server[server_of(file)] += blocks
+        if len(blocks_by_server) <= 1:
             return []
-        by_server = {server: np.unique(np.concatenate(own)) for server, own in blocks.items()}
+        intervals_by_server = {server: np.unique(np.concatenate(blocks)) for server, blocks in blocks_by_server.items()}
         hours_by_server = {
-            server: np.unique(intervals // INTERVALS_PER_HOUR) for server, intervals in by_server.items()
+            server: np.unique(intervals // INTERVALS_PER_HOUR) for server, intervals in intervals_by_server.items()
         }
-        hours, writers = np.unique(np.concatenate(list(hours_by_server.values())), return_counts=True)
+        # These are the hours in which any server has lines, and how many servers have them in each.
+        hours, server_counts = np.unique(np.concatenate(list(hours_by_server.values())), return_counts=True)
 
         gaps = []
-        for server, intervals in by_server.items():
+        for server, intervals in intervals_by_server.items():
             has_lines = np.isin(hours, hours_by_server[server])
-            others_have_lines = writers - has_lines > 0
+            others_have_lines = server_counts - has_lines > 0  # the server itself is taken off
             for missing in _missing_hours(hours[others_have_lines], has_lines[others_have_lines]):
                 if any(_stands_in(other, missing) for other in hours_by_server.values()):
                     continue
-                gaps.append(
-                    ServerGap(short_name(server, by_server), _silence_at(missing[0] * INTERVALS_PER_HOUR, intervals))
-                )
+                span = _silence_at(missing[0] * INTERVALS_PER_HOUR, intervals)
+                gaps.append(ServerGap(short_name(server, intervals_by_server), span))
         return gaps
 
 
@@ -91,6 +92,7 @@ def _stands_in(hours: _Ints, missing: _Ints) -> bool:
 
 
 def _silence_at(interval: int, with_lines: _Ints) -> Span:
+    """Return the whole time without lines around an interval, given the intervals ``with_lines``."""
     following = with_lines.searchsorted(interval)
     return float((with_lines[following - 1] + 1) * INTERVAL_SECONDS), float(with_lines[following] * INTERVAL_SECONDS)
 

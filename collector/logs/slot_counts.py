@@ -25,7 +25,11 @@ from fivenines_core.wire.totals import Ints, Totals, key_of, merge_totals
 
 
 class SlotCounts(NamedTuple):
-    """Each row has the ``requests`` of one part in one ``column`` of slots, in the interval that begins at ``start``."""
+    """Each row has the ``requests`` of one part in one ``column`` of slots, in the interval that begins at ``start``.
+
+    ``column`` is an index into ``SLOT_COLUMNS``, which has an interval's slots of good requests and then those of
+    failed.
+    """
 
     start: Ints
     part: Ints
@@ -46,22 +50,28 @@ def slot_totals(
 ) -> Totals:
     """Return the slots that are worth keeping. ``series`` has the series of each part's number.
 
-    The interval at ``shared_start`` keeps all its slots, because its other counts may have failures.
+    A part's slots are kept in an interval in which ``kept_share`` of a minute's requests have failed, and so are those
+    of the whole service. The interval at ``shared_start`` keeps all its slots, because its other counts may have
+    failures.
     """
     whole = replace(series[0], table=str(Part(owner_of(series[0].table), SUM_OF_PARTS)))
     kept = [Totals.empty("slots")]
     for counts in batches:
-        may_matter = (counts.column >= FAILED_SLOTS.start) | (counts.start == shared_start)
+        is_failure = counts.column >= FAILED_SLOTS.start
+        may_matter = is_failure | (counts.start == shared_start)
+        # A cell is one part in one interval. If one of its rows may matter, all of them are needed.
         cells = counts.start * len(series) + counts.part
         parts = _rows(counts.where(np.isin(cells, cells[may_matter])), series)
         parts = parts.take(are_worth_keeping(parts.counts, kept_share) | (parts.start == shared_start))
         # The service can have a bad minute only if one of its parts has.
         of_service = counts.where(np.isin(counts.start, parts.start))
-        kept += [parts, _rows(of_service._replace(part=np.zeros_like(of_service.part)), [whole])]
+        as_one_part = of_service._replace(part=np.zeros_like(of_service.part))
+        kept += [parts, _rows(as_one_part, [whole])]
     return merge_totals(kept)
 
 
 def _rows(counts: SlotCounts, series: Sequence[Series]) -> Totals:
+    """Return totals with a row for each part in each interval. Slots hold thousandths of a request."""
     cells, rows = np.unique(counts.start * len(series) + counts.part, return_inverse=True)
     table = np.zeros((len(SLOT_COLUMNS), len(cells)), np.int64)
     np.add.at(table, (counts.column, rows), counts.requests * ONE_REQUEST)
@@ -70,4 +80,4 @@ def _rows(counts: SlotCounts, series: Sequence[Series]) -> Totals:
     starts, parts = np.divmod(cells, len(series))
     numbers, key_of_rows = np.unique(parts, return_inverse=True)
     keys = tuple(key_of("slots", series[number]) for number in numbers)
-    return Totals("slots", keys, key_of_rows, starts, np.ones_like(starts), table)
+    return Totals("slots", keys, key=key_of_rows, start=starts, version=np.ones_like(starts), counts=table)

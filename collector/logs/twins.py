@@ -1,7 +1,9 @@
 """Find the followed files that have the same lines under two names (pure).
 
-A *twin* is a plain file with which a longer one begins. That is decided anew in each round, so two servers' logs are
-separate from the first line in which they differ.
+A *twin* is an uncompressed file whose whole content is also the beginning of another, its *original*. That is decided
+anew in each round, so two servers' logs are separate from the first line in which they differ.
+
+A file's *head* has the checksums of its first lines, and its *marks* those of its first 64 kB in pieces.
 """
 
 from collections import Counter, defaultdict
@@ -17,9 +19,10 @@ def find_twins(files: Collection[SeenFile], read: Callable[[SeenFile, int, int],
     """Return the original of each twin. ``read`` takes a file, a size and an offset."""
     twins = {}
     originals: dict[Head, list[SeenFile]] = defaultdict(list)
-    first_lines = Counter(file.head[:1] for file in files)
-    plain = (file for file in files if first_lines[file.head[:1]] > 1 and not file.is_packed)
-    for file in sorted(plain, key=lambda each: (-each.size, each.path)):
+    files_per_first_line = Counter(file.head[:1] for file in files)
+    candidates = (file for file in files if files_per_first_line[file.head[:1]] > 1 and not file.is_packed)
+    # The longest come first, so that each original is known before its twins.
+    for file in sorted(candidates, key=lambda each: (-each.size, each.path)):
         if original := next((each for each in originals[file.head] if _is_twin(file, each, read)), None):
             twins[file] = original
             continue

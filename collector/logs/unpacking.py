@@ -1,6 +1,9 @@
 """Unpack gzip, bzip2, xz and zstd, within a limit (shell).
 
 The standard library's file classes cannot go on after they have met the end of a file that is still being written.
+
+*Filler* is content that was made to expand enormously, as in a decompression bomb. It is refused if it expands too far,
+has too many zeros, has too short lines, or repeats itself for too long.
 """
 
 import bz2
@@ -19,7 +22,7 @@ REPEATED_LINES_MAX = 250_000
 REPEATED_BYTES_MAX = 32 * 1024 * 1024
 """Content that repeats itself for longer is filler, since the time in a log changes every second."""
 LINE_BYTES_MIN = 12
-"""So is content with that many lines if they are shorter than this on average, whatever lies between them."""
+"""Content with over ``REPEATED_LINES_MAX`` lines is filler too if they are shorter than this on average."""
 _COMPARED_BYTES = 64 * 1024
 _STEP_BYTES = 2048
 """Little is taken in at once, so that the expansion is known early."""
@@ -83,6 +86,7 @@ class Unpacker:
         self._compression = compression
         self._frame: _Decompressor | None = None
         self._waiting = first_bytes
+        """The compressed bytes that have been read, and not yet given to a decompressor."""
         self._zeros = 0
         self._lines = 0
         self._latest_end = b""
@@ -147,16 +151,18 @@ class Unpacker:
             raise self._as_filler(f"expands to over {limit:,} times its size, which is the limit")
 
     def _count_repeats(self, content: bytes) -> None:
+        """Update ``repeated_bytes`` with the next content, and refuse the file if it repeats itself for too long."""
         if len(content) < _COMPARED_BYTES:
             return
         # If the end repeats itself, as in "abcabcabc", its first half is found again after one period, here 3.
         end = content[-_COMPARED_BYTES:]
         period = end.find(end[: _COMPARED_BYTES // 2], 1)
-        if period < 0 or end[period:] != end[:-period] or not any(end[:period]):  # zeros have their own limit
+        is_periodic = period >= 0 and end[period:] == end[:-period]
+        if not is_periodic or not any(end[:period]):  # zeros have their own limit
             self.repeated_bytes = 0
         elif content[period:] == content[:-period]:  # all of it repeats, and may continue the previous content
             self.repeated_bytes = len(content) + (self.repeated_bytes if end[:period] in self._latest_end else 0)
-        else:
+        else:  # the repetition has begun within this content
             self.repeated_bytes = content.count(end) * len(end)
         self._latest_end = end
         repeated_lines = self.repeated_bytes * end.count(b"\n") / len(end)

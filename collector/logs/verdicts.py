@@ -40,9 +40,11 @@ class Verdict(IntEnum):
     UNKNOWN_FAILURE = 15
     """Its format is unknown, and it looks like a failed request."""
     LOST_ROUTE = 16
+    """The proxy has no route for something that it has served within a day (:mod:`collector.logs.served_routes`)."""
     FORMER_ROUTE = 17
+    """It has no route for something that it last served longer ago."""
     NO_ROUTE = 18
-    """The proxy has no route for what it has served within a day, earlier, or never (:mod:`collector.logs.served_routes`)."""
+    """It has no route for something that it has never served."""
 
 
 FAILURES = (Verdict.FAILED, Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED, Verdict.TOO_SLOW, Verdict.LOST_ROUTE)

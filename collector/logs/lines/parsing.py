@@ -40,31 +40,40 @@ class LogParser:
         self._lines_by_format = Counter[LogFormat](dict.fromkeys(self.formats.exact, 0))
 
     def parse(self, block: Block) -> ParsedBlock:
-        """Parse a block."""
+        """Parse a block.
+
+        The lines are tried in the *exact* formats, which match from the start, and again after each wrapper is removed.
+        What is left and is no known note is tried in the *loose* formats, which may stand behind any prefix.
+        """
         lines = block.text.split("\n")
-        lines.pop()
+        lines.pop()  # the text ends with a line feed
         result = ParsedBlock(len(lines))
         if block.has_herokus_router:
             lines = [line for line in lines if not is_beside_herokus_router(line)]
             result.notes = result.all_lines - len(lines)
 
-        exact = [*(each for each, _ in self._lines_by_format.most_common()), *self.formats.under(block.header)]
+        commonest_first = [log_format for log_format, _ in self._lines_by_format.most_common()]
+        exact = [*commonest_first, *self.formats.under(block.header)]
         # Most logs have no wrapper, and a given format may describe it, so the lines are first tried as they stand.
-        rest = [Unwrapped("", lines[index]) for index in self._read(lines, exact, result) if lines[index].strip()]
+        unread = self._read(lines, exact, result)
+        rest = [Unwrapped("", lines[index]) for index in unread if lines[index].strip()]
         for _ in range(WRAPPERS_MAX):
             inner = list(unwrap(rest))
             if inner == rest:
                 break
-            rest = [inner[index] for index in self._read([line.text for line in inner], exact, result)]
+            unread = self._read([line.text for line in inner], exact, result)
+            rest = [inner[index] for index in unread]
             if inner and compose_service(inner[-1].prefix):
-                result.services.update(compose_service(line.prefix) for line in set(inner).difference(rest))
+                request_lines = set(inner).difference(rest)
+                result.services.update(compose_service(line.prefix) for line in request_lines)
 
         no_notes = [line for line in rest if line.text != block.header and not is_note(line.text)]
         result.notes += len(rest) - len(no_notes)
 
         # The prefix may hold a line's only time.
         with_prefixes = [line.prefix + line.text for line in no_notes]
-        result.unknown = [no_notes[index] for index in self._read(with_prefixes, self.formats.loose, result)]
+        unread = self._read(with_prefixes, self.formats.loose, result)
+        result.unknown = [no_notes[index] for index in unread]
         return result
 
     def _read(self, lines: Sequence[str], formats: Iterable[LogFormat], result: ParsedBlock) -> Sequence[int]:

@@ -22,9 +22,12 @@ class SecondLook(NamedTuple):
         missing = [field for field in self.fields if field not in lines.columns]
         chosen = np.flatnonzero(self.choose(lines))
         again = log_format.parse([found.lines[index] for index in chosen.tolist()], (STATUS, *missing))
+        # The values can be matched to the lines only if all chosen lines were found again together.
         values = next((each.values for each in again.found if len(each.lines) == len(chosen)), {})
         columns = dict(lines.columns)
         for field in missing:
+            # A column has its distinct values, and an index into them for each line. The empty value is put first, so
+            # that the lines that were not chosen can have the index 0.
             of_chosen = Column.of(["", *values.get(field, [""] * len(chosen))])
             indexes = np.zeros(len(lines), np.int32)
             indexes[chosen] = of_chosen.indexes[1:]

@@ -1,4 +1,9 @@
-"""Remember what the earlier lines of a *stream*, one file or one shipper, say about the later ones (pure)."""
+"""Remember what the earlier lines of a *stream*, one file or one shipper, say about the later ones (pure).
+
+Three things are carried from one text to the next: the latest header that names the columns (CSV or W3C), whether
+Heroku's router writes into the stream, and an unfinished last line. That is a long line which a container's runtime has
+cut into *pieces*, or a row of CSV with a line break in a quoted cell. Each block can then be parsed by itself.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -15,8 +20,13 @@ _LINES_AMONG_PIECES = 20
 """The pieces of a long line are looked for among so many last lines. A container's other stream may come between."""
 _WITH_W3C_HEADER = re.compile(f"^.*{W3C_HEADER}.*", re.MULTILINE)
 _HEROKU_ROUTER = re.compile(r'^[^"\n]{0,200}heroku[\[/ ]router\]?(?::| -) (?:at|sock)=[^"\n]++(?<==)"', re.MULTILINE)
-"""It reaches up to the line's first quote, which a stranger cannot write into another server's log."""
+"""The start of a line such as ``heroku[router]: at=info method=GET path="``.
+
+It must reach the line's first quote. A stranger cannot write that quote into another server's log, and so cannot make
+it look like Heroku's.
+"""
 _STATUS_CELL = re.compile(r"(?<![\w.:/-])[1-5]\d\d(?![\w:/-])")
+"""A number from 100 to 599 that is no part of an address, a time or a path."""
 _OPEN_CELL = re.compile(r'(?<![^,;\t|]) ?"(?>(?:[^"]++|"")*)$')
 """A cell of CSV that begins with a quote, and goes on in the next line."""
 
@@ -44,7 +54,8 @@ class Stream:
             self._header = line
 
     def _is_header(self, line: str) -> bool:
-        # Under a further header that lacks the status, the rows must be unreadable, and not read by the old columns.
+        # ``under`` gives a format only for a usable header. A later header that lacks the status must still replace the
+        # old one, so that its rows are unreadable, and are not read by the old columns.
         return bool(self._formats.under(line)) or replaces(line, self._header)
 
     def blocks(self, text: str) -> Iterator[Block]:
@@ -121,7 +132,11 @@ def _w3c_headers(text: str) -> Iterator[tuple[int, str]]:
 
 
 def _whole_lines(text: str) -> tuple[str, str]:
-    """Return the text without the pieces whose last one is still to come, and those pieces."""
+    """Split a text into its whole lines, and the pieces of long lines whose last piece is still to come.
+
+    The last lines are examined backwards. A piece has to wait unless a line of the same stream, such as stdout, ends
+    after it.
+    """
     pieces = ""
     ended_streams = set()
     end = len(text)
@@ -170,7 +185,7 @@ def _start_of_joined_header(line: str, header: str, spellings: Sequence[str]) ->
 
 
 def _with_title_as_comments(rows: list[str]) -> list[str]:
-    """Return the rows above a header. The last ones may be its title, or Excel's ``sep=,``."""
+    """Turn the last rows above a header into comments if they may be its title, or Excel's ``sep=,``."""
     start = len(rows)
     while start > max(0, len(rows) - TITLE_LINES_MAX) and _may_be_a_title(rows[start - 1]):
         start -= 1

@@ -50,7 +50,7 @@ def _w3c_entry(names: Sequence[str], line: str) -> Entry:
     cells = line.split("\t") if "\t" in line else line.split()
     if len(cells) > len(names):
         cells = cells_of(line.strip(), " ")
-    # A wrapper may add no cell, and only lengthen the first.
+    # A line that is still in a wrapper is refused. The number of cells may not show it, if it only lengthens the first.
     if len(cells) != len(names) or without_wrapper(line).text != line:
         return {}
     return completed_w3c(dict(zip(names, cells, strict=True)))
@@ -62,7 +62,8 @@ def _csv_entry(names: Sequence[str], delimiter: str, line: str) -> Entry:
         return {}
     entry = dict(zip(names, cells, strict=True))
     for date, time in (("date", "time"), ("Date", "Time")):
-        if date in entry and ":" in entry.get(time, "")[:3]:
+        is_time_of_day = ":" in entry.get(time, "")[:3]  # as in 23:45:11, with the date in a column of its own
+        if date in entry and is_time_of_day:
             entry[time] = f"{entry[date]} {entry[time]}"
     if "TimeUTC" in entry:  # Vercel's
         entry["TimeUTC"] += "Z"

@@ -1,5 +1,8 @@
 """Turn a *template*, the text of nginx's ``log_format`` or of Apache's ``LogFormat``, into a format (pure).
 
+For example, the template ``$host [$time_local] "$request" $status`` becomes one regular expression with the groups
+``host``, ``time``, ``method``, ``path`` and ``status``. Most variables match up to the character that follows them.
+
 Almost no pattern here backtracks (hence ``*+``), so a line takes linear time. Python looks for one character, as in
 ``[^"]``, several times as fast as for one of a set, so the long fields are written in that way. A group is never
 followed by ``*+``, which Python before 3.11.5 gets wrong; ``(?>…)`` means the same.
@@ -55,7 +58,7 @@ _BARE_REQUEST = r"(?P<method>[A-Z-]*+)(?: (?P<path>[^ ]++) HTTP/[\d.]++)?"
 _USER = r'(?P<remote_user>-|""|(?:(?!(?<= )- )[^"]){0,200}?)'
 """A user's name may have blanks, but no lone dash. Otherwise a line with a host in front would match, one field off."""
 LIST = r"[^ ]*+(?>(?:(?:(?<=,) | : )[^ ]++)*)"
-"""After a retry, nginx lists a value for each upstream."""
+"""After a retry, nginx lists a value for each upstream, as in ``502, 200`` or ``502 : 200``."""
 _TIME_DIRECTIVES = {"%Y": r"\d{4}", "%f": r"\d{1,6}", "%z": r"(?:Z|[-+]\d\d:?\d\d)"}
 _TIME_DIRECTIVES |= dict.fromkeys(("%d", "%m", "%y", "%H", "%I", "%M", "%S"), r" ?\d\d?")
 
@@ -76,8 +79,8 @@ class TextFormat:
         if not rows:
             return Parsed([], range(len(lines)))
         values = dict(zip(pattern.groupindex, zip(*rows, strict=True), strict=True))
-        own = lines if len(rows) == len(lines) else list(compress(lines, matches))
-        found = Found(self.conventions, values, self._fields_of(own[0]), own)
+        matched_lines = lines if len(rows) == len(lines) else list(compress(lines, matches))
+        found = Found(self.conventions, values, self._fields_of(matched_lines[0]), matched_lines)
         if len(rows) == len(lines):
             return Parsed([found], [])
         return Parsed([found], [index for index, match in enumerate(matches) if not match])
@@ -107,7 +110,8 @@ def custom_format(text: str) -> TextFormat:
     # A template that begins with a variable would take the start of syslog or of JSON for a part of its value.
     # So ``start`` looks ahead, and refuses such lines.
     start = "" if template.startswith("{") else rf'(?!{SYSLOG}|\{{")'
-    # Another wrapper may be what the template describes, but it is no part of a host.
+    # Other wrappers are not refused, since the template may describe them. But if it begins with the host, as in
+    # ``$host:$server_port``, the text up to the next character of the template must have no blank or quote.
     if host := re.match(r"\$\{?(?:http_)?host\b\}?+(?P<end>[^ $])", template):
         start += f'(?![^{re.escape(host["end"])}]*[ "])'
     return TextFormat(conventions, f"{start}{pattern_of(template, conventions.time_format)}")
@@ -117,6 +121,7 @@ def as_template(text: str) -> tuple[str, Conventions]:
     """Return a given format in the syntax of nginx, and the meaning of its fields."""
     template = text.strip().replace("\\t", "\t")
     if template.startswith(("log_format", "'")):
+        # A directive such as ``log_format main '$host ' '$status';`` has the template in several quoted strings.
         strings = re.findall(r"'([^']*)'|(?<!\\)\"((?:[^\"\\]|\\.)*)\"", template)
         template = "".join(single or double.replace('\\"', '"') for single, double in strings)
     conventions = Conventions(GIVEN_FORMAT)

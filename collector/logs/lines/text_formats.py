@@ -1,6 +1,7 @@
 """The known formats that are lines of text. No line matches two of them (pure).
 
 ``(?:…|)`` is an optional piece, and ``++`` and ``*+`` never backtrack. ``pattern_of`` takes the syntax of nginx.
+``(?=…|)`` looks ahead for an optional field, and captures it without moving on.
 """
 
 from collector.logs.lines.log_format import ENVOYS_ROUTING, Conventions, TimeOf
@@ -11,6 +12,7 @@ _ADDRESSES = r"[^ ]*+(?:(?<!,)|(?>(?:(?<=,) [^ ]++)+))"
 """A list with commas, as in X-Forwarded-For. It is empty behind a Unix socket."""
 _TIME = r"\[(?P<time>[^\]]++)\]"
 _COMMON = (
+    # 192.0.2.7 - ada [30/Dec/2026:23:45:11 +0100] "GET / HTTP/1.1" 200 512
     rf"(?!- )(?P<remote_addr>{_ADDRESSES}) {WORD} "
     + pattern_of("$remote_user ")
     + _TIME
@@ -29,6 +31,7 @@ _UPSTREAM_AND_ID = (
     r'(?=.*(?:[ "]|id=)(?P<request_id>[0-9a-f]{32}|[0-9a-f]{8}-[0-9a-f-]{27})(?![^ "])|))'
 )
 _AFTER_COMMON = (
+    # All of this is optional. The combined format adds the referrer and the user agent: "-" "curl/8.5"
     rf'(?: "{QUOTED}" "(?P<user_agent>{QUOTED})"|){_UPSTREAM_AND_ID}'
     # Many add X-Forwarded-For and the duration. ingress-nginx adds the length, the duration and the upstream.
     # Traefik adds a number, its router, its server and the duration in milliseconds.
@@ -36,9 +39,12 @@ _AFTER_COMMON = (
     rf"(?: \[(?P<upstream>[^\]]*+)\](?!:)|){NO_FURTHER_REQUEST}"
 )
 _NO_PREFIX = rf"(?!\x1b)(?=[^ ]*+ (?:-|[\d.]++ -) |(?!{ANY_PREFIX}))"
-"""The words of a wrapper would pass for a host, an address and a user. The usual dash saves the search."""
+"""Refuses a line that begins with colours or with a wrapper, whose words would pass for a host, an address and a user.
+
+The search for a wrapper is skipped if the line has the usual dash behind its address.
+"""
 _HOST_IN_FRONT = rf"(?!\d{{4}}-\d\d-\d\dT|\[pod/| )(?P<host>{_ADDRESSES}) "
-"""Docker and kubectl may put a time or a pod there instead."""
+"""A host before the client's address. It is not the time or the pod that Docker and kubectl may put there."""
 _DOMAIN = r"(?:[\w-]++\.){1,9}[a-zA-Z]{2}[\w-]*+(?::\d++)?"
 _HOST_FURTHER_BACK = (
     # It stands after the size, or among the fields after the user agent. Other text in quotes may be a stranger's.
@@ -56,6 +62,7 @@ _HAPROXY = (
     + pattern_of('"$request')
 )
 _ENVOY = (
+    # [2026-12-30T23:45:11.042Z] "GET / HTTP/1.1" 200 - 0 512 6 5 "192.0.2.7" "curl" "4bf9" "a.test" "10.0.0.5:80"
     _TIME
     + pattern_of(' "$request" $status $flags ')
     + rf'(?:{WORD} {WORD} "{QUOTED}" |"{QUOTED}" (?:"{QUOTED}" )?)?'  # Istio adds details
@@ -66,6 +73,7 @@ _ENVOY = (
 )
 _URL = r'(?:\w++://)?(?P<host>[^/ "]*+)(?P<path>[^ ?"\\]*+)'
 _AWS = (
+    # 2026-12-30T23:45:11.042Z lb 192.0.2.7:4711 10.0.0.5:80 0.0 0.1 0.0 200 200 0 512 "GET http://a.test/ HTTP/1.1"
     r"(?P<time>\d{4}-[^ ]++) "
     + pattern_of("$balancer $remote_addr ")
     + rf"(?P<upstream>(?P<target>{WORD})) "
@@ -82,6 +90,7 @@ _PROXY_MANAGER = (
     + rf'(?:\[Sent-to (?P<upstream>[^\]]*+)\] )?"(?P<user_agent>{QUOTED})"'
 )
 _SQUID = (
+    # 1798674311.042      6 192.0.2.7 TCP_MISS/200 512 GET http://shop.example/
     rf"(?P<time>\d{{9,10}}\.\d{{3}}) ++(?P<duration>\d++) (?P<remote_addr>{WORD}) "
     rf"(?P<flags>\w++)/(?P<status>\d{{3}}) \d++ (?P<method>{WORD}) {_URL}"
 )

@@ -25,13 +25,21 @@ _SHAPES = (
 )
 """A date such as 03/04/2026 is not among them, because it does not show which number is the month."""
 ANY_TIME = "(?:{})".format(re.sub(r"\?P<\w+>", "?:", "|".join(_SHAPES)))
+"""A pattern for all shapes, without their named groups."""
 _ZONE_NAME = r"(?: [A-Z]{3,5}| \([\w ]+\))?"
 _COMPILED_SHAPES = [re.compile(rf"\[?{shape}(?(offset){_ZONE_NAME})\]?", re.ASCII) for shape in _SHAPES]
+"""A time may stand in brackets. Only one with an offset may be followed by a zone's name, as in ``+0100 CET``."""
 _SECONDS = re.compile(r":\d\d:(?P<whole>\d\d)(?!:)[.,]?(?P<fraction>\d{0,9})")
 ROUNDED = re.compile(r"(?<![\w.])\d(?:[.,]\d{1,8}E|(?:\.\d{1,5})?[eE])\+(?:09|1\d)\b")
-"""A spreadsheet saves 1.79689E+12, which stands for hours of requests. Caddy has an exponent too, but all digits."""
+"""A time that a spreadsheet has rounded, such as 1.79689E+12, which stands for hours of requests.
+
+Caddy's times have an exponent too, but keep all their digits, and so do not match.
+"""
 CUT_TO_MINUTES = re.compile(r"\d,? \d\d?:\d\d(?![:\d])|\dT\d\d:\d\d(?![:\dZ+-])")
-"""Java leaves out seconds that are zero, but writes a T and an offset."""
+"""A time that has lost its seconds, such as ``2026-12-30 23:45``.
+
+``2026-12-30T23:45Z`` does not match, because Java leaves out seconds that are zero.
+"""
 _ZONE_ABBREVIATION = re.compile(r"(?<![A-Z])[A-Z]{3,5}(?![A-Za-z])")
 _EPOCH_SECONDS_RANGE = (1e8, 1e11)
 """A larger number is in milliseconds, microseconds or nanoseconds. A smaller one may be a spreadsheet's days."""
@@ -63,20 +71,21 @@ def _parse_each_minute_once(texts: Sequence[str]) -> Times | None:
     # The table has a row for each time, and a column for each character.
     characters = np.frombuffer(joined.encode(), np.uint8).reshape(len(texts), -1)
     digit_places = [*range(*place.span("whole")), *range(*place.span("fraction"))]
-    digits = characters[:, digit_places] - ord("0")
+    digits = characters[:, digit_places] - ord("0")  # bytes have no sign, so any other character gives more than 9
     place_values = 10.0 ** (1 - np.arange(len(digit_places)))  # 10, 1, 0.1 and so on
     seconds = (digits * place_values).sum(axis=1)
     if digits.max() > 9 or seconds.max() >= 60 or (characters[:, place.start()] != ord(":")).any():
         return None
 
     minutes = np.delete(characters, digit_places, axis=1)
-    is_first = np.append(arr=True, values=(minutes[1:] != minutes[:-1]).any(axis=1))
-    times, are_local = _parse_each([texts[index] for index in np.flatnonzero(is_first).tolist()])
-    starts = np.round(times - seconds[is_first], 5)
-    if (starts % 60 != 0).any():  # a time is damaged, or its fraction is longer than that of the first
+    differs_from_previous = (minutes[1:] != minutes[:-1]).any(axis=1)
+    begins_minute = np.append(arr=True, values=differs_from_previous)  # the first time always does
+    times, are_local = _parse_each([texts[index] for index in np.flatnonzero(begins_minute).tolist()])
+    minute_starts = np.round(times - seconds[begins_minute], 5)
+    if (minute_starts % 60 != 0).any():  # a time is damaged, or its fraction is longer than that of the first
         return None
-    minute_of_line = is_first.cumsum() - 1
-    return starts[minute_of_line] + seconds, are_local[minute_of_line]
+    minute_of_line = begins_minute.cumsum() - 1
+    return minute_starts[minute_of_line] + seconds, are_local[minute_of_line]
 
 
 def _parse(text: str, time_format: str) -> tuple[float, bool]:

@@ -1,4 +1,8 @@
-"""Take lines out of what syslog, container runtimes and shippers put around them (pure)."""
+"""Take lines out of what syslog, container runtimes and shippers put around them (pure).
+
+A *wrapper* is a prefix, such as ``2026-01-31T12:00:00Z stdout F``, or a record that holds the line, such as Docker's
+``{"log": "…", "stream": "stdout"}``. A container's runtime also cuts a long line into *pieces*, and wraps each of them.
+"""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -18,7 +22,7 @@ REPEATS_MAX = 100_000
 
 _ISO_TIME = r"\d{4}-\d\d-\d\dT[^ ]++"
 _PROGRAM = r"(?!/docker-entrypoint)[\w./\[\]-]++"
-"""Behind a time from Docker, the messages of that script look like syslog."""
+"""A program's name in syslog. Behind Docker's time, the messages of ``/docker-entrypoint.sh`` would pass for syslog."""
 _JOURNALS_TIME = r"[A-Z][a-z]{2} \d{4}-[\d-]{5} [\d:]{8} [A-Z\d+-]{3,5}|\d{10}\.\d{6}"
 """As ``journalctl -o short-full`` and ``-o short-unix`` write it."""
 _SYSLOGS_TIME = rf"[A-Z][a-z]{{2}} [ \d]\d [\d:]{{8}}(?:\.\d{{6}})?|{_ISO_TIME}|{_JOURNALS_TIME}"
@@ -70,7 +74,7 @@ def compose_service(prefix: str) -> str:
 
 def unwrap(lines: Iterable[Unwrapped]) -> Iterator[Unwrapped]:
     """Remove one more wrapper from each line that has one, and join the pieces of long lines."""
-    beginnings: dict[str, str] = {}
+    beginnings: dict[str, str] = {}  # by stream, the joined pieces of a line whose last piece is still to come
     repeats_left = REPEATS_MAX
     for line in lines:
         inner = without_wrapper(line.text)
@@ -88,12 +92,12 @@ def unwrap(lines: Iterable[Unwrapped]) -> Iterator[Unwrapped]:
                 yield Unwrapped("", UNREADABLE_LINE)
         else:
             yield Unwrapped(line.prefix + inner.prefix, text, stream)
-    for _ in beginnings:
+    for _ in beginnings:  # these lines never got their last piece
         yield Unwrapped("", UNREADABLE_LINE)
 
 
 def innermost(line: str) -> Unwrapped:
-    """Remove a single line's wrappers, as far as one that says that the line is continued."""
+    """Remove all wrappers of a single line. Stop at one which says that the line is only a piece of a longer one."""
     result = Unwrapped("", line)
     for _ in range(WRAPPERS_MAX):
         inner = without_wrapper(result.text)
@@ -116,7 +120,9 @@ def without_wrapper(line: str) -> Unwrapped:
 
 
 def _line_in(record: Entry) -> Unwrapped | None:
-    # An object with a method or a status is a program's own. Its message alone could pass for a note.
+    """Return the line that a record of JSON wraps, or None if the record is no wrapper."""
+    # An object with a method or a status is itself a logged request. If only its message were kept, the request could
+    # be taken for a mere note.
     if "log" not in record and (record.keys() & _REQUESTS_KEYS or str(record.get("status")).isdecimal()):
         return None
     if "log" not in record and "level" in record:
@@ -153,8 +159,10 @@ def _as_line(value: object) -> str | None:
 
 
 def _is_continued(record: Entry, text: str) -> bool:
-    if record.get("CONTAINER_PARTIAL_MESSAGE") == "true":
+    """Return whether a record's ``text`` is a piece of a long line, and not its last."""
+    if record.get("CONTAINER_PARTIAL_MESSAGE") == "true":  # Docker's mark in journald
         return True
+    # Shippers pass on the runtime's tag under one of two keys. It is F for a whole line or a last piece.
     if record.keys() >= {"log", "stream"} and record.get("_p", record.get("logtag")) != "F":
         # A shipper that has joined the pieces keeps the tag of the first, so the length decides.
         return not text.endswith("\n") and len(text.encode()) in _DOCKER_PIECE_BYTES
