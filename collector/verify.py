@@ -22,6 +22,7 @@ def verify(ledgers: Sequence[tuple[Path, HistoryStorage | None]], histories: Seq
     """
     audit = Audit()
     senders: Senders = {}
+    # Several ledgers may share a history. So it is checked once, by its address, against the digests from all of them.
     recorded: dict[str, tuple[HistoryStorage, dict[str, str]]] = {}
     indexed = [(folder, storage) for folder, storage in ledgers if storage is not None]
     for folder, storage in ledgers:

@@ -21,7 +21,11 @@ from fivenines_core.wire.totals import TotalKey, Totals
 
 WATCHED_FRACTION = 0.85
 BUDGET_FRACTION = 0.5
-"""The alarm engine needs 90 % of a period, or its whole budget, for a verdict. Counts show both only roughly."""
+"""A period is taken to have a verdict if this much of it was watched, or this much of its error budget was used.
+
+The alarm engine needs 90 % of the period, or the whole budget. These limits are lower, since counts show both only
+roughly.
+"""
 PROBE_SECONDS = 3_600
 """A check may run this rarely, and still watch all the time."""
 _BAD_COLUMNS = [OUTCOMES.index(outcome) for outcome in BAD]
@@ -41,10 +45,12 @@ class StoredCounts:
         for key, rows in zip(totals.keys, totals.rows_by_key(), strict=False):
             if service_of_key(key) != self._service or key.level is Level.CONFIRM:
                 continue
-            own = totals.take(rows)
-            self._starts[key.vantage].update(own.start.tolist())
-            shares = own.counts[_BAD_COLUMNS].sum(axis=0) / np.maximum(1, own.counts[: len(OUTCOMES)].sum(axis=0))
-            for start, share in zip(own.start[shares > 0].tolist(), shares[shares > 0].tolist(), strict=True):
+            of_key = totals.take(rows)
+            self._starts[key.vantage].update(of_key.start.tolist())
+            failed = of_key.counts[_BAD_COLUMNS].sum(axis=0)
+            requests = of_key.counts[: len(OUTCOMES)].sum(axis=0)
+            shares = failed / np.maximum(1, requests)
+            for start, share in zip(of_key.start[shares > 0].tolist(), shares[shares > 0].tolist(), strict=True):
                 self._downtime[key].append(Stretch(start, start + INTERVAL_SECONDS, share))
 
     def counted_by(self, vantage: Vantage) -> list[Span]:

@@ -3,6 +3,9 @@
 A source *owes* the times that are still to be read: those that the setting ``past`` asks for, and gaps in which the
 collector was off. Each piece is stored in one transaction with a *bookmark* that lists what is still owed. So reading
 continues after a restart, and nothing counts twice.
+
+There are three kinds of bookmark. ``_Planned`` says where the past ends, and how far back it has been planned. Planning
+turns the time before that into an ``_Owed``, less the weeks and months in ``_Judged``. Each gap gets an ``_Owed`` too.
 """
 
 import asyncio
@@ -69,7 +72,10 @@ class _Planned(msgspec.Struct):
     since: float
     until: float
     empty_until: float | None = None
-    """What has been read of the time before this had no data. It is None until a piece has been read."""
+    """The start of the oldest interval that had data, or the end of the first piece read if none had any.
+
+    The past before it looked empty. It is None until a piece has been read.
+    """
 
 
 class _Owed(msgspec.Struct):
@@ -138,7 +144,7 @@ class PastReading:
         return planned.until if self._source.past_seconds or planned.since < planned.until else None
 
     async def beginning(self, at: float) -> Bookmark:
-        """Return the bookmark to store with a new source's first counts, which begin at ``at``."""
+        """Return the bookmark that says where a new source's past ends. Its first live counts begin at ``at``."""
         start = interval_of(at)
         try:
             await self._ledger.writer.commit_pending()
@@ -148,19 +154,21 @@ class PastReading:
             until = start if stored.counted_by(VANTAGE_OF[self._source.counted_by]) else at
         except (sqlite3.Error, OSError):  # counting must begin even if the ledger is damaged
             until = start
-        return Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(until, until)))
+        return Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(since=until, until=until)))
 
     async def late_beginning(self, now: float) -> Bookmark:
-        """Return the :meth:`beginning` of a source that has counted without one. It is where its stored counts begin.
+        """Like :meth:`beginning`, for a source that was already counting when it got the setting ``past``.
 
-        Counts that are too old to be added to need not be searched, because the past skips them anyway.
+        Its past ends where its stored counts begin. Only the last ``late_seconds`` are searched for them. No live count
+        is added to an older interval, and planning skips those that have counts anyway.
         """
+        began_at = now
         with suppress(sqlite3.Error, OSError):  # counting must go on even if the ledger is damaged
             await self._ledger.writer.commit_pending()
             stored = await self._stored_counts(interval_of(now - self._ledger.config.late_seconds), now + 1)
             if counted := stored.counted_by(VANTAGE_OF[self._source.counted_by]):
-                now, _ = counted[0]
-        return await self.beginning(now)
+                began_at, _ = counted[0]
+        return await self.beginning(began_at)
 
     def owing(self, spans: Sequence[Span]) -> Bookmark:
         """Return a bookmark that marks these times as owed, so that :meth:`run` reads them."""
@@ -191,9 +199,11 @@ class PastReading:
         self.notes = ()
 
     async def look_for_older_data(self) -> None:
-        """If the past began with an empty time whose end has data now, let the next :meth:`run` read that time again.
+        """Check whether the oldest part of the past, which looked empty when it was read, has data after all.
 
-        Thanos omits a store that is down without a warning, which looks like the end of its retention.
+        Thanos omits a store that is down without a warning, which looks like the end of its retention. So the last
+        empty interval is read again. If it has data now, the empty time is taken out of the plan, and the next
+        :meth:`run` plans and reads it anew.
         """
         if self.is_unfinished or not self._source.past_seconds:
             return
@@ -264,9 +274,11 @@ class PastReading:
         body = self._ledger.bookmarks.of(self._source.service).get(_JUDGED)
         earlier = msgpack.decode(body, type=_Judged) if body else None
         if earlier is None or now - earlier.at > DAY_SECONDS:
-            return _Judged(now, since, stored.periods_with_verdict(rule, now))
+            return _Judged(at=now, since=since, periods=stored.periods_with_verdict(rule, now))
+        # This source may reach further back than the one for which the list was made.
         older_periods = stored.periods_with_verdict(rule, earlier.since)
-        return _Judged(earlier.at, min(since, earlier.since), union([*earlier.periods, *older_periods]))
+        periods = union([*earlier.periods, *older_periods])
+        return _Judged(at=earlier.at, since=min(since, earlier.since), periods=periods)
 
     async def _stored_counts(self, since: float, until: float) -> StoredCounts:
         stored = StoredCounts(self._source.service)
@@ -278,6 +290,7 @@ class PastReading:
     # --- Reading ---
 
     async def _read(self, name: str, owed: _Owed) -> None:
+        """Read and store the times in the bookmark ``name``, from the newest to the oldest."""
         oldest, _ = owed.spans[0]
         while (fraction := await self._history.prepare(oldest)) < 1:
             self.notes = (f"the past is being read: {100 * fraction:.0f} % of the files",)
@@ -289,9 +302,8 @@ class PastReading:
             counts = await self._history.read(max(since, interval_of(until - PIECE_SECONDS)), until)
             for piece in counts.pieces(PIECE_ROWS):
                 owed.spans = subtract(owed.spans, [piece.span])
-                await self._store(
-                    piece, Bookmark(self._source.name, name, msgpack.encode(owed) if owed.spans else None)
-                )
+                body = msgpack.encode(owed) if owed.spans else None  # None deletes the bookmark
+                await self._store(piece, Bookmark(self._source.name, name, body))
         # Record the intervals without data as empty, so that they do not look lost. Each call does a limited number.
         while await self._ledger.writer.work(partial(Ledger.fill_gaps, since=int(oldest), at=self._ledger.clock())):
             pass

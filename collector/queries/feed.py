@@ -41,7 +41,7 @@ class FeedReader:
         if self._feed_tail is None:
             return await self._thread.run(lambda db: _read_feed(db, after, limit))
         tail = self._feed_tail()  # before the file is read, so that an entry that is committed meanwhile is in either
-        if after < tail.after:
+        if after < tail.after:  # the tail's entries follow the cursor ``tail.after``, so earlier ones are in the file
             loop = asyncio.get_running_loop()
             oldest, entries = await loop.run_in_executor(
                 self._thread.executor, self._read_stored_feed, after, limit, tail

@@ -60,13 +60,13 @@ class IntervalReader:
         # Row numbers are ids of series in the file, but indexes into a list for rows that are grouped or from the
         # history.
         series_lookup: Sequence[Series] | Mapping[int, Series] = self.series
-        older = self._read_from_history(database, start, max_version, version)
-        if older is not None:
-            version, (stored, table) = older
+        from_history = self._read_from_history(database, start, max_version, version)
+        if from_history is not None:
+            version, (stored, table) = from_history
             series_lookup = [self._renames.series(series) for series in stored]
         if by is None:
             rows = columns.table_to_rows(table)
-        elif older is not None:
+        elif from_history is not None:
             rows, series_lookup = rollup.roll_up(series_lookup, table, by)  # type: ignore[arg-type]
         else:
             grouping = self._get_grouping(by)
@@ -127,7 +127,11 @@ class IntervalReader:
         summary: bool,
         only: Sequence[int] | None = None,
     ) -> tuple[int, Table]:
-        """Return an interval's version and columns, applying exclusions if it is not sealed yet."""
+        """Return an interval's version and columns, applying exclusions if it is not sealed yet.
+
+        ``summary`` chooses a sealed version's summary. ``only`` has the ids of the series that are needed of an open
+        one.
+        """
         version, table = _read_columns(database, start, max_version, summary=summary, only=only)
         self.read_new_series(database)
         if not version:
@@ -164,6 +168,8 @@ def version_limit(max_version: int | None) -> int:
 
 def list_local_starts(database: sqlite3.Connection, first: int, end: float) -> list[int]:
     """Return the starts of the file's intervals in the span, reading only the first row of each open one."""
+    # The table ``running`` has a row for each series of each open interval. The recursion jumps from one start to the
+    # next, where DISTINCT would read all those rows.
     query = (
         "WITH RECURSIVE open (start) AS (SELECT min(start) FROM running WHERE start >= ?1"
         " UNION ALL SELECT (SELECT min(start) FROM running WHERE start > open.start) FROM open WHERE open.start IS NOT NULL)"

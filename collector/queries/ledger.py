@@ -132,7 +132,9 @@ class LedgerReader:
     ) -> Totals:
         """Return sums by table, or by zone and endpoint, of the intervals that begin in ``[start, end)``.
 
-        ``where`` filters by dimensions of that ``kind``. With it, or with a ``version``, all ``parts`` are returned.
+        ``kind`` chooses the dimensions and the counts (``KINDS`` in :mod:`fivenines_core.wire.totals`), and ``where``
+        filters by those dimensions. ``parts`` says how much detail of services' parts is needed. It is ignored if
+        ``where`` or ``version`` is given, and every part is then returned.
         """
         where = where or {}
         first = interval_of(start)
@@ -143,6 +145,7 @@ class LedgerReader:
         )
         if self._history is None:
             return local
+        # The history leaves out the intervals that the file has answered for, so that none counts twice.
         read = partial(self._history.totals, kind, first, end, ledgers=[ledger], version=version, leave=local_starts)
         by_name = await self._read_under_all_names(read, where)
         from_history = await asyncio.to_thread(under_current_names, by_name, self._renames)
@@ -156,11 +159,13 @@ class LedgerReader:
         ledger, local_starts, local = await self._query_thread.run(
             lambda db: self._local.read(db, kind, first, end, max_version=version, where=where)
         )
-        # Without a list of subjects, all counts belong to subject 0.
+        # The function can group counts by subject. It is given no subjects here, so all counts are under the key 0.
         partial_counts = compute_partial_counts(local).get(0, [])
         if self._history is not None:
             read = partial(self._history.read_partial_counts, ledger, first, end, version=version, leave=local_starts)
-            partial_counts += [counts for part in await self._read_under_all_names(read, where) for counts in part]
+            partial_counts += [
+                counts for of_name in await self._read_under_all_names(read, where) for counts in of_name
+            ]
         return combine_partial_counts(partial_counts, start, end)
 
     async def _read_under_all_names(self, read: Callable[..., T], where: Mapping[str, str]) -> list[T]:
@@ -211,10 +216,17 @@ class LedgerReader:
 
     async def excluded_times(self) -> list[LedgerExclusion]:
         """Return the exclusions in the form that reports read."""
-        in_force = select_in_force(records := await self.exclusions())
+        records = await self.exclusions()
+        in_force = select_in_force(records)
         return [
             LedgerExclusion(
-                each.id or 0, each.start, each.end, dict(each.where), each in in_force, each.who, each.reason
+                id=each.id or 0,
+                start=each.start,
+                end=each.end,
+                where=dict(each.where),
+                in_force=each in in_force,
+                who=each.who,
+                reason=each.reason,
             )
             for each in records
         ]

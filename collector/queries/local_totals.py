@@ -44,6 +44,7 @@ class LocalTotals:
         self._renames = renames
         self._slots = SlotReader(kept_share)
         self._sum_cache: dict[tuple[str, int, int], bytes] = {}
+        """The packed sums by kind, start and version, in the order in which they were added."""
         self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
         read_interval = partial(intervals.read_with_exclusions, max_version=None, summary=True)
         read_small = partial(_read_small_summaries, kind="tables")

@@ -5,6 +5,8 @@ finished hour once, and stores the result as a *roll-up*. Everything here runs o
 
 A *detail* says what a query can do without. ``large`` adds up the small parts, ``failing`` keeps a part only where it
 has a failure, and ``summed`` keeps each part's sum over the whole time (:mod:`fivenines_core.model.part_detail`).
+
+A *dated* table holds several intervals, and has each row's start and version after its counts.
 """
 
 import math
@@ -36,13 +38,14 @@ _SEALED = (
     "SELECT start, version, sealed_at FROM sealed WHERE start >= ?1 AND start < ?2"
     " UNION ALL SELECT start, version, NULL FROM exports WHERE start >= ?1 AND start < ?2) GROUP BY start ORDER BY start"
 )
+"""Query for each sealed interval's newest version, and its time of sealing, or NULL if only the history has it."""
 
 ReadInterval = Callable[[sqlite3.Connection, int], tuple[int, Table]]
 """A function that returns the version and the counts of the interval with this start."""
 Batch = list[tuple[int, int, Table]]
 """The start, the version and the outcomes of several intervals."""
 ReadSmall = Callable[[sqlite3.Connection, Mapping[int, int]], Iterator[Batch]]
-"""A function that takes versions by start, and yields those that are sealed and small."""
+"""A function that takes intervals' versions by their starts, and yields batches of the small sealed ones."""
 
 
 class _Hour(NamedTuple):
@@ -94,8 +97,8 @@ class PartRollups:
         rolled_up: set[int] = set()
 
         def read_tables() -> Iterator[Table]:
-            for own_starts, table in self._read_rollups(database, detail, starts):
-                rolled_up.update(own_starts)
+            for covered_starts, table in self._read_rollups(database, detail, starts):
+                rolled_up.update(covered_starts)
                 yield table
             remaining = {start: local[start] for start in local.keys() - rolled_up}
             # Small intervals take far longer one by one. ``large`` also needs latencies, which the batches lack.
@@ -113,6 +116,7 @@ class PartRollups:
     def _read_rollups(
         self, database: sqlite3.Connection, detail: PartDetail, starts: range
     ) -> Iterator[tuple[Collection[int], Table]]:
+        """Yield each up-to-date roll-up, cut to the intervals among ``starts``, with the starts that it covers."""
         hours = self._finished_hours(database, starts.start // HOUR * HOUR, math.ceil(starts.stop / HOUR) * HOUR)
         for hour, (revision, _) in hours.items():
             wanted = [start for start in _intervals_of(hour) if start in starts]
@@ -148,20 +152,23 @@ class PartRollups:
         return reduced
 
     def _finished_hours(self, database: sqlite3.Connection, start: int, end: float) -> dict[int, _Hour]:
-        versions = defaultdict(list)
-        local_times = defaultdict(list)
+        """Return the hours whose twelve intervals are all sealed."""
+        versions_by_hour = defaultdict(list)
+        local_sealing_times = defaultdict(list)
         for interval, version, sealed_at in database.execute(_SEALED, (start, end)):
             hour = interval // HOUR * HOUR
-            versions[hour].append(version)
+            versions_by_hour[hour].append(version)
             if sealed_at is not None:
-                local_times[hour].append(sealed_at)
+                local_sealing_times[hour].append(sealed_at)
         ledger = read_ledger_name(database)
         hours = {}
-        for hour, own in versions.items():
-            if len(own) == len(_intervals_of(hour)):
+        for hour, versions in versions_by_hour.items():
+            if len(versions) == len(_intervals_of(hour)):
                 # A stored roll-up is outdated once the ledger's name, the details or an interval's version differ.
-                revision = Revision(f"{ledger} {self.details()} {own}", max(local_times[hour], default=None))
-                hours[hour] = _Hour(revision, is_local=len(local_times[hour]) == len(own))
+                revision = Revision(
+                    f"{ledger} {self.details()} {versions}", max(local_sealing_times[hour], default=None)
+                )
+                hours[hour] = _Hour(revision, is_local=len(local_sealing_times[hour]) == len(versions))
         return hours
 
     # --- Writing ---
@@ -170,7 +177,9 @@ class PartRollups:
         """Return the hours whose roll-up is missing or outdated, the newest first."""
         stored = self._file.revisions()
         hours = self._finished_hours(database, 0, math.inf)
-        due = [hour for hour, own in hours.items() if own.is_local and not own.revision.matches(stored.get(hour))]
+        due = [
+            hour for hour, (revision, is_local) in hours.items() if is_local and not revision.matches(stored.get(hour))
+        ]
         return sorted(due, reverse=True)
 
     def roll_up(self, database: sqlite3.Connection, hour: int) -> None:
@@ -180,13 +189,13 @@ class PartRollups:
         for start in _intervals_of(hour):
             version, table = self._read_interval(database, start)
             self.parts.update()
-            for detail, own in reduced.items():
-                own.append(dated(self.parts.reduce(table, detail), start, version))
+            for detail, of_detail in reduced.items():
+                of_detail.append(dated(self.parts.reduce(table, detail), start, version))
             reduced["summed"] = [summed_over_time(reduced["summed"], hour)]
         # If an interval was corrected meanwhile, nothing is stored, and the hour is still due in the next round.
         has_changed = self._finished_hours(database, hour, hour + HOUR).get(hour) != before
         if before and before.is_local and not has_changed:
-            tables = {detail: np.concatenate(own, axis=1) for detail, own in reduced.items()}
+            tables = {detail: np.concatenate(of_detail, axis=1) for detail, of_detail in reduced.items()}
             self._file.write(hour, before.revision, tables, _oldest_interval(database))
 
 

@@ -45,7 +45,9 @@ class PartSeries:
     def __init__(self, series: Mapping[int, Series]) -> None:
         self._series = series
         self._first_ids: dict[TotalKey, int] = {}
+        """For the dimensions of each sum, the id of its first series."""
         self._sum_ids = np.zeros(1, _SUM_IDS)
+        """It is indexed by a series' id, so its first entry is unused."""
         self._key_of = cache(self._new_key)  # a report asks for the same thousands of parts dozens of times
         self.has_many_parts = False
         """True once any service has had more than ``MAX_SEPARATE_PARTS``."""
@@ -58,6 +60,7 @@ class PartSeries:
             self.has_many_parts = bool(self._sources_with_many_parts(self._sum_ids).size)
 
     def _sum_ids_of(self, number: int) -> tuple[int, int, int]:
+        """Return a series' entry of ``_SUM_IDS``. One that is never added to the small parts has its own id there."""
         series = self._series[number]
         part = series.part
         if series.vantage is Vantage.CANARY or part is None:
@@ -107,13 +110,15 @@ class PartSeries:
         if not tables:
             return Totals.empty(kind)
         rows = np.concatenate(tables, axis=1)
+        # A row's id and flags are packed into one code, and each distinct code becomes a key of the totals.
         codes = rows[ID] * FLAGS + rows[FLAG_BITS]
         lowest = codes.min(initial=0)  # the ids of sums of small parts are negative
-        distinct, key = renumbered(codes - lowest)
+        distinct, key_of_rows = renumbered(codes - lowest)
         keys = tuple(self._key_of(kind, *divmod(code, FLAGS)) for code in (distinct + lowest).tolist())
         first = _OUTCOMES.stop if kind == "latency" else _OUTCOMES.start
         counts = rows[first : first + len(KINDS[kind])]
-        totals = Totals(kind, keys, key, rows[START], rows[VERSION], counts)
+        totals = Totals(kind, keys, key_of_rows, rows[START], rows[VERSION], counts)
+        # Different codes may give the same key, whose rows must then be added up.
         return totals if len(set(keys)) == len(keys) else merge_totals([totals])
 
     def _new_key(self, kind: str, number: int, flags: int) -> TotalKey:

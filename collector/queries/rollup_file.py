@@ -21,6 +21,7 @@ from fivenines_core.wire.packed_integers import pack_columns, unpack_columns
 
 FILE_NAME = "part-rollups.db"
 _DEFLATED = b"\x78"
+"""The first byte of zlib's format."""
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS hours (hour INTEGER PRIMARY KEY, contents TEXT NOT NULL, sealed_at REAL NOT NULL);
 CREATE TABLE IF NOT EXISTS rollups (detail TEXT, hour INTEGER, body BLOB NOT NULL, PRIMARY KEY (detail, hour));
@@ -28,7 +29,11 @@ CREATE TABLE IF NOT EXISTS rollups (detail TEXT, hour INTEGER, body BLOB NOT NUL
 
 
 class Revision(NamedTuple):
-    """The sealed versions of an hour's intervals. ``sealed_at`` is None once they are only in the Parquet history."""
+    """What an hour's roll-up was made from.
+
+    ``contents`` is a text that names the sealed versions of its intervals. ``sealed_at`` is when the latest was sealed,
+    or None once they are only in the Parquet history.
+    """
 
     contents: str
     sealed_at: float | None

@@ -59,14 +59,17 @@ class ServicePoints:
         self._reader = reader
         self._part = part
         self._of_part = lru_cache(CACHED_PARTS_MAX)(partial(ServicePoints, reader))
+        """A function that returns a part's own instance."""
         self._line_numbers: dict[_Line, int] = {}
         self._cache: dict[tuple[str, int, int], tuple[int | None, bytes]] = {}
+        """The revision and the compressed sums of each step, by kind, start and end."""
         self._lock = asyncio.Lock()
 
     async def read(self, kind: str, services: Collection[str], starts: range) -> list[Point]:
         """Return the points of the given services or parts; a step without counts has none."""
         if kind == "locations":
             return await self._read_locations(services, starts)
+        # ``service_of`` gives a service only for the name of a part, and only these two kinds are read by part.
         parts = set(filter(service_of, services)) if kind in ("tables", "latency") else set()
         points = []
         if whole := set(services) - parts:
@@ -87,22 +90,29 @@ class ServicePoints:
         async for points in self._read_steps(kind, wanted, starts):
             for point in points:
                 sums[point.service, point.location] += point.counts
-        return [Point(name, 0, starts.start, counts.tolist(), location) for (name, location), counts in sums.items()]
+        return [
+            Point(service=name, source=0, start=starts.start, counts=counts.tolist(), location=location)
+            for (name, location), counts in sums.items()
+        ]
 
     async def _read_steps(self, kind: str, services: Collection[str], starts: range) -> AsyncIterator[list[Point]]:
+        """Yield the points of these services, one step at a time."""
         wanted = set(services)
-        lines = {}
-        known = 0
+        wanted_lines = {}
+        known_line_count = 0
         for start, revision in (await self._reader.revisions(starts)).items():
             async with self._lock:
                 sums = await self._read_sums(kind, start, min(start + starts.step, starts.stop), revision)
             # Reading a step may have numbered new lines.
-            if known < len(self._line_numbers):
-                known = len(self._line_numbers)
-                lines = {number: line for line, number in list(self._line_numbers.items()) if line.name in wanted}
+            if known_line_count < len(self._line_numbers):
+                known_line_count = len(self._line_numbers)
+                wanted_lines = {
+                    number: line for line, number in list(self._line_numbers.items()) if line.name in wanted
+                }
+            is_wanted = np.isin(sums[_LINE_NUMBER], list(wanted_lines))
             yield [
-                Point(lines[number].name, source, start, counts, lines[number].location)
-                for number, source, *counts in sums[:, np.isin(sums[_LINE_NUMBER], list(lines))].T.tolist()
+                Point(wanted_lines[number].name, source, start, counts, wanted_lines[number].location)
+                for number, source, *counts in sums[:, is_wanted].T.tolist()
                 if any(counts)
             ]
             await asyncio.sleep(0)  # a cached step awaits nothing, and batches must not wait for a hundred of them
@@ -136,6 +146,7 @@ class ServicePoints:
         return chunks
 
     def _sum_by_line(self, kind: str, totals: Totals) -> Ints:
+        """Sum totals by line and source. Those two are looked up once for each key, and then given to all its rows."""
         of_keys = np.array([self._get_line_and_source(kind, key) for key in totals.keys], np.int64)
         lines_and_sources = of_keys.reshape(-1, _KEY_COLUMNS)[totals.key].T
         if totals.kind == "locations":
