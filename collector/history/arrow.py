@@ -4,7 +4,10 @@ The Parquet files replace each series id with the series' dimensions (table, hos
 read them.
 
 Two kinds of Arrow table are built. An interval table has one row for each series and interval. A roll-up sums those
-rows into groups, either by table or by zone and endpoint.
+rows into groups, either by table or by zone and endpoint. Its *kind* is a key of ``ROLLUPS``, which lists the dimensions
+that it keeps. One of them is ``at_node``, which marks requests that a storage node has counted again.
+
+``Table`` is the ledger's numpy array, which is indexed by ``[column, row]``, and ``pa.Table`` is Arrow's.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -50,16 +53,15 @@ class DimensionCodes:
 
     def __init__(self) -> None:
         self._count = 0
-        self._codes: dict[str, list[int]] = {}
         self._values: dict[str, dict[object, int]] = {name: {} for name in (*DIMENSIONS, "zone", "at_node", *ROLLUPS)}
-        self._groups: dict[str, list[Series]] = {name: [] for name in ROLLUPS}
+        """For each dimension, the code of each value. For a roll-up, a value is a group: a tuple of its dimensions."""
+        self._codes: dict[str, list[int]] = {name: [0] for name in self._values}
+        """For each dimension and roll-up, the code of each series. Index 0 is a placeholder, since ids count from 1."""
         self._arrays: dict[str, Ints] = {}
-        self.add_series(())
+        """The cached results of :meth:`codes`, :meth:`group_codes` and :meth:`ranks`."""
 
     def add_series(self, new_series: Iterable[Series]) -> None:
         """Add more series, in order of their ids."""
-        # Index 0 is a placeholder, because series ids count from 1.
-        self._codes = self._codes or {name: [0] for name in self._values}
         for series in new_series:
             self._count += 1
             at_node = series.vantage is Vantage.SERVER and series.node is not None
@@ -68,16 +70,13 @@ class DimensionCodes:
             self._append_code("at_node", at_node)
             for kind, by in ROLLUPS.items():
                 group = tuple(at_node if name == "at_node" else getattr(series, name) for name in by)
-                if self._append_code(kind, group):
-                    self._groups[kind].append(series)
+                self._append_code(kind, group)
         self._arrays = {}
 
-    def _append_code(self, name: str, value: object) -> bool:
-        """Append the code of ``value`` to the dimension ``name``; return whether the value is new."""
+    def _append_code(self, name: str, value: object) -> None:
+        """Append the code of ``value`` to the dimension ``name``. A new value gets the next free code."""
         known = self._values[name]
-        is_new = value not in known
         self._codes[name].append(known.setdefault(value, len(known)))
-        return is_new
 
     def __len__(self) -> int:
         return self._count
@@ -112,11 +111,11 @@ class DimensionCodes:
         key = f"rank.{kind}"
         if key not in self._arrays:
             names = DIMENSIONS if kind is None else ROLLUPS[kind]
-            keys = [
-                self._rank_values(name)[self.codes(name) if kind is None else self.group_codes(kind, name)]
-                for name in names
-            ]
-            order = np.lexsort(keys[::-1])
+            sort_keys = []
+            for name in names:
+                codes = self.codes(name) if kind is None else self.group_codes(kind, name)
+                sort_keys.append(self._rank_values(name)[codes])
+            order = np.lexsort(sort_keys[::-1])  # lexsort takes the most significant key last
             ranks = np.empty(len(order), dtype=np.int64)
             ranks[order] = np.arange(len(order))
             self._arrays[key] = ranks
@@ -132,7 +131,8 @@ class DimensionCodes:
     def column(self, name: str, codes: Ints) -> pa.Array:
         """Convert codes to a dictionary-encoded string column; None becomes null."""
         values = [None if value is None else str(value) for value in self._values[name]]
-        indices = from_numpy(codes.astype(np.int32), nulls=codes == values.index(None) if None in values else None)
+        is_null = codes == values.index(None) if None in values else None
+        indices = from_numpy(codes.astype(np.int32), nulls=is_null)
         return pa.DictionaryArray.from_arrays(indices, from_strings([value or "" for value in values]))
 
 
@@ -163,12 +163,10 @@ def _build_interval_table(dimensions: DimensionCodes, ledger: str, slices: Seque
 def build_rollup_table(dimensions: DimensionCodes, ledger: str, kind: str, slices: Sequence[IntervalSlice]) -> pa.Table:
     """Return the rows of all slices, summed by the roll-up's dimensions."""
     groups = dimensions.codes(kind)
-    rolled = [
-        IntervalSlice(
-            interval.start, interval.version, regroup(interval.table[: FIRST_COUNT + len(OUTCOME_COLUMNS)], groups)
-        )
-        for interval in slices
-    ]
+    rolled = []
+    for interval in slices:
+        without_latency = interval.table[: FIRST_COUNT + len(OUTCOME_COLUMNS)]
+        rolled.append(IntervalSlice(interval.start, interval.version, regroup(without_latency, groups)))
     rows = _merge_slices(rolled, dimensions.ranks(kind))
     group_numbers = rows.table[ID]
     arrays = {
@@ -184,6 +182,7 @@ def build_slot_table(ledger: str, slots: Totals) -> pa.Table:
     """Return totals of the kind ``slots`` as a table."""
     arrays = {}
     for name in SUMMED["slots"]:
+        # ``slots.keys`` has the distinct combinations of dimensions, and ``slots.key`` each row's index among them.
         values: dict[str, int] = {}
         codes = np.array([values.setdefault(getattr(key, name), len(values)) for key in slots.keys], np.int32)
         arrays[name] = pa.DictionaryArray.from_arrays(from_numpy(codes[slots.key]), from_strings(list(values)))
@@ -202,7 +201,10 @@ class _SortedRows:
 
 
 def _merge_slices(slices: Sequence[IntervalSlice], ranks: Ints) -> _SortedRows:
-    """Merge slices, which must be ordered by time and version, and sort by rank, time and version with one key."""
+    """Merge slices, which must be ordered by time and version, and sort their rows by rank and then by slice.
+
+    ``ranks`` has the sort position of each id in the slices' first column (:meth:`DimensionCodes.ranks`).
+    """
     slice_indices = np.repeat(np.arange(len(slices)), [interval.table.shape[1] for interval in slices])
     table = np.concatenate([interval.table for interval in slices], axis=1)
     order = np.argsort(ranks[table[ID]] * len(slices) + slice_indices, kind="stable")

@@ -3,6 +3,10 @@
 The audit checks that the files match their manifests, that no manifest is missing or altered, and that no file is
 unlisted. It also checks that the roll-ups and the SQLite index agree with the detailed rows, and that every version is
 present exactly once.
+
+A *manifest* lists the files of one hour or day (as its ``parts``), with their checksums and the versions of intervals
+that they hold. An hour has the detailed files of the kind ``intervals``, and *roll-ups* that sum them. A day has only
+roll-ups. A manifest is *live* until retention deletes its files.
 """
 
 import hashlib
@@ -112,7 +116,7 @@ class _FileChecker:
     def check_hour(self, path: str, hour_manifest: Manifest) -> None:
         """Check an hour's files against its manifest, and its roll-ups against its intervals."""
         expected_rows = {(v.start, v.version): v.rows for v in hour_manifest.versions}
-        file_sums = [(file, self._check_file(file)) for file in hour_manifest.parts]
+        file_sums = [(file, self._check_file(file)) for file in hour_manifest.parts]  # None for a bad file
         for file, sums in file_sums:
             for start, version in (sums or {}).keys() - expected_rows.keys():
                 self._audit.add_finding(
@@ -148,14 +152,12 @@ class _FileChecker:
     def _check_day_file(
         self, path: str, file: ManifestFile, wanted: Mapping[int, int], hours: Sequence[Manifest]
     ) -> None:
+        """Compare a daily roll-up with those of its ``hours``. ``wanted`` has its version of each interval, by start."""
         sums = self._check_file(file)
-        hourly_sums = [self._sums.get(piece.path) for hour in hours for piece in hour.files_of_kind(file.kind)]
-        if sums is None or None in hourly_sums:
-            return
-        wanted_sums = [
-            {(start, version): own for (start, version), own in (piece or {}).items() if wanted.get(start) == version}
-            for piece in hourly_sums
-        ]
+        hourly_paths = [hourly.path for hour in hours for hourly in hour.files_of_kind(file.kind)]
+        if sums is None or any(hourly_path not in self._sums for hourly_path in hourly_paths):
+            return  # a bad file has been reported already
+        wanted_sums = [_only_versions(self._sums[hourly_path], wanted) for hourly_path in hourly_paths]
         if _drop_row_counts(sums) != _drop_row_counts(_add_sums(wanted_sums)):
             self._audit.add_finding("sums_differ", file.path, f"{path}: the day does not add up to its hours")
 
@@ -183,7 +185,12 @@ class _FileChecker:
         return self._sums[file.path]
 
 
+def _only_versions(sums: Sums, wanted: Mapping[int, int]) -> Sums:
+    return {(start, version): total for (start, version), total in sums.items() if wanted.get(start) == version}
+
+
 def _drop_row_counts(sums: Sums) -> dict[tuple[int, int], list[int]]:
+    """Return only the outcomes, for comparing a roll-up with files that have the same requests in more rows."""
     return {key: counts for key, (_, counts) in sums.items()}
 
 
@@ -200,6 +207,7 @@ def _sum_by_version(table: pa.Table) -> Sums:
     if not table.num_rows:
         return {}
     starts, versions = arrow.read_starts(table), table["version"].to_numpy().astype(np.int64)
+    # ``keys`` has a column for each distinct pair of start and version, and ``key_index`` each row's pair.
     keys, key_index = np.unique(np.stack([starts, versions]), axis=1, return_inverse=True)
     key_index = key_index.reshape(-1)
     rows = np.bincount(key_index, minlength=keys.shape[1])
@@ -244,12 +252,13 @@ def audit_index(folder: Path, storage: HistoryStorage, audit: Audit) -> None:
         history.refresh()
         manifests = {entry.digest: entry for entry in history.catalog.manifests.values()}
         database.execute("BEGIN")  # one snapshot
-        files = {digest for (digest,) in database.execute("SELECT digest FROM files")}
+        # The table ``files`` lists the indexed manifests, and ``shares`` has their counts by table, zone or endpoint.
+        unchecked = {digest for (digest,) in database.execute("SELECT digest FROM files")}
         rows = database.execute("SELECT digest, subject, body FROM shares ORDER BY digest")
         for digest, digest_rows in groupby(rows, key=itemgetter(0)):
-            files.discard(digest)
+            unchecked.discard(digest)
             _compare_sums(history, manifests.get(digest), {subject: body for _, subject, body in digest_rows}, audit)
-        for digest in files:  # indexed spans without any rows
+        for digest in unchecked:  # indexed spans without any rows
             _compare_sums(history, manifests.get(digest), {}, audit)
     except sqlite3.DatabaseError as error:
         audit.add_finding(

@@ -3,7 +3,10 @@
 It serves the rows of one five-minute interval, totals over a time span, and availability counts. Totals come from
 roll-ups. Availability comes from a SQLite index of the roll-ups where possible.
 
-:mod:`collector.history.plan` chooses the files to read.
+A *manifest* lists the files of one hour or day, and the *catalog* holds all manifests. A *roll-up* is a file whose
+counts are already summed by table, or by zone and endpoint. :mod:`collector.history.plan` chooses the files to read.
+Each of its *reads* names a manifest and the versions of intervals that are wanted from it. A read is ``whole`` if the
+manifest's files hold nothing else.
 """
 
 import logging
@@ -99,9 +102,8 @@ class History:
     def load_from_index(self) -> None:
         """Load the manifests cached in the index, so that the first query need not wait for :meth:`refresh`."""
         try:
-            cached = {
-                path: manifest.decode(body) for path, body in (self._use_index(HistoryIndex.manifests) or {}).items()
-            }
+            bodies = self._use_index(HistoryIndex.manifests) or {}
+            cached = {path: manifest.decode(body) for path, body in bodies.items()}
         except ManifestError as error:
             logger.warning("the history is read again, because its index holds a damaged manifest: %s", error)
             return
@@ -120,11 +122,9 @@ class History:
         if indexed is None:
             return False
         self.ensure_loaded()
-        wanted = {
-            read.manifest.digest: read
-            for read in self.catalog.plan_rollups(ledger, 0, math.inf, None, frozenset())
-            if read.whole
-        }
+        # The index has one sum for all intervals of a manifest, so it is of use only for a whole read.
+        all_reads = self.catalog.plan_rollups(ledger, first=0, end=math.inf, max_version=None, leave=frozenset())
+        wanted = {read.manifest.digest: read for read in all_reads if read.whole}
         missing = [read for digest, read in wanted.items() if digest not in indexed]
         if missing:
             newest = max(missing, key=lambda read: read.manifest.start).manifest
@@ -167,12 +167,14 @@ class History:
         """
         with self._lock:
             paths = set(self._list_manifests())
-            removed = {path for path in paths if path.endswith(".removed.json")}
-            gone = {path.removesuffix(".removed.json") + ".json" for path in removed} | (self._loaded_paths - paths)
+            # When retention deletes the files of ``NAME.json``, it leaves that manifest, and adds ``NAME.removed.json``.
+            markers = {path for path in paths if path.endswith(".removed.json")}
+            expired = {marker.removesuffix(".removed.json") + ".json" for marker in markers}
+            gone = expired | (self._loaded_paths - paths)
             # The catalog cannot drop single manifests, so it is built again.
             if gone & self._loaded_paths:
                 self.catalog, self._loaded_paths = ManifestCatalog(), set()
-            new = sorted(path for path in paths - removed - gone - self._loaded_paths if path.endswith(".json"))
+            new = sorted(path for path in paths - markers - gone - self._loaded_paths if path.endswith(".json"))
             read_all = map if self.storage.is_local else self._readers.map  # threads only slow small local reads down
             bodies = dict(zip(new, read_all(self.storage.read, new), strict=True))
             for path, body in bodies.items():
@@ -186,6 +188,7 @@ class History:
         paths = self.storage.list("manifests")
         if self._span is None:
             return paths
+        # A path such as ``manifests/date=2026-11-24/13-LEDGER-1.json`` has its date in a form that sorts as text.
         first, last = map(layout.format_date, self._span)
         return [path for path in paths if first <= path.partition("date=")[2][: len(first)] <= last]
 
@@ -244,7 +247,7 @@ class History:
             for ledger in (self.catalog.ledgers() if ledgers is None else ledgers)
             for read in self.catalog.plan_rollups(ledger, interval_of(start), end, version, leave)
         ]
-        if kind == "slots":
+        if kind == "slots":  # they have hourly files only
             return self._sum_rollups(kind, self._by_hour(reads), {})
         if kind in ROLLUPS:
             return self._sum_rollups(kind, reads, where or {})
@@ -270,6 +273,7 @@ class History:
         """
         first = interval_of(start)
         reads = self.catalog.plan_rollups(ledger, first, end, version, leave)
+        # The index finds a manifest by the start of its hour or day, which may lie up to a day before ``first``.
         indexed = self._use_index(lambda index: index.read_partial_counts(where, first - DAY_SECONDS, end)) or {}
         unindexed = [read for read in reads if not read.whole or read.manifest.digest not in indexed]
         from_index = [counts for read in reads if read.whole for counts in indexed.get(read.manifest.digest, ())]
@@ -319,9 +323,10 @@ class History:
     def build_day_rollups(self, ledger: str, day: int) -> dict[str, pa.Table]:
         """Combine the newest versions of a day from its hourly roll-ups, sorted for writing."""
         by_kind = {}
-        wanted = {s: self.catalog.newest_version(ledger, s) for s in range(day, day + DAY_SECONDS, INTERVAL_SECONDS)}
+        starts = range(day, day + DAY_SECONDS, INTERVAL_SECONDS)
+        wanted = {start: version for start in starts if (version := self.catalog.newest_version(ledger, start))}
         for kind, by in ROLLUPS.items():
-            reads = self.catalog.plan_hours(ledger, {s: v for s, v in wanted.items() if v})
+            reads = self.catalog.plan_hours(ledger, wanted)
             tables = [
                 self._read(part.path, None, {}, read) for read in reads for part in read.manifest.files_of_kind(kind)
             ]
@@ -353,6 +358,7 @@ def _mask_wanted_rows(table: pa.Table, planned_read: PlannedRead) -> NDArray[np.
     starts = np.array(sorted(planned_read.wanted), dtype=np.int64)
     versions = np.array([planned_read.wanted[start] for start in starts.tolist()], dtype=np.int64)
     row_starts = arrow.read_starts(table)
+    # Look up each row's start among the wanted ones. One that is not there gets a neighbour's index, and fails below.
     index = np.minimum(np.searchsorted(starts, row_starts), len(starts) - 1)
     mask: NDArray[np.bool_] = (starts[index] == row_starts) & (versions[index] == to_numpy(table["version"]))
     return mask

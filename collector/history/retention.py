@@ -2,6 +2,8 @@
 
 It exports each finished hour, writes roll-ups for each finished day, deletes exported rows from SQLite, deletes expired
 files and updates the history's index. An interval that is corrected after its export is exported again.
+
+A *manifest* lists the files of one hour or day. It is written to the history first, and then *recorded* in the ledger.
 """
 
 import asyncio
@@ -22,12 +24,14 @@ from collector.history.reading import History
 from collector.history.storage import open_storage
 from collector.history.writing import HistoryWriter
 from collector.ingest.metrics import Metrics
+from collector.ledger.columns import Table
 from collector.ledger.file import HistoryUnavailable, database_path, read_ledger_name, read_series
 from collector.ledger.ledger import Ledger
 from collector.ledger.retention_clock import RetentionClock
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.series import Series
 
 logger = logging.getLogger("collector.history")
 
@@ -155,7 +159,10 @@ class HistoryMaintainer:
         await self._in_transaction(work)
 
     def _unexported_until(self, at: float) -> float:
-        """Return a time in the last hour to leave out. The demo's sample stays local, because a history may be shared."""
+        """Return a time such that only the hours that begin after it are exported.
+
+        Earlier counts have expired, or are the demo's sample, which stays local because a history may be shared.
+        """
         return max(at - self._config.interval_retention_seconds, self._config.sample_until or 0)
 
     def _write_next(self, at: float) -> Manifest | None:
@@ -248,6 +255,9 @@ def remove_files(history: History, manifest: Manifest, at: float) -> None:
         history.storage.delete(file.path)
 
 
-def _restore_if_needed(ledger: Ledger, **arguments: object) -> None:
-    if (arguments["start"], arguments["version"]) in ledger.find_versions_to_restore():
-        ledger.restore(**arguments)  # type: ignore[arg-type]
+def _restore_if_needed(
+    ledger: Ledger, *, start: int, version: int, names: list[Series], table: Table, at: float
+) -> None:
+    """Restore a version, unless the ledger has ceased to need it while it was read from the history."""
+    if (start, version) in ledger.find_versions_to_restore():
+        ledger.restore(start=start, version=version, names=names, table=table, at=at)

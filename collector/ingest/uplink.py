@@ -101,7 +101,8 @@ class _Contact:
 
     def was_reporting(self, at: float, now: float) -> bool:
         """Return True if the host's batches were arriving at ``at``."""
-        known_until = self.last_batch_at if now - self.last_batch_at > SILENCE_SECONDS else now
+        is_silent_now = now - self.last_batch_at > SILENCE_SECONDS  # such a silence is listed only once it has ended
+        known_until = self.last_batch_at if is_silent_now else now
         return self.known_since <= at <= known_until and not any(
             silence.since < at < silence.until for silence in self.silences
         )
@@ -168,6 +169,7 @@ class UplinkFilter:
         self._hosts: dict[str, _Host] = {}
         self._history_count = 0
         self.centre = CutOffDetector()
+        """It finds the cut-offs of the centre. ``centre.latest`` is the latest one that was proven."""
 
     def restore_contact(self, host: str, last_batch_at: float) -> None:
         """Record a host's last batch before this process started, unless the host is known already."""
@@ -180,15 +182,19 @@ class UplinkFilter:
             return batch
         self._forget_oldest_hosts()
         host = self._hosts.get(batch.host) or self._hosts.setdefault(batch.host, _Host(_Contact(at, at)))
-        since = host.contact.last_batch_at
-        if at - since > SILENCE_SECONDS:
-            self.centre.record_return(since, at, self._reporting(since + MIN_CUT_SECONDS, at))
+        silent_since = host.contact.last_batch_at
+        if at - silent_since > SILENCE_SECONDS:
+            # The silence that ends here may have been the centre's own cut-off. The hosts that went on reporting tell.
+            still_reporting = self._reporting(silent_since + MIN_CUT_SECONDS, now=at)
+            self.centre.record_return(silent_since, at, still_reporting)
         host.contact.record_batch(batch, at)
         for reading in batch.readings:
             if is_check(reading.series.operation) and reading.series.endpoint not in host.checks:
                 host.checks[reading.series.endpoint] = _CheckHistory()
                 self._history_count += 1
-        batch = self._replace_failures(batch, at) if host.contact.silences or self.centre.latest else batch
+        if host.contact.silences or self.centre.latest:
+            batch = self._replace_failures(batch, at)
+        # Only the failures that remain are recorded, as evidence for judging later batches.
         self.centre.record_batch(batch, at)
         for reading in batch.readings:
             if is_check(reading.series.operation):
@@ -225,24 +231,30 @@ class UplinkFilter:
         return msgspec.structs.replace(batch, readings=tuple(readings), unobserved=(*batch.unobserved, *unobserved))
 
     def _is_uplink_failure(self, name: str, failure: Observation, now: float) -> bool:
+        """Apply the rule at the top of this module to a failure of the host ``name``, which has arrived ``now``."""
         if not is_check(failure.operation) or got_response(failure):
             return False
         host, at, check = self._hosts[name], failure.at, failure.endpoint
-        if self.centre.latest and self.centre.latest.covers(name, at):  # a timeout that ended after the proof
+        # A probe that began during the centre's cut-off may time out only after the other failures were retracted.
+        if self.centre.latest and self.centre.latest.covers(name, at):
             return True
         silence = next((each for each in host.contact.silences if each.was_cut_off(at)), None)
         if silence is None:
             return False
         others = [other for other in self._hosts.values() if other is not host]
-        moments = at, silence.away_from_edges(at)
-        reporting = [other for other in others if all(other.contact.was_reporting(each, now) for each in moments)]
+        well_inside = silence.away_from_edges(at)
+        reporting = [
+            other
+            for other in others
+            if other.contact.was_reporting(at, now) and other.contact.was_reporting(well_inside, now)
+        ]
         if not reporting or _saw_failure(others, check, at):
             return False
         # If no reporting host has a result of this check, any other check of the host can show that it was cut off.
-        shared = (each for other in reporting for each in other.checks if each in host.checks)
+        shared_checks = (shared for other in reporting for shared in other.checks if shared in host.checks)
         return _saw_success(reporting, check, at) or any(
-            _saw_success(reporting, each, at) and not _saw_failure(others, each, at)
-            for each in islice(shared, SHARED_CHECKS_MAX)
+            _saw_success(reporting, shared, at) and not _saw_failure(others, shared, at)
+            for shared in islice(shared_checks, SHARED_CHECKS_MAX)
         )
 
 

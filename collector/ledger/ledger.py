@@ -4,6 +4,9 @@ A batch's identity, its counts and its entry in the feed are committed in one tr
 *pending*: in memory, from where the feed serves them, and in the journal. Successes and services' scraped counts are
 pending for up to a minute, and everything is while the file cannot be written.
 
+The *journal* is a second file, from which a restart recovers what was pending. The *intake* drops duplicates, and gives
+each entry of the feed its *cursor*: a rising number by which readers keep their place, and which is never used twice.
+
 Methods block and must be called on the thread of :mod:`collector.ledger.writer`; readers have their own connections
 (:mod:`collector.queries.ledger`).
 """
@@ -68,7 +71,7 @@ class Ledger:
         self.repair: Rebuilt | None = None
         self.commits = 0
         self._renames, self._clock = renames, clock
-        self._database = sqlite3.connect(":memory:", check_same_thread=False)
+        self._database = sqlite3.connect(":memory:", check_same_thread=False)  # a placeholder, which _open replaces
         with contextlib.ExitStack() as on_error:
             on_error.callback(lambda: self._database.close())  # noqa: PLW0108 (the connection is replaced)
             self._lock = on_error.enter_context(lock(folder))
@@ -137,6 +140,8 @@ class Ledger:
             self._pending.add(record, entry)
             self._pending.enforce_limits()
         is_replayed = bool(self._pending)
+        # ``lost_seconds`` is how long the previous run may have gone on after the journal's last record, as before a
+        # power failure. What it acknowledged in that time is gone, so those probes are recorded as unobserved below.
         intake.has_lost_batches = bool(self._journal.lost_seconds or self.repair or self.is_damaged)
         has_repair_lost_entries = self.repair and "feed" in self.repair.incomplete
         if self._journal.lost_seconds or has_repair_lost_entries or self._lacks_feed():
@@ -194,6 +199,7 @@ class Ledger:
 
     @contextlib.contextmanager
     def _noting_failure(self) -> Iterator[None]:
+        """Record a storage error in ``problem`` and swallow it, so that the code after the block goes on."""
         try:
             yield
         except Exception as error:
@@ -213,6 +219,7 @@ class Ledger:
             self._use(open_for_writing(self.path))
             self.name = read_ledger_name(self._database)
             self._intake.exclusions = self.sealer.exclusions
+            # ``probe`` is a scratch table. Writing to it fails if the disk is still full.
             for statement in ("INSERT OR REPLACE INTO probe VALUES (1, zeroblob(65536))", "DELETE FROM probe"):
                 with self.transaction() as database:
                     database.execute(statement)
@@ -264,17 +271,23 @@ class Ledger:
         return results
 
     def _keep(self, admitted: list[Admitted], at: float, *, relaxed: bool) -> None:
+        """Commit a group or, if it can wait, append it to the journal and leave it pending.
+
+        If either way fails, the other is tried. If both fail, a relaxed group stays in memory only, and any other is
+        refused.
+        """
         records = [record for record, _ in admitted]
         can_wait = relaxed and not any(has_failure(entry) for _, entry in admitted)
-        # A busy service has a failure in most scrapes. The journal makes it durable, without a row for each part.
+        # A failure in the counts of a part can wait, because a busy service has one in most scrapes, and each commit
+        # writes a row for every part. The journal is synced to the disk instead.
         sync = not can_wait or any(has_failing_part(entry) for _, entry in admitted)
-        # The journal is enough for results that can wait, and all others are committed. If the commit fails, they go to
-        # the journal after all. If that fails too, a relaxed group stays in memory only, and any other is refused.
         needs_commit = self.problem or not can_wait or self.is_commit_due(at)
-        if needs_commit or not self._journal.append(records, sync=sync):
+        is_in_journal = not needs_commit and self._journal.append(records, sync=sync)
+        if not is_in_journal:
             with self._noting_failure():
                 self._commit(admitted)
                 return
+            # The commit has failed.
             if not self._journal.append(records, sync=sync):
                 if not relaxed:
                     raise LedgerError(self.problem)
@@ -297,12 +310,16 @@ class Ledger:
             self._commit()
 
     def _commit(self, admitted: Sequence[Admitted] = ()) -> None:
+        """Store the pending results and the newly ``admitted`` ones in one transaction, and empty the journal."""
         with self.transaction() as database:
-            for pending in (self._pending, Pending(0, admitted)):
-                if pending or pending.senders:
+            for pending in (self._pending, _as_rows(admitted)):
+                if pending or pending.senders:  # after a repair, there may be senders without any results
                     tables.store_pending(database, self.series_registry, pending)
             # SQLite remembers only the highest cursor that was inserted. Skipped cursors must be recorded explicitly.
-            if self.issued > self.newest or not (admitted or self._pending.feed.rows):
+            # So must the current one if nothing was inserted, because a repair may have lost the newest entries.
+            has_skipped_cursors = self.issued > self.newest
+            has_new_entries = admitted or self._pending.feed.rows
+            if has_skipped_cursors or not has_new_entries:
                 tables.store_issued_cursor(database, self.issued)
         self._pending = Pending(self.newest)
         self._journal.reset(self.name)
@@ -391,7 +408,7 @@ class Ledger:
                 self._publish_exclusion_changes(changes, at)
             admitted: list[Admitted] = []
             self._intake.admit(submission, at, admitted, in_order=True)
-            pending = Pending(0, admitted)
+            pending = _as_rows(admitted)
             if counts.slots is not None:
                 pending.slots.add_totals(counts.slots)
             tables.store_pending(self._database, self.series_registry, pending)
@@ -424,7 +441,7 @@ class Ledger:
     def _publish_exclusion_changes(self, changes: Sequence[Reading], at: float) -> None:
         """Append feed entries with the count changes caused by an exclusion or its undoing."""
         admitted = self._intake.announce_exclusion_changes(changes, at)
-        tables.store_pending(self._database, self.series_registry, Pending(0, admitted))
+        tables.store_pending(self._database, self.series_registry, _as_rows(admitted))
 
     def find_versions_to_restore(self) -> list[tuple[int, int]]:
         """Return each ``(start, version)`` that exists only in the history and is needed to build a new version."""
@@ -436,3 +453,8 @@ class Ledger:
         with self.transaction():
             series_ids = np.array(self.series_registry.intern_all(names), dtype=np.int64)
             self.sealer.insert_version(start, version, at, RESTORED, columns.sum_tables([renumber(table, series_ids)]))
+
+
+def _as_rows(admitted: Sequence[Admitted]) -> Pending:
+    """Return the rows of submissions that are stored at once. No reader is served from them, so ``after`` is unused."""
+    return Pending(after=0, admitted=admitted)

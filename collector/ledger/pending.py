@@ -1,4 +1,9 @@
-"""Accepted results that are not in the ledger's file yet, summed up so that one commit stores them cheaply (pure)."""
+"""Accepted results that are not in the ledger's file yet, summed up so that one commit stores them cheaply (pure).
+
+Counts are held in two forms. A *count vector* has one series' count of each outcome, followed by its latency buckets.
+A service's scrapes may have thousands of parts, so they are kept as ``PartSums``, which need no series for each part.
+To *settle* such sums is to turn them into vectors.
+"""
 
 from bisect import bisect_right
 from collections import Counter
@@ -78,11 +83,12 @@ class SpanKey(NamedTuple):
 class Record(msgspec.Struct, frozen=True, array_like=True):
     """One accepted submission, as the journal stores it.
 
-    ``body`` is its compressed feed entry, and the other fields hold what that entry lacks. A scrape has no ``boot``.
-    ``retracted`` are the stored failures that the entry's ``cut_off`` has caused.
+    ``body`` is its compressed feed entry, and the other fields hold what that entry lacks.
 
-    ``boot`` is the sender's process run, and ``seen`` has the numbers of all batches received from it.
-    A *cut-off* is a time in which the collector's machine had no network.
+    A batch has a ``boot``, which is its sender's process run, and ``seen`` has the numbers of all batches received from
+    that run. A scrape has neither. ``span`` is the period of health that the host's report has begun or extended.
+    ``points`` are the last data points of a client's metrics. If the entry announces a cut-off, ``retracted`` are the
+    stored failures that it has caused.
     """
 
     cursor: int
@@ -122,12 +128,15 @@ class Pending:
         self.feed_bytes = 0
         self.first_at: float | None = None
         self.vectors: dict[Series, dict[tuple[int, bool], list[int]]] = {}
+        """The count vectors by series, and then by the interval's start and whether the host was recused."""
         self.part_sums: dict[tuple[Series, int], PartSums] = {}
         """The counts of services' parts that are not in ``vectors``, by series and interval. They are cheaper to store."""
         self.slots = SlotSums()
         self.unobserved: Counter[UnobservedKey] = Counter()
         self.senders: dict[tuple[str, str], tuple[Ranges, float]] = {}
+        """By host and boot, the numbers of the received batches and the time of the latest."""
         self.spans: dict[SpanKey, float] = {}
+        """The end of each span of health."""
         self.failures: list[FailureRow] = []
         self.points: dict[bytes, LastPoint] = {}
         self.bookmarks: dict[tuple[str, str], Bookmark] = {}
@@ -153,7 +162,7 @@ class Pending:
             recused = is_recused(reading.series, host_is_recused=record.recused)
             for portion in by_interval(reading):
                 self._add_counts(portion, recused)
-            if reading.failures and record.boot is not None:
+            if reading.failures and record.boot is not None:  # only a batch's failures are stored one by one
                 self._add_failures(reading, record.at, recused)
         for parts in entry.by_part:
             self._add_parts(parts)
@@ -187,16 +196,19 @@ class Pending:
         self.cut_offs.append(cut_off)
         for reading in readings:
             series, counts = reading.series, reading.counts
-            self._add_counts(replace(reading, counts={outcome: -count for outcome, count in counts.items()}), False)
+            negated = {outcome: -count for outcome, count in counts.items()}
+            self._add_counts(replace(reading, counts=negated), recused=False)
             if series.level is Level.ATTEMPT:
                 cell = (series.endpoint or "", series.connection or Connection.FRESH, series.operation)
                 key = UnobservedKey(interval_of(reading.at), series.host, series.zone, *cell, NO_UPLINK)
                 self.unobserved[key] += sum(counts.values())
 
     def _add_parts(self, parts: PartReadings) -> None:
-        series = replace(parts.series, software_version=None)
-        if parts.covered_seconds > GAP_SECONDS:
-            self._add_late_parts(replace(parts, series=series, covered_seconds=seconds_to_spread(parts)).readings())
+        series = replace(parts.series, software_version=None)  # the ledger does not store the version
+        follows_missed_scrapes = parts.covered_seconds > GAP_SECONDS
+        if follows_missed_scrapes:
+            late = replace(parts, series=series, covered_seconds=seconds_to_spread(parts))
+            self._add_late_parts(late.readings())
             return
         start = interval_of(parts.at)
         self.part_sums.setdefault((series, start), PartSums(series, start)).add(parts)
@@ -263,19 +275,20 @@ class Pending:
         starts = sorted(
             {start for rows in self.vectors.values() for start, _ in rows} | {key.start for key in self.unobserved}
         )
-        last = starts[len(starts) // 2]
+        last_dropped = starts[len(starts) // 2]
         dropped: Counter[tuple[str, str]] = Counter()
-        for key in [key for key in self.unobserved if key.start <= last]:
+        for key in [key for key in self.unobserved if key.start <= last_dropped]:
             dropped[key.host, key.zone] += self.unobserved.pop(key)
         for series, rows in self.vectors.items():
-            for old in [(start, recused) for start, recused in rows if start <= last]:
+            for old in [(start, recused) for start, recused in rows if start <= last_dropped]:
                 attempts = sum(rows.pop(old)[: len(OUTCOMES)])
                 dropped[series.host, series.zone] += attempts if series.level is Level.ATTEMPT else 0
                 self._count_rows -= 1
-        for place in [(start, source) for start, source in self.slots.sheets if start <= last]:
+        for place in [(start, source) for start, source in self.slots.sheets if start <= last_dropped]:
             del self.slots.sheets[place]
         self.vectors = {series: rows for series, rows in self.vectors.items() if rows}
         for (host, zone), count in (+dropped).items():  # the plus keeps only positive counts
+            # The sum belongs to no single check, so its endpoint is empty and the next two are mere placeholders.
             key = UnobservedKey(starts[0], host, zone, "", Connection.FRESH, OperationClass.CHECK, MEMORY_FULL)
             self.unobserved[key] = count
 

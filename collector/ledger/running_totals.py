@@ -135,16 +135,18 @@ class ExportTotals:
         """Return the parts that are published or have a cell already, and as many others as there is room for."""
         service = sums.series.table
         prefix = str(Part(service, ""))
+        # A part's ``table`` label is a text such as ``api/acme``. ``other`` and the published parts take up no room.
         of_source = (cell[_TABLE] for cell in self.cells if cell[VANTAGE] == sums.series.vantage)
-        tables = {table for table in of_source if table.startswith(prefix)} - {str(Part(service, traffic.OTHER))}
-        tables -= self._published_tables
+        taking_room = {table for table in of_source if table.startswith(prefix)}
+        taking_room -= {str(Part(service, traffic.OTHER))}
+        taking_room -= self._published_tables
         exported = set()
         for part in sorted(sums.parts - {traffic.OTHER}):
             table = _truncate(str(Part(service, part)))
             if table in self._published_tables:
                 exported.add(part)
-            elif table in tables or len(tables) < traffic.DEFAULT_PARTS_MAX:
-                tables.add(table)
+            elif table in taking_room or len(taking_room) < traffic.DEFAULT_PARTS_MAX:
+                taking_room.add(table)
                 exported.add(part)
         return exported
 
@@ -172,7 +174,7 @@ class ExportTotals:
             elif is_full and cell not in self.cells:
                 self.overflow += 1
                 return (series.level.value, series.vantage.value, OTHER, OTHER, "", "", OTHER, _flag(recused))
-            if len(self._cell_of) >= 20 * self.cells_max:
+            if len(self._cell_of) >= 20 * self.cells_max:  # many series share a cell, so the cache needs its own limit
                 self._cell_of.clear()
             self._cell_of[cache_key] = cell
         return cell

@@ -1,4 +1,9 @@
-"""Copy what is readable of a damaged ledger into a new one, and make the result consistent (shell)."""
+"""Copy what is readable of a damaged ledger into a new one, and make the result consistent (shell).
+
+:func:`copy_rows` takes three steps. It copies each table that SQLite can still read. It reads the others straight from
+the file's pages, in which each table is a tree (:mod:`collector.ledger.pages`). Then it deletes the rows whose contents
+are damaged, and fills the holes that lost rows have left. ``database`` is always the new ledger, or one to be checked.
+"""
 
 import contextlib
 import os
@@ -25,6 +30,7 @@ _WAL_MAGIC, _WAL_SALT, _WAL_CHECKSUM = slice(0, 4), slice(16, 24), slice(24, 32)
 """Fields in the headers of the file and of its write-ahead log: https://www.sqlite.org/fileformat2.html"""
 _ADDED_COLUMNS = {"series": ["attempt"], "sealed": [""]}
 """The default of the last column of these tables, which rows from before an upgrade lack."""
+# For each table with compressed or JSON contents, the SQL condition under which a row is undamaged.
 _INTACT = {
     "feed": "is_intact(body)",
     "sealed": "is_intact(body) AND is_intact(summary)",
@@ -37,7 +43,10 @@ _TYPES: dict[str, tuple[type, ...]] = {"INTEGER": (int,), "REAL": (int, float), 
 
 @dataclass(frozen=True, slots=True)
 class _Table:
-    """A table of the new ledger. ``key`` is the index of the column that holds the row id, if any."""
+    """A table of the new ledger, with the ``names`` of its columns and the ``types`` that each may have on a page.
+
+    ``key`` is the index of the column that holds the row id, if any.
+    """
 
     name: str
     names: list[str]
@@ -47,8 +56,9 @@ class _Table:
 
     def fits(self, rowid: int | None, row: Row) -> bool:
         """Return whether a row has this table's shape."""
-        missing = len(self.names) - len(row)
-        if self.has_rowid != (rowid is not None) or missing not in (0, len(_ADDED_COLUMNS.get(self.name, []))):
+        missing_columns = len(self.names) - len(row)
+        added_columns = len(_ADDED_COLUMNS.get(self.name, []))
+        if self.has_rowid != (rowid is not None) or missing_columns not in (0, added_columns):
             return False
         # These two tables have the same shape. Only the single row of ``identity`` has the row id 1.
         if self.name in ("identity", "reopened") and (rowid == 1) != (self.name == "identity"):
@@ -63,6 +73,7 @@ class _Table:
 
 
 def _describe(database: sqlite3.Connection, name: str) -> _Table:
+    # Each row describes a column: its index, name and type, whether it is NOT NULL, its default, and whether it is a key.
     info = database.execute(f"PRAGMA main.table_info({name})").fetchall()
     (sql,) = database.execute("SELECT sql FROM main.sqlite_master WHERE name = ?", (name,)).fetchone()
     has_rowid = "WITHOUT ROWID" not in sql
@@ -78,18 +89,23 @@ def _describe(database: sqlite3.Connection, name: str) -> _Table:
 
 
 def copy_rows(path: Path, database: sqlite3.Connection, name: str, tables: Collection[str]) -> set[str]:
-    """Copy ``tables`` of the ledger ``name`` from ``path``; return those that may be incomplete."""
-    database.execute("DELETE FROM identity")
+    """Copy ``tables`` of the ledger ``name`` from ``path``; return those that may be incomplete.
+
+    ``name`` is empty if it is not known. The one row of the table ``identity`` holds a ledger's name.
+    """
+    database.execute("DELETE FROM identity")  # the new ledger was created with a random name
     unread = [table for table in tables if not _copy_table(path, database, table)]
     database.execute("BEGIN")
     incomplete = salvage_tables(path, database, unread) if unread else set()
     incomplete |= make_consistent(database)
     if "bookmarks" in incomplete:  # a file that has lost its position would look new, and be counted again
         database.execute("DELETE FROM bookmarks")
+    # A file that has yielded nothing, has no known name and does not even begin like a database may be another program's.
     if not database.execute("SELECT 1 FROM series UNION ALL SELECT 1 FROM identity").fetchone():
         with path.open("rb") as file:
             if not name and file.read(len(MAGIC)) != MAGIC:
                 raise OSError("it is not a ledger: move it away, a new one will be made")
+    # If the name was not salvaged, the ledger gets the known one, or else a new random one.
     if name:
         incomplete.discard("identity")
     database.execute(
@@ -123,23 +139,27 @@ def salvage_tables(path: Path, database: sqlite3.Connection, names: Collection[s
     with _open_pages(path) as pages:
         # Page 1 is the root of the schema, whose rows hold a type, a name, a table, a root page and the SQL.
         entries = [row for number in pages.walk(1) for _, row in pages.rows(number) if len(row) == 5]
-        has_schema = not pages.faults
-        trees = {}
+        # ``pages.faults`` counts all that was unreadable so far. If it rises while a table is read, rows may be lost.
+        has_whole_schema = not pages.faults
+        pages_by_table = {}
         incomplete = set()
         for _, name, _, root, _ in entries:
-            faults = pages.faults
-            trees[name] = pages.walk(root) if isinstance(root, int) else []
-            if pages.faults > faults:
+            faults_before = pages.faults
+            pages_by_table[name] = pages.walk(root) if isinstance(root, int) else []
+            if pages.faults > faults_before:
                 incomplete.add(str(name))
         tables = [_describe(database, name) for name in names]
         for table in tables:
-            faults = pages.faults
-            for rowid, row in (found for number in trees.get(table.name, ()) for found in pages.rows(number)):
-                if table.fits(rowid, row):
-                    table.insert(database, rowid, row)
-                else:
-                    incomplete.add(table.name)
-            if pages.faults > faults or (table.name not in trees and not has_schema):
+            faults_before = pages.faults
+            for number in pages_by_table.get(table.name, ()):
+                for rowid, row in pages.rows(number):
+                    if table.fits(rowid, row):
+                        table.insert(database, rowid, row)
+                    else:
+                        incomplete.add(table.name)
+            # If an undamaged schema lacks the table, the file is merely older than it.
+            may_have_lost_root = table.name not in pages_by_table and not has_whole_schema
+            if pages.faults > faults_before or may_have_lost_root:
                 incomplete.add(table.name)
         _adopt_orphans(pages, database, [table for table in tables if table.name in incomplete])
     return incomplete & set(names)
@@ -166,7 +186,7 @@ def _adopt_orphans(pages: Pages, database: sqlite3.Connection, tables: list[_Tab
     for table, row in sorted(running, key=lambda found: found[1], reverse=True):
         if row[0] not in sealed:
             table.insert(database, None, row)
-    # Likewise, recent slots may have been settled since, and would then count twice.
+    # Likewise, recent slots may have been moved to the table ``slots`` since, and would then count twice.
     for table, rowid, row in recent_slots:
         start = row[table.names.index("start")]
         if not database.execute("SELECT 1 FROM main.slots WHERE start = ?", (start,)).fetchone():
@@ -181,7 +201,8 @@ def _open_pages(path: Path) -> Iterator[Pages]:
     with path.open("rb") as file:
         header = file.read(100)
         size = int.from_bytes(header[_PAGE_SIZE]) if header.startswith(MAGIC) else 0
-        size = size if size >= 512 and size.bit_count() == 1 else _DEFAULT_PAGE_BYTES
+        is_possible_size = size >= 512 and size.bit_count() == 1  # a page's size is a power of two
+        size = size if is_possible_size else _DEFAULT_PAGE_BYTES
         newer = _index_wal(wal, size)
 
         def read(number: int) -> bytes:
@@ -240,6 +261,7 @@ def make_consistent(database: sqlite3.Connection) -> set[str]:
     for table, condition in _INTACT.items():
         if database.execute(f"DELETE FROM main.{table} WHERE NOT ({condition})").rowcount:  # noqa: S608
             incomplete.add(table)
+    # Series are numbered from 1 without gaps. Find the highest number in use, and give each lost one a placeholder.
     for bodies in database.execute("SELECT body, summary FROM main.sealed"):
         series_count = max(series_count, *(int(columns.unpack_table(body)[ID].max(initial=0)) for body in bodies))
     query = "SELECT max(n) FROM (SELECT max(series) AS n FROM main.running UNION SELECT max(id) FROM main.series)"

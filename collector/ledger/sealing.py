@@ -2,7 +2,8 @@
 
 While an interval is open, its counts accumulate in the ``running`` table. *Sealing* packs them into one compressed row
 of the ``sealed`` table, as version 1. A sealed row is never changed. Late data makes a further version, and so does
-each exclusion.
+each exclusion. Late data waits in ``running`` too, while the table ``reopened`` lists the sealed intervals that an
+exclusion has touched. The table ``exports`` lists the versions that were written to the history.
 
 Old versions are exported to Parquet files (the *history*) and deleted from SQLite. Such a version must be copied back
 before the next one can be built on it.
@@ -37,10 +38,12 @@ _SELECT_VERSIONS = (
     "SELECT start, version FROM sealed WHERE start = ?1 UNION SELECT start, version FROM exports WHERE start = ?1"
 )
 _SEALED = "SELECT start FROM sealed WHERE start {0} UNION SELECT start FROM exports WHERE start {0}"
+"""The starts of the intervals that were ever sealed. ``{0}`` is a condition on the start, such as ``< ?1``."""
 _GAPS = (
     f"SELECT start, next FROM (SELECT start, lead(start) OVER (ORDER BY start) AS next FROM ({_SEALED.format('>= ?1')}))"  # noqa: S608
     f" WHERE next - start > {INTERVAL_SECONDS}"
 )
+"""The starts of the sealed intervals on both sides of each gap, from the start ``?1`` on."""
 
 
 class Sealer:
@@ -59,19 +62,21 @@ class Sealer:
         An interval whose newest version exists only in the Parquet history is left out until it is restored
         (:meth:`find_versions_to_restore`).
 
-        Late data makes a sealed interval due only if the argument ``reopened`` is true. The table of that name lists
-        the intervals that an exclusion has touched. These are due at once, unless they also have late data.
+        A sealed interval with late data is due only if the argument ``reopened`` is true, so that the caller can gather
+        such data. One that only an exclusion has touched is due at once.
         """
-        late = dict.fromkeys(self._find_unsealed_starts(latest), LATE)
-        reopened_rows = self._execute("SELECT start, cause FROM reopened WHERE start <= ?", (latest,)).fetchall()
+        include_late_data = reopened
+        with_new_counts = set(self._find_unsealed_starts(latest))
+        query = "SELECT start, cause FROM reopened WHERE start <= ?"
+        exclusion_causes = dict(self._execute(query, (latest,)).fetchall())
         due = []
-        for start, cause in sorted({**dict(reopened_rows), **late}.items()):
-            version = self.newest_version(start) + 1
-            is_only_excluded = (start, cause) in reopened_rows
-            if version == 1:
-                due.append((start, version, FIRST))
-            elif (reopened or is_only_excluded) and self._is_stored_locally(start, version - 1):
-                due.append((start, version, cause))
+        for start in sorted(with_new_counts.union(exclusion_causes)):
+            newest = self.newest_version(start)
+            has_new_counts = start in with_new_counts
+            if newest == 0:
+                due.append((start, 1, FIRST))
+            elif (include_late_data or not has_new_counts) and self._is_stored_locally(start, newest):
+                due.append((start, newest + 1, LATE if has_new_counts else exclusion_causes[start]))
         return due
 
     def _find_unsealed_starts(self, latest: float) -> list[int]:
@@ -97,16 +102,19 @@ class Sealer:
         for the alarm engine. Newly received counts are not included: the alarm engine was notified of their exclusion
         when they arrived.
         """
-        before = columns.sum_tables([columns.unpack_table(body) for body in self._read_bodies(start, version - 1)])
-        table = columns.sum_tables([_clear_excluded_flags(before), self._read_running(start), *added])
+        previous = columns.sum_tables([columns.unpack_table(body) for body in self._read_bodies(start, version - 1)])
+        table = columns.sum_tables([_clear_excluded_flags(previous), self._read_running(start), *added])
         ids = self._find_excluded_ids(start, table, self.exclusions)
         self.insert_version(start, version, at, cause, flag_excluded(table, ids))
         for sql_table in ("running", "reopened"):
             self._execute(f"DELETE FROM {sql_table} WHERE start = ?", (start,))  # noqa: S608
-        return list(diff_excluded(start, before, ids, self._series_registry.get))
+        return list(diff_excluded(start, previous, ids, self._series_registry.get))
 
     def add_past(self, start: int, table: Table, at: float, sealed_until: float) -> list[Reading]:
-        """Add counts to an interval, and seal it at once if that is possible. Returns the same as :meth:`seal`."""
+        """Add counts to an interval, and seal it at once if it has ended by ``sealed_until`` and needs no restoring.
+
+        Returns the same as :meth:`seal`.
+        """
         version = self.newest_version(start)
         is_in_history = version and not self._is_stored_locally(start, version)
         if start + INTERVAL_SECONDS <= sealed_until and not is_in_history:
@@ -125,6 +133,7 @@ class Sealer:
         self._execute("INSERT INTO sealed VALUES (?, ?, ?, ?, ?, ?)", row)
 
     def _read_bodies(self, start: int, version: int) -> list[bytes]:
+        """Return a list with the version's packed counts, which is empty for version 0."""
         sealed = self._execute("SELECT body FROM sealed WHERE start = ? AND version = ?", (start, version)).fetchall()
         assert sealed or not version, "restored first"
         return [body for (body,) in sealed]
@@ -191,13 +200,14 @@ class Sealer:
             " UNION SELECT start FROM exports WHERE start BETWEEN ?2 AND ?3)",
             (f"{EXCLUSION} {exclusion_id}", statement.first, statement.last),
         )
-        before = self.exclusions
+        earlier_exclusions = self.exclusions
         self.exclusions = under_all_names(select_in_force(read_exclusions(self._database)), self._renames)
         changes: list[Reading] = []
         for start in self._find_unsealed_starts(statement.last):
             if start >= statement.first:
+                # Running counts are stored without excluded flags, so what was excluded until now is worked out again.
                 table = self._read_running(start)
-                table = flag_excluded(table, self._find_excluded_ids(start, table, before))
+                table = flag_excluded(table, self._find_excluded_ids(start, table, earlier_exclusions))
                 now_excluded = self._find_excluded_ids(start, table, self.exclusions)
                 changes += diff_excluded(start, table, now_excluded, self._series_registry.get)
         return exclusion_id, changes

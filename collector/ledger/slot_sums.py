@@ -1,6 +1,15 @@
 """Add up the counts of services' requests in slots of ten seconds, and select those that are worth keeping (pure).
 
-:mod:`fivenines_core.wire.slots` defines slots. A *source* is a service as its servers or its clients count it, on all hosts.
+A *source* is a service as its servers or its clients count it, on all hosts. Its *sheet* for an interval has a row for
+each part, and one for the whole service. The columns (:mod:`fivenines_core.wire.slots`) hold thousandths of a request:
+
+* The good and the failed requests in each of the interval's slots. A sample is spread evenly over the time it covers.
+* The *booked* requests, which the five-minute counts have in this interval. They can differ from the sum of the slots,
+  because a sample is booked in the interval in which it ends, while its first slots may lie in the one before.
+* The failures from *late* samples, which cover more than ``GAP_SECONDS``, so that their times are only an estimate.
+
+A row is *worth keeping* if it has a minute in which at least ``kept_share`` of the requests failed, or books the
+failures of such a minute in the interval before. For any other row, the five-minute counts give the same figure.
 """
 
 import contextlib
@@ -92,7 +101,7 @@ class Sheet:
     def worth_keeping(self, kept_share: float) -> "Sheet | None":
         """Return the service's own row and the parts that are worth keeping, or None if no row is."""
         is_kept = are_worth_keeping(self.counts, kept_share)
-        if UNSPLIT in self.rows:
+        if UNSPLIT in self.rows:  # the only part of a service without parts, whose own row says the same
             is_kept[self.rows[UNSPLIT]] = False
         if not is_kept.any():
             return None
@@ -127,8 +136,8 @@ class SlotSums:
                 part = without_owner(counted_name(series)) or UNSPLIT
                 for outcome, count in reading.counts.items():
                     samples[_source_of(series), outcome, reading.at, reading.covered_seconds][part] += count
-        for sample, by_part in samples.items():
-            self._spread(*sample, by_part)
+        for (source, outcome, at, seconds), by_part in samples.items():
+            self._spread(source, outcome, at, seconds, by_part)
 
     def add_parts(self, parts: PartReadings) -> None:
         """Add one scrape of a service."""
@@ -139,6 +148,7 @@ class SlotSums:
 
     def add_totals(self, totals: Totals) -> None:
         """Add rows of slots as they are, so a service's own rows must be among them. No row may occur twice."""
+        # ``totals.keys`` has the distinct combinations of dimensions, and ``totals.key`` each row's index among them.
         sources = [_source_of(key) for key in totals.keys]
         parts = [without_owner(key.table or "") for key in totals.keys]
         rows_by_sheet: defaultdict[tuple[int, Source], dict[str, int]] = defaultdict(dict)
@@ -166,7 +176,11 @@ class SlotSums:
 
 
 def _divide(requests: Ints, since: int, until: int, *, are_failures: bool) -> dict[int, dict[int, Ints]]:
-    """Spread each part's requests evenly over a time. Return them by the interval's start, and then by column."""
+    """Spread each part's requests evenly over a time. Return them by the interval's start, and then by column.
+
+    For example, 3 requests from second 295 to second 310 give 1,000 thousandths to the last slot of the first interval,
+    and 2,000 to the first slot of the next. All 3,000 are booked in the latter.
+    """
     slot_columns, booked_column = (FAILED_SLOTS, BOOKED_FAILED) if are_failures else (GOOD_SLOTS, BOOKED_GOOD)
     seconds = until - since
     thousandths = requests * ONE_REQUEST
@@ -183,10 +197,11 @@ def _divide(requests: Ints, since: int, until: int, *, are_failures: bool) -> di
     if seconds <= GAP_SECONDS:
         by_start[interval_of(until - 1)][booked_column] = thousandths
         return by_start
+    # The sample is late. So far, ``by_start`` has only slots, so their sum is each interval's late failures.
     if are_failures:
         for columns in by_start.values():
             columns[LATE_FAILED] = np.sum(list(columns.values()), axis=0)
-    # The five-minute counts divide a late count in whole requests.
+    # Book it as the five-minute counts do, which divide it among its intervals in whole requests.
     for portion in portions(since, until):
         whole = np.rint(requests * portion.before_end) - np.rint(requests * portion.before_start)
         by_start[portion.interval][booked_column] = whole.astype(np.int64) * ONE_REQUEST
@@ -205,7 +220,8 @@ def totals_of(sheets: Sheets) -> Totals:
         starts += [start] * len(sheet.rows)
     keys = tuple(source.key_of(part) for source, part in numbers)
     counts = np.concatenate([sheet.counts for sheet in sheets.values()], axis=1)
-    return Totals("slots", keys, np.array(key), np.array(starts), np.zeros(len(key), np.int64), counts)
+    versions = np.zeros(len(key), np.int64)
+    return Totals("slots", keys=keys, key=np.array(key), start=np.array(starts), version=versions, counts=counts)
 
 
 def seconds_to_spread(parts: PartReadings) -> int:

@@ -13,7 +13,7 @@ from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import Span, insert, subtract
 
 RECENT_LINES = 100
-"""Earlier lines weigh at most as much as this many, beside those that have just been read."""
+"""Before new lines are added, the earlier counts are scaled down to at most this many lines, so that they fade."""
 SILENT_SECONDS = 300
 """A dead server logs nothing, so this long without a line is unwatched."""
 BUSY_LINES = 300
@@ -88,6 +88,7 @@ class Condition(msgspec.Struct):
 
     lines: float = 0.0
     unreadable: float = 0.0
+    """The fading counts (see ``RECENT_LINES``) of all lines, and of those that were not understood."""
     watched: list[Span] = []
     """The latest watched times."""
     arrived_at: float = 0.0
@@ -102,11 +103,12 @@ class Condition(msgspec.Struct):
     """When the latest line arrived that was none of our own probes."""
     busy_since: float = 0.0
     busy_lines: int = 0
+    """When the last pause of over ``BUSY_PAUSE_SECONDS`` ended, and the real requests since then."""
     unreadable_failures: float = 0.0
     """Those of the latest unreadable lines that look like failed requests."""
     uncounted_lines: int = 0
     uncounted_at: float = 0.0
-    """The unreadable lines since the last ``UNCOUNTED_SECONDS`` without one, and when the latest arrived."""
+    """The number of unreadable lines, and when the latest arrived. It starts again after ``UNCOUNTED_SECONDS`` with none."""
 
     def __post_init__(self) -> None:
         if self.busy_lines and not self.requested_at:  # it was saved by 0.4.0
@@ -153,15 +155,16 @@ class Condition(msgspec.Struct):
 
     def note_writer(self, writer: str, failures: int, lag_seconds: float, now: float) -> None:
         """Take in a writer's batch: its failed requests, and the age of its newest line."""
-        earlier = self.failing_writers.pop(writer, _Failing(0, -inf, now))
+        # The writer is taken out of ``failing_writers`` and ``late_writers``, and put back only if it still belongs there.
+        earlier = self.failing_writers.pop(writer, _Failing(requests=0, failed_at=-inf, at=now))
         if failures:
-            self.failing_writers[writer] = _Failing(earlier.requests + failures, now, now)
+            self.failing_writers[writer] = _Failing(requests=earlier.requests + failures, failed_at=now, at=now)
         elif now - earlier.failed_at < RECOVERED_SECONDS:
             self.failing_writers[writer] = earlier._replace(at=now)
         self.heard_at[writer] = now
-        late = self.late_writers.pop(writer, _Late(now, now, lag_seconds))
+        late = self.late_writers.pop(writer, None)
         if lag_seconds > FRESH_SECONDS:
-            self.late_writers[writer] = _Late(late.since, now, lag_seconds)
+            self.late_writers[writer] = _Late(since=late.since if late else now, until=now, lag_seconds=lag_seconds)
 
     def note_clock(self, writer: str, ahead_seconds: float, now: float) -> None:
         """Take in by how much the newest of some lines is dated after their arrival."""
@@ -189,12 +192,15 @@ class Condition(msgspec.Struct):
         return new
 
     def stop_watching(self, now: float) -> Span:
-        """Keep the next line from vouching for the time since the last trusted one, and return that time."""
+        """Record that the latest lines cannot be trusted, and return the time since the last trusted one.
+
+        The watched times are forgotten. Otherwise :meth:`watch` would bridge that time when the next good line comes.
+        """
         since = self.arrived_at or now
         if self.watched:
             _, since = self.watched[-1]
         self.watched = []
-        return min(since, now - 1), now
+        return min(since, now - 1), now  # at least a second, so that the span is not empty
 
     def problem(self) -> Problem | None:
         """Return what is wrong, if anything."""

@@ -1,7 +1,10 @@
 """Turn the lines that arrive in a log into submissions for the ledger (pure).
 
-A *step* is a short time whose requests are summed together. A part is counted by name if it holds one of a limited
-number of *places*.
+:meth:`LineCounter.add` parses lines and has the *judge* give each request a part and a verdict. :meth:`LineCounter.take`
+then sums the requests by *step*, a time of five or ten seconds. It also updates the log's *condition*, which says
+whether the log can be trusted and which times it has watched. What must survive a restart is saved in bookmarks.
+
+A part is counted by name if it holds one of a limited number of *places*.
 """
 
 from collections import Counter, defaultdict
@@ -48,11 +51,16 @@ SAVED_PLACES_PER_SECOND = 200
 SAVE_PLACES_SECONDS = 600
 """The places of parts, and the routes that were served, are saved this often.
 
-They are saved sooner when there is a new one. All are written each time, so ``SAVED_PLACES_PER_SECOND`` sets the pace.
+They are saved sooner when there is a new one. All are written each time, so the pause grows with their number: at a
+``SAVED_PLACES_PER_SECOND`` of 200, a thousand places are saved at most every five seconds.
 """
 WRITERS_MAX = 5_000
 _CONDITION, _PLACES, _SERVED, _ROUTES = "condition", "places", "served", "routes"
-"""The names of the bookmarks."""
+"""The names of the bookmarks.
+
+The last two say which backends of HAProxy, and which routes of other proxies, have been served. They tell an outage
+from a scanner's request for something that never existed.
+"""
 _SavedPlaces = tuple[str, dict[str, Place]]
 """The settings that named the parts, and each part's place."""
 
@@ -99,6 +107,7 @@ class LineCounter:
         self._places = PartPlaces(log.parts_max, published, places if naming == self._naming else None)
         self._places_saved_at = -inf
         self._saved_admissions = 0
+        """How many parts had been given a place at the last saving. The other ``_saved_`` numbers are such counts too."""
         self._judge = Judge(log, self._places, time_limit)
         if _SERVED in bookmarks:
             self._judge.backends.served = msgpack.decode(bookmarks[_SERVED], type=set[int])
@@ -109,6 +118,7 @@ class LineCounter:
         self._saved_routes = len(self._judge.routes.successes)
         self._former_route_at = -inf
         self._parser = LogParser(self._judge.fields, log.format)
+        # Each writer keeps a reader of its own, which remembers what its earlier lines have shown.
         self._reader_of = lru_cache(WRITERS_MAX)(lambda _writer: StreamReader(self._parser, self._judge))
         self._tally = Tally()
         self._leads = leads.LogTallies(log)
@@ -117,13 +127,17 @@ class LineCounter:
         self._statuses: StatusCounts | None = None
         self._requests: list[tuple[str, Requests]] = []
         self._only_for_alerts: list[tuple[str, Requests]] = []
-        """By writer, the requests that count from the past's files, and are only shown to the alerts."""
+        """Pushed requests, each with its writer, from a time that is counted from the log's old files.
+
+        They must not count twice. But the alerts get them, because they are new if their server's clock is behind.
+        """
         self._newest_for_alerts: dict[str, float] = {}
         self._steps: set[tuple[str, float]] = set()
         self._absent = AbsentFields(log, self._judge.absent_fields)
         self._old_lines_at = -inf
         self._newest_by_writer: dict[str, float] = {}
         self._failures_by_writer = Counter[str]()
+        """The time of each writer's newest request, and the number of its failures, since the last :meth:`take`."""
 
     @property
     def is_full(self) -> bool:
@@ -174,7 +188,8 @@ class LineCounter:
         self._requests.append((writer, requests))
         is_own = ~np.isin(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
         if is_own.any():
-            self.condition.note_clock(writer, float(judged.ended_at[is_own].max()) - now, now)
+            ahead_seconds = float(judged.ended_at[is_own].max()) - now  # by the times as they were logged
+            self.condition.note_clock(writer, ahead_seconds, now)
             times = np.unique(requests.ended_at[is_own])
             self._steps.update((writer, step) for step in steps_of(times, now).tolist())
             self._newest_by_writer[writer] = max(float(times[-1]), self._newest_by_writer.get(writer, -inf))
@@ -195,6 +210,7 @@ class LineCounter:
         if lines := tally.possible_requests:
             self.condition.note_lines(lines, tally.unreadable, tally.of(Verdict.UNKNOWN_FAILURE), now)
             self._note_writers(now)
+            # The condition also remembers earlier lines. They alone must not cast doubt on readable new ones.
             is_unreadable = self.condition.is_unreadable and tally.unreadable / lines >= UNREADABLE_SHARE
             # The counts are doubtful if too many lines are unreadable, or if they lack a field that the settings need.
             is_doubtful = is_unreadable or self._absent.problem() is not None
@@ -231,14 +247,16 @@ class LineCounter:
         self._newest_by_writer = {}
 
     def _readings(self, by_writer: Mapping[str, Requests], now: float) -> list[PartReadings]:
-        timeouts = {writer: _timeout_seconds(own) for writer, own in by_writer.items()}
+        """Return a reading for each writer and step."""
+        timeouts = {writer: _timeout_seconds(requests) for writer, requests in by_writer.items()}
         return [
             replace(parts, has_overflowed=self._places.has_overflowed, writer=writer, timeout_seconds=timeouts[writer])
-            for writer, own in by_writer.items()
-            for parts in readings(own, list(self._judge.parts), series_of(self._log), now)
+            for writer, requests in by_writer.items()
+            for parts in readings(requests, list(self._judge.parts), series_of(self._log), now)
         ]
 
     def _submission(self, by_writer: Mapping[str, Requests], now: float, *, is_doubtful: bool) -> ScrapeSubmission:
+        """Return the counts with the times that they have watched, and update the statuses and the condition."""
         requests = _joined(by_writer.values())
         earlier = [self._statuses] if self._statuses else []
         self._statuses = StatusCounts.summed([*earlier, status_counts(requests)])
@@ -246,22 +264,25 @@ class LineCounter:
         if is_doubtful:
             # The failures may be hidden in what is missing, so the rest proves no health. It may still prove an outage.
             return ScrapeSubmission(zone="", by_part=tuple(filter(_shows_an_outage, by_part)))
-        own_times = requests.ended_at[requests.verdict != Verdict.OTHER_SERVICE]
-        seconds = np.unique(np.floor(own_times)).tolist()
-        if not seconds:
+        service_times = requests.ended_at[requests.verdict != Verdict.OTHER_SERVICE]
+        seconds_with_lines = np.unique(np.floor(service_times)).tolist()
+        if not seconds_with_lines:
             return ScrapeSubmission(zone="")
         self.condition.note_own_lines(now)
-        if real_count := len(own_times) - int((requests.verdict == Verdict.OWN_PROBE).sum()):
+        probe_count = int((requests.verdict == Verdict.OWN_PROBE).sum())
+        if real_count := len(service_times) - probe_count:
             self.condition.note_requests(real_count, now)
-        watched = self.condition.watch(seconds, now)
+        watched = self.condition.watch(seconds_with_lines, now)
         times = TrafficTimes(service=self._log.service, source=self._log.counted_by, watched=tuple(watched))
-        # The time of old lines is marked as read back, so that the engine reads those counts again.
-        if now - seconds[0] > FRESH_SECONDS:
+        # Lines that are too old to page still change the figures, so the engine is told to read those counts again.
+        oldest = seconds_with_lines[0]
+        if now - oldest > FRESH_SECONDS:
             self._old_lines_at = now
-            times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=seconds[0])
+            times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=oldest)
         return ScrapeSubmission(zone="", by_part=tuple(by_part), traffic_times=times)
 
     def _bookmarks(self, now: float) -> Iterator[Bookmark]:
+        """Yield the condition, and each other bookmark that is due, which then counts as saved."""
         yield Bookmark(self._log.name, _CONDITION, msgpack.encode(self.condition))
         served = self._judge.backends.served
         if len(served) > self._saved_served:
@@ -306,12 +327,15 @@ def _is_due(seconds_since_saving: float, size: int, *, has_new: bool) -> bool:
 
 
 def _not_from_the_future(times: NDArray[np.float64], now: float) -> NDArray[np.float64]:
-    """Move the lines of a clock that is ahead back to the present. They keep their distances."""
+    """Move the lines of a clock that is ahead back to the present. They keep their distances.
+
+    If ``now`` is 100, the times 90, 158 and 160 become 90, 98 and 100.
+    """
     # A line may have been written while the file was read. If it is later still, the server's clock is ahead.
     if not (times > now + STEP_SECONDS).any():
         return times
     distinct = np.unique(times[np.isfinite(times)])
-    # Lines before a gap may be another server's, so they keep their times if those are possible.
+    # Only the lines after the last gap are shifted. Earlier ones may be another server's, and are just capped at now.
     after_gaps = distinct[np.diff(distinct, prepend=-inf) > STEP_SECONDS]
     ahead_seconds = distinct[-1] - now
     return np.where(times >= after_gaps[-1], times - ahead_seconds, np.minimum(times, now))

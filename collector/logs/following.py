@@ -3,6 +3,12 @@
 A *position* says how far one file's content has been read (:mod:`collector.logs.positions`). Each is saved as a
 bookmark, in the same transaction as the counts of those lines. A *twin* is a file that has the same lines as a longer
 one, its original. A *packed* file is a compressed one, and its offset is ``WHOLE`` once it needs no more reading.
+
+A file's *origin* is its path before any rotation. Its *past* is what it held when counting began. That ends at the
+position's ``past_end``, and is read by other code.
+
+Each round calls :meth:`Follower.look`, then :meth:`Follower.next_block` while files are unfinished, and then
+:meth:`Follower.finish`.
 """
 
 from collections import deque
@@ -63,24 +69,24 @@ def start_at_the_end(log: LoggedRequests, bookmarks: Mapping[str, bytes], now: f
     start = msgpack.decode(bookmarks[START], type=_Start) if START in bookmarks else _Start([], now)
     if start.patterns == patterns:
         return []
-    before = positions_in(bookmarks)
-    followed = {position.origin for position in before.values()}
+    saved = positions_in(bookmarks)
+    followed_origins = {position.origin for position in saved.values()}
     with closing(Listing(log.files)) as listing:
         files = listing.look()
         if listing.problems and all(map(is_rotated, files)):
             raise LogFileError(listing.problems[0])
-        found = find_again(before, files)
-        positions = {name: before[name] for name in found}
+        found = find_again(saved, files)
+        positions = {name: saved[name] for name in found}
         new = list(new_files(files, found.values()))
         twins = _twins_among([*found.values(), *new], files)
-        for seen, name in zip(new, _unused_names(before), strict=False):
+        for seen, name in zip(new, _unused_names(saved), strict=False):
             # A log that stays in the settings may have been rotated while fivenines was off. Its new file is then
             # read from the start.
-            is_owed = seen.origin in followed and seen.modified_at >= start.at
-            positions[name] = _position_at(0 if is_owed else files[seen].end_of_lines(), seen)
+            continues_followed_log = seen.origin in followed_origins and seen.modified_at >= start.at
+            positions[name] = _position_at(0 if continues_followed_log else files[seen].end_of_lines(), seen)
             if seen in twins:  # its past is read in the original
                 positions[name] = structs.replace(positions[name], past_end=0)
-    return [Bookmark(log.name, START, msgpack.encode(_Start(patterns, now))), *_changes(log.name, before, positions)]
+    return [Bookmark(log.name, START, msgpack.encode(_Start(patterns, now))), *_changes(log.name, saved, positions)]
 
 
 class Follower:
@@ -96,8 +102,9 @@ class Follower:
         self._saved = dict(self._positions)
         self._files: dict[SeenFile, OpenFile] = {}
         self._found: dict[str, SeenFile] = {}
+        """The file that the last look has found for each position, by the position's name."""
         self._twins: dict[str, tuple[str, int]] = {}
-        """For each twin's position, its original's, and the offset up to which they have the same lines."""
+        """By the name of each twin's position: that of its original's, and the offset up to which their lines agree."""
         self._needed_at: dict[OpenFile, float] = {}
         """When each open file was last found under its path, or had new lines."""
         self.unfinished: deque[str] = deque()
@@ -120,10 +127,11 @@ class Follower:
             elif position.missing_since is None:
                 self._positions[name] = structs.replace(position, missing_since=now)
             elif now - position.missing_since > MISSING_SECONDS and self._found:
-                del self._positions[name]
+                del self._positions[name]  # but not while all files are missing, as when their disk is away
         self._find_twins()
         self._align_twins()
-        self.unfinished = deque(filter(self._may_have_more, dict.fromkeys([*self.unfinished, *self._found])))
+        names_in_turn = dict.fromkeys([*self.unfinished, *self._found])  # those that were waiting keep their order
+        self.unfinished = deque(filter(self._may_have_more, names_in_turn))
 
     def _is_old(self, seen: SeenFile) -> bool:
         """Return whether the lines of a file that has no position are not to be counted."""
@@ -136,10 +144,13 @@ class Follower:
         return seen.modified_at < self.began_at - LINGER_SECONDS
 
     def _resume_if_grown(self, name: str, before: Position) -> None:
-        """Replace ``WHOLE`` with a real offset if what was taken for an archive has grown."""
+        """Replace ``WHOLE`` with a real offset if a packed file that had been read to its end has grown.
+
+        ``before`` is the position as it was before this look. Its ``finished_size`` is the file's size at that end.
+        """
         seen = self._found[name]
         finished_size = before.finished_size or before.size  # older releases have stored only the latter
-        if seen.inode != before.inode:  # it may have been compressed anew
+        if seen.inode != before.inode:  # it may have been compressed anew, so a larger size proves no new lines
             finished_size = max(finished_size, seen.size)
         position = structs.replace(self._positions[name], finished_size=finished_size)
         if seen.size > finished_size:
@@ -223,6 +234,7 @@ class Follower:
 
 
 def _position_at(offset: int, file: SeenFile) -> Position:
+    """Return the position of a new file. ``offset`` is 0 to count all its lines, or their end to count only later ones."""
     finished_size = file.size if file.is_packed and offset else None
     return Position(
         file.head,

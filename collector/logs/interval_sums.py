@@ -49,18 +49,25 @@ class IntervalSums:
     """The sums of the good and the failed requests. *Strays* are a few lines long before the log's real start.
 
     A *cell* packs an interval and a part into one integer: the interval's number times ``_PART_NUMBERS``, plus the
-    part's number. A *slot cell* is a cell times ``_COLUMNS``, plus the column of a good or a failed slot.
+    part's number. A *slot cell* is a cell times ``_COLUMNS``, plus a column: 0 to 29 for the interval's good slots, and
+    30 to 59 for its failed ones. Sorting either kind therefore sorts by time, and then by part.
+
+    :meth:`add` only notes each request's slot cell. :meth:`_settle` counts the equal ones, and keeps the result twice:
+    by slot in ``_slots_by_hour``, and by interval in ``_by_day``. Every method that reads the sums settles first.
     """
 
     def __init__(self) -> None:
         self.first_at = inf
         self.last_at = -inf
         self._beginnings: set[float] = set()
-        """The times that may follow a long silence. One of them becomes ``first_at`` if strays are dropped."""
+        """The times of the requests that may be the first after a long silence.
+
+        The sums have no exact times, so ``first_at`` is taken from these if strays are dropped.
+        """
         self._with_lines: set[int] = set()
         """The number of each interval in which the service has a line, even one that counts neither way."""
         self._by_day: defaultdict[int, _Ints] = defaultdict(lambda: np.zeros((3, 0), np.int64))
-        """For each day, a row of sorted cells, one of their good requests and one of their failed requests."""
+        """By each day's start, a row of sorted cells, one of their good requests and one of their failed requests."""
         self._slots_by_hour: defaultdict[int, list[bytes]] = defaultdict(list)
         """Each batch's compressed slot cells and their requests. All are kept, since a failure may be read last."""
         self._pending: list[_Ints] = []
@@ -109,9 +116,9 @@ class IntervalSums:
         starts = np.unique(starts)
         tables = []
         slots = 0
-        for hour, own in _groups(starts // _HOUR_SECONDS):
+        for hour, in_hour in _groups(starts // _HOUR_SECONDS):
             for batch in self._slots_by_hour[hour]:
-                tables.append(_in_intervals(_unpack(hour, batch), starts[own]))
+                tables.append(_in_intervals(_unpack(hour, batch), starts[in_hour]))
                 slots += tables[-1].shape[1]
             if slots >= SLOTS_AT_ONCE:
                 yield _slot_counts(tables)
@@ -129,14 +136,15 @@ class IntervalSums:
     def begin_with_named_parts(self, unnamed: int | None) -> float:
         """Drop any strays, and then the first intervals as long as all their requests have the part number ``unnamed``.
 
-        The server did not log the part yet, and every tenant would seem flawless in that time. Return its seconds.
+        In those intervals the server did not log the part yet, so every tenant would seem flawless. Return the seconds
+        that are dropped for that reason. If ``unnamed`` is None, only strays are dropped.
         """
         self._settle()
-        first = self._first_real_start(without_part=None)
-        if first > self.first_at:
-            self.first_at = min(at for at in self._beginnings if at >= first)
-        # A stray with a part may also lie among the requests that have none.
-        first = max(first, self._first_real_start(without_part=unnamed))
+        after_strays = self._first_real_start(without_part=None)
+        if after_strays > self.first_at:
+            self.first_at = min(at for at in self._beginnings if at >= after_strays)
+        # The named requests may have strays of their own, which lie among the unnamed ones.
+        first = max(after_strays, self._first_real_start(without_part=unnamed))
         for day, table in self._by_day.items():
             if day < first:
                 self._by_day[day] = table[:, _start_of(table[_KEYS]) >= first]
@@ -152,7 +160,10 @@ class IntervalSums:
         return clip(intervals, floor(self.first_at), floor(self.last_at) + 1)
 
     def _first_real_start(self, without_part: int | None) -> float:
-        """Return the first interval after the strays, or ``-inf`` if there is no request."""
+        """Return the start of the first interval after the strays, or ``-inf`` if there is no request.
+
+        The requests of the part with the number ``without_part`` are ignored.
+        """
         days = [np.zeros((3, 0), np.int64)]
         for _, table in sorted(self._by_day.items()):
             cells, good, failed = table if without_part is None else table[:, _part_of(table[_KEYS]) != without_part]
@@ -166,14 +177,14 @@ class IntervalSums:
         slot_cells, requests = np.unique(np.concatenate(self._pending), return_counts=True)
         self._pending = []
         self._pending_requests = 0
-        for hour, own in _groups(slot_cells // _SLOT_CELLS_PER_HOUR):
-            self._slots_by_hour[hour].append(_pack(hour, slot_cells[own], requests[own]))
+        for hour, in_hour in _groups(slot_cells // _SLOT_CELLS_PER_HOUR):
+            self._slots_by_hour[hour].append(_pack(hour, slot_cells[in_hour], requests[in_hour]))
         cells, columns = _divided(slot_cells, _COLUMNS)
         failed = np.where(columns >= FAILED_SLOTS.start, requests, 0)
         table = _summed(cells, requests - failed, failed)
-        for number, own in _groups(table[_KEYS] // _CELLS_PER_DAY):
+        for number, in_day in _groups(table[_KEYS] // _CELLS_PER_DAY):
             day = number * DAY_SECONDS
-            joined = np.concatenate([self._by_day[day], table[:, own]], axis=1)
+            joined = np.concatenate([self._by_day[day], table[:, in_day]], axis=1)
             order = joined[_KEYS].argsort(kind="stable")
             self._by_day[day] = _summed(*joined.take(order, axis=1))
 
@@ -213,6 +224,7 @@ def _pack(hour: int, slot_cells: _Ints, requests: _Ints) -> bytes:
 
 
 def _unpack(hour: int, packed: bytes) -> _Ints:
+    """Undo :func:`_pack`, and return a row of slot cells and one of their requests."""
     bytes_by_place = np.frombuffer(zlib.decompress(packed), np.uint8).reshape(4, -1)
     steps, requests = np.column_stack(list(bytes_by_place)).view(np.int32).reshape(2, -1)
     return np.array([hour * _SLOT_CELLS_PER_HOUR + steps.cumsum(dtype=np.int64), requests])

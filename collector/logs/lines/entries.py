@@ -1,4 +1,8 @@
-"""Find the fields in *entries*: lines whose values have keys, as in JSON or under the header of a table (pure)."""
+"""Find the fields in *entries*: lines whose values have keys, as in JSON or under the header of a table (pure).
+
+A *field* is our name for a value, such as ``status``, and a *key* is a program's name for it, such as ``res.statusCode``.
+For speed, many entries are handled at once, with a list of texts for each field. An entry without a value has ``""``.
+"""
 
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -18,6 +22,7 @@ _STATUS = re.compile(r"[0-9]{1,3}(\.0)?|-1?")
 _URL_KEYS = ("url", "uri", "uris")
 """The ends of the keys that hold a whole URL. The last is Azure's ``requestUri_s``."""
 _BESIDE_THE_HOST = re.compile(r"^\w++://|[/?].*+")
+"""Deleting its matches from ``https://example.com/cart?id=1`` leaves ``example.com``."""
 _SCALARS = (str, int, float)
 _decode = msgspec.json.Decoder(Entry).decode
 
@@ -43,7 +48,7 @@ class Entries(Protocol):
     def __getitem__(self, index: int) -> Entry: ...
 
     def under(self, key: str) -> list[Any]:
-        """Return each entry's value. Where there is none, it is neither a text, a number, a list nor an object."""
+        """Return each entry's value under a key. An entry that lacks it has a placeholder, such as None."""
 
 
 class _WholeEntries(list[Entry]):
@@ -76,23 +81,27 @@ class Keys:
         return {path for field in (*self._wanted(fields), DURATION_MS) for path in self._paths(field, names)}
 
     def find(self, entries: Entries, fields: tuple[str, ...]) -> Parsed:
-        """Return these fields of the entries that are this program's requests."""
+        """Return these fields of the entries that are this program's requests, and the indexes of the rest.
+
+        An entry is such a request if it has a status and every required field.
+        """
         values = {field: self._values(field, entries) for field in self._wanted(fields)}
         needed = [values[field] for field in (STATUS, *self._required)]
-        own = {field: texts for field, texts in values.items() if any(texts)}
+        present = {field: texts for field, texts in values.items() if any(texts)}
         if all(map(all, needed)):  # every entry has every needed field
-            return Parsed([self._found(own, entries[0])], [])
-        are_own = list(map(all, zip(*needed, strict=True)))
-        rest = [index for index, is_own in enumerate(are_own) if not is_own]
+            return Parsed(found=[self._found(present, entries[0])], rest=[])
+        are_requests = list(map(all, zip(*needed, strict=True)))
+        rest = [index for index, is_request in enumerate(are_requests) if not is_request]
         if len(rest) == len(entries):
-            return Parsed([], rest)
-        own = {field: list(compress(texts, are_own)) for field, texts in own.items()}
-        return Parsed([self._found(own, entries[are_own.index(True)])], rest)
+            return Parsed(found=[], rest=rest)
+        of_requests = {field: list(compress(texts, are_requests)) for field, texts in present.items()}
+        return Parsed(found=[self._found(of_requests, entries[are_requests.index(True)])], rest=rest)
 
     def _wanted(self, fields: tuple[str, ...]) -> set[str]:
         return {*fields, *self._required, *self.conventions.own_fields}
 
     def _found(self, values: Mapping[str, list[str]], first: Entry) -> Found:
+        """Return the values with the names that settings can use: the shared fields and the keys of the first entry."""
         only_first = _WholeEntries([first])
         shared = [field for field in self._keys if any(self._values(field, only_first))]
         return Found(self.conventions, values, [*shared, *first])
@@ -103,15 +112,15 @@ class Keys:
         for path in self._paths(field, entries.names):
             if all(texts):
                 break
-            further = _texts_at(path, entries)
+            at_path = _texts_at(path, entries)
             if _plain(path[-1]) in ("request", "req") and field in (METHOD, PATH):  # nginx's "GET /cart HTTP/1.1"
                 word = (METHOD, PATH).index(field)
-                further = [f"{text} ".split(" ")[word] for text in further]
+                at_path = [f"{text} ".split(" ")[word] for text in at_path]  # the added blank ensures a second word
             if field == HOST and _plain(path[-1]).endswith(_URL_KEYS):
-                further = [_BESIDE_THE_HOST.sub("", text) for text in further]
+                at_path = [_BESIDE_THE_HOST.sub("", text) for text in at_path]
             if field == STATUS:  # a shipper's record may have a status of its own, such as "info"
-                further = _as_statuses(further)
-            texts = [earlier or text for earlier, text in zip(texts, further, strict=True)] if any(texts) else further
+                at_path = _as_statuses(at_path)
+            texts = [earlier or text for earlier, text in zip(texts, at_path, strict=True)] if any(texts) else at_path
         if field == DURATION and DURATION_MS in self._keys and not any(texts):
             in_ms = self._values(DURATION_MS, entries)
             return [f"{text}ms" if text[-1:].isdigit() else text for text in in_ms]
@@ -131,6 +140,7 @@ class KeyedFormat:
 
     def parse(self, lines: Sequence[str], fields: tuple[str, ...]) -> Parsed:
         """Return these fields of the lines that are requests."""
+        # Each program takes its lines out of ``lines``. ``rest`` has the original indexes of those that remain.
         found: list[Found] = []
         rest: Sequence[int] = range(len(lines))
         entries = self._entries_of(lines, fields)
@@ -140,8 +150,8 @@ class KeyedFormat:
             if len(entries) > len(lines):  # an earlier program has taken some
                 entries = self._entries_of(lines, fields)
             parsed = keys.find(entries, fields)
-            own = _without(lines, parsed.rest) if parsed.rest else lines
-            found += [each._replace(lines=own) for each in parsed.found]
+            taken = _without(lines, parsed.rest) if parsed.rest else lines
+            found += [each._replace(lines=taken) for each in parsed.found]
             lines = [lines[index] for index in parsed.rest]
             rest = [rest[index] for index in parsed.rest]
         return Parsed(found, rest)
@@ -159,6 +169,11 @@ def _without(lines: Sequence[str], indexes: Iterable[int]) -> list[str]:
 
 @lru_cache(maxsize=512)
 def _paths_to(field: str, own_keys: str | None, names: frozenset[str]) -> tuple[KeyPath, ...]:
+    """Return the paths to try for a field, the best first, in entries that have the keys ``names``.
+
+    ``own_keys`` are the program's keys for the field, if it lists any. They match in any spelling. For example,
+    ``status_code res.status`` gives ``("statusCode",)`` and ``("res", "status")`` for the names ``statusCode`` and ``res``.
+    """
     # A column's name may have blanks, so the whole text is tried too.
     keys = _as_keys(field) if own_keys is None else [own_keys, *own_keys.split()]
     spellings = _by_plain_spelling(names)
@@ -192,6 +207,7 @@ def _as_keys(field: str) -> list[str]:
 
 
 def _as_statuses(texts: list[str]) -> list[str]:
+    """Return the texts with ``200`` for ``200.0``, and with ``""`` for any that is no status."""
     statuses = {text: text.removesuffix(".0") if _STATUS.fullmatch(text) else "" for text in set(texts)}
     if all(text == status for text, status in statuses.items()):
         return texts
@@ -210,10 +226,11 @@ def _as_texts(values: list[Any]) -> list[str]:
     types = set(map(type, values))
     if types == {str}:
         return values
-    # Writing a number is slow, and most numbers recur. But a set takes 1 for 1.0 and for true, and 0.0 for -0.0.
+    # Converting a number is slow, and most numbers recur, so each distinct value is converted once. That needs a single
+    # numeric type, because 1, 1.0 and True are the same key in a set, but have different texts.
     if len(types & {int, float, bool}) == 1 and types.isdisjoint((list, dict)):
         texts = {value: _as_text(value) for value in set(values)}
-        if float in types and 0.0 in texts:
+        if float in types and 0.0 in texts:  # 0.0 and -0.0 are the same key too, so zeros are converted one by one
             return [texts[value] if value else _as_text(value) for value in values]
         return list(map(texts.__getitem__, values))
     return [value if isinstance(value, str) else _as_text(value) for value in values]

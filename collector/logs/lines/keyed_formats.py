@@ -1,4 +1,13 @@
-"""The known programs that log JSON or ``key=value``, and the keys that they use (pure)."""
+"""The known programs that log JSON or ``key=value``, and the keys that they use (pure).
+
+An *entry* is a line's values by key. Each ``Keys`` below maps our fields, such as ``status``, to one program's keys:
+
+* Several keys are separated by blanks, and the first with a value counts. A dot leads into an object.
+* A field that is not listed is looked up under its own name.
+* ``sign`` is a field or key that an entry must have to be taken for this program's.
+
+Programs are tried in their order, so the general ones come last.
+"""
 
 import re
 from collections.abc import Mapping
@@ -10,11 +19,15 @@ from collector.logs.lines.templates import QUOTED
 from collector.logs.lines.times import ANY_TIME
 
 _PAIR = re.compile(rf'(?<![^\s,])([\w.@-]++)=(?:"({QUOTED})"|(\S*+))|"{QUOTED}"?')
-"""Other text in quotes is passed over, since a stranger could have written pairs there."""
+"""It matches ``key="a text"`` or ``key=word`` after a blank or comma, in three groups: key, quoted value, bare value.
+
+Other text in quotes matches without a key and is passed over, since a stranger could have written pairs there.
+"""
 _LABELLED_VALUES = re.compile(r"[a-z_]++:[^\t|]*+[\t|][a-z_]++:")
 _TIME = re.compile(ANY_TIME, re.ASCII)
 _PREFIX_LENGTH_MAX = 200
 _CADDY_CONSOLE = re.compile(rf"(?P<ts>{ANY_TIME}|[\d.e+]++)\t[^\t]*+\t(?P<logger>http\.[^\t]*+)\t(?P<msg>[^\t]*+)\t")
+"""The time, level, logger and message, each followed by a tab. The rest of such a line is a JSON object."""
 
 USUAL_KEYS = {
     "time": "time_iso8601 time_local timestamp_in_ms time timestamp @timestamp msec date_time ts @t started_at asctime "
@@ -77,7 +90,11 @@ _GATEWAY = _AZURE | {
 }
 AZURE_KEYS = (
     Keys(Conventions("the format of Azure's Application Gateway"), _GATEWAY, sign="listener"),
-    Keys(Conventions("the format of Azure's Application Gateway v1", 0.001), _GATEWAY, sign="original_host"),
+    Keys(
+        Conventions("the format of Azure's Application Gateway v1", duration_unit_seconds=0.001),
+        _GATEWAY,
+        sign="original_host",
+    ),
     Keys(
         Conventions("the format of Azure's Front Door"),
         _AZURE
@@ -107,8 +124,8 @@ JSON_KEYS = (
     Keys(
         Conventions(
             "Traefik's JSON",
-            1e-9,
-            TimeOf.START,
+            duration_unit_seconds=1e-9,
+            time_of=TimeOf.START,
             may_be_traefik=True,
             routing=Routing("RouterName", none="", entry_point="entryPointName"),
         ),
@@ -126,7 +143,7 @@ JSON_KEYS = (
         },
     ),
     Keys(
-        Conventions("Envoy's JSON", 0.001, TimeOf.START, routing=ENVOYS_ROUTING),
+        Conventions("Envoy's JSON", duration_unit_seconds=0.001, time_of=TimeOf.START, routing=ENVOYS_ROUTING),
         {
             "time": "start_time",
             "status": "response_code",
@@ -140,7 +157,10 @@ JSON_KEYS = (
     ),
     Keys(
         Conventions(
-            "Cloudflare's JSON", 0.001, waited_between=("EdgeStartTimestamp", "EdgeEndTimestamp"), is_cloudflare=True
+            "Cloudflare's JSON",
+            duration_unit_seconds=0.001,
+            waited_between=("EdgeStartTimestamp", "EdgeEndTimestamp"),
+            is_cloudflare=True,
         ),
         {
             "time": "EdgeEndTimestamp EdgeStartTimestamp",
@@ -176,6 +196,7 @@ PAIR_KEYS = (
         {"time": "logged_at", "duration": "service", "flags": "code", "remote_addr": "fwd", "upstream": "dyno"},
         sign="at",
     ),
+    # The higher rank means that these lines do not count if the file also has a server's lines for the same requests.
     Keys(Conventions("key=value", rank=1), USUAL_KEYS, sign="path"),
 )
 
@@ -183,7 +204,7 @@ PAIR_KEYS = (
 def given_keys(keys: Mapping[str, str]) -> Keys:
     """Return the keys of a ``format`` setting. A duration is in seconds, unless it is ``duration_ms``."""
     if DURATION_MS in keys:
-        return Keys(Conventions(GIVEN_FORMAT, 0.001), {**keys, DURATION: keys[DURATION_MS]})
+        return Keys(Conventions(GIVEN_FORMAT, duration_unit_seconds=0.001), {**keys, DURATION: keys[DURATION_MS]})
     return Keys(Conventions(GIVEN_FORMAT), keys)
 
 
@@ -196,6 +217,7 @@ def _console_entry(line: str) -> Entry:
     columns = _CADDY_CONSOLE.match(line)
     if columns is None:
         return {}
+    # A time such as ``2024/03/04 10:00:02.000`` is in UTC, although it does not say so.
     time = f"{columns['ts']}Z" if "/" in columns["ts"] else columns["ts"]
     return json_entry(line[columns.end() :]) | columns.groupdict() | {"ts": time}
 
