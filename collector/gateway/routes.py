@@ -124,6 +124,7 @@ class GatewayApi:
             self._authenticate(request)
 
     async def _get_assignment(self, request: web.Request) -> web.Response:
+        """Hold the request until the location's checks differ from the ``digest`` that the canary has, or time is up."""
         location = self._authenticate(request)
         digest = request.query.get("digest")
         started = time.monotonic()
@@ -179,16 +180,17 @@ class GatewayApi:
         # A canary's first poll has no cursor, and only learns where to begin.
         if after is None:
             return json_response(ConfirmationRequests(self._relay.cursor))
-        page = ConfirmationRequests(int(after))
+        reply = ConfirmationRequests(int(after))
 
         def fetch() -> bool:
-            nonlocal page
+            """Put this location's new requests into the reply, and return whether there are any."""
+            nonlocal reply
             workload = self._board.workloads.get(location)
-            page = self._relay.list_after(page.after, workload.endpoints if workload else ())
-            return bool(page.asks)
+            reply = self._relay.list_after(reply.after, workload.endpoints if workload else ())
+            return bool(reply.asks)
 
-        await self._hold(request, self._relay.changed, parse_number(request, "wait") or 0.0, fetch)
-        return json_response(page)
+        await self._hold(request, self._relay.changed, parse_number(request, "wait") or 0.0, is_done=fetch)
+        return json_response(reply)
 
     async def _get_ready(self, request: web.Request) -> web.Response:
         ready = await self._upstream.is_ready()

@@ -5,7 +5,8 @@ version in a new file. A query must read each interval exactly once: at its newe
 requested one. For example, if 13:05 was corrected, it is read from the second file of that hour, and the other
 intervals from the first.
 
-Daily roll-ups are preferred to hourly ones where they are up to date.
+A *manifest* lists the files of one hour or day, and the versions that they hold. *Roll-ups* are files with summed
+counts. Daily roll-ups are preferred to hourly ones where they are up to date.
 """
 
 from collections.abc import Iterable
@@ -102,7 +103,7 @@ class ManifestCatalog:
                 continue
             wanted = self._select_versions(ledger, day, max_version)
             if first <= day and day + DAY_SECONDS <= end and leave.isdisjoint(wanted):
-                in_span = wanted
+                in_span = wanted  # the usual case of a whole day needs no filtering
             else:
                 in_span = {start: wanted[start] for start in wanted if first <= start < end and start not in leave}
             newest_first = reversed(self._days.get((ledger, day), ()))
@@ -142,7 +143,10 @@ class ManifestCatalog:
         if seconds == DAY_SECONDS:
             return [manifest for manifest, _ in self._days.get((ledger, start), ())]
         by_start = self._versions.get(ledger, {}).get(day_of(start), {})
-        by_serial = {m.serial: m for s, held in by_start.items() if hour_of(s) == start for m in held.values()}
+        by_serial: dict[int, Manifest] = {}
+        for interval_start, by_version in by_start.items():
+            if hour_of(interval_start) == start:
+                by_serial |= {manifest.serial: manifest for manifest in by_version.values()}
         return [by_serial[serial] for serial in sorted(by_serial)]
 
     def days(self, ledger: str) -> Iterable[int]:

@@ -8,6 +8,10 @@ those failures are stored and page as usual. They are retracted when the other h
 * A silent host saw a check succeed after it had begun to fail for the centre, and before the centre's last failure.
 
 This is the rule of :mod:`collector.ingest.uplink`, for the case in which the evidence arrives after the failures.
+
+The detector takes three steps. It keeps each host's *blackouts*, the times in which no target responded to it. When a
+silent host returns, it forms a *suspicion* if all hosts that went on reporting had a blackout. Those are taken to be
+the centre's. The spooled results that arrive next may prove the suspicion, which gives a *retraction*.
 """
 
 import math
@@ -62,7 +66,8 @@ class _Suspicion:
     """A possible cut-off, and what the spools have shown of it.
 
     ``failing_since`` holds each check's first failure at the centre. ``probed`` are the seconds in which the other hosts
-    started a planned probe, of one of ``checks``. ``worked_at`` is their first success of a check that was failing.
+    started a planned probe of such a check, and ``checks`` those that they probed. ``worked_at`` is their first success
+    of a check that was failing. ``changed_at`` is when the latest of this evidence arrived.
     """
 
     cut_off: CutOff
@@ -105,13 +110,14 @@ class _Suspicion:
         # The centre must have failed again after that whole second. Otherwise the service may simply have recovered.
         if self.worked_at == math.inf or not any(each.at > self.worked_at + 1 for _, each in self.failures()):
             return False
-        planned: dict[tuple[str, str | None], list[float]] = {}
+        probe_times: dict[tuple[str, str | None], list[float]] = {}
         for series, failure in self.failures():
             if series.level is Level.ATTEMPT and series.endpoint in self.checks:
-                planned.setdefault((series.host, series.endpoint), []).append(failure.at)
+                probe_times.setdefault((series.host, series.endpoint), []).append(failure.at)
         # The collector does not know the checks' intervals, so it infers them from the centre's own planned probes.
-        interval = min(map(_longest_pause, planned.values()), default=0.0)
-        return _longest_pause([self.cut_off.since, *self.probed, self.cut_off.until]) <= interval + JITTER_SECONDS
+        shortest_interval = min(map(_longest_pause, probe_times.values()), default=0.0)
+        pause_of_others = _longest_pause([self.cut_off.since, *self.probed, self.cut_off.until])
+        return pause_of_others <= shortest_interval + JITTER_SECONDS
 
 
 class CutOffDetector:
@@ -120,6 +126,7 @@ class CutOffDetector:
     def __init__(self) -> None:
         self.latest: CutOff | None = None
         self._blackouts: dict[str, deque[_Blackout]] = {}
+        """By host. The last one is always open: it runs from the host's latest response, and may yet prove too short."""
         self._suspicion: _Suspicion | None = None
         self._has_news = False
 
@@ -143,7 +150,7 @@ class CutOffDetector:
         if blackouts and len(blackouts) == len(reporting):
             end = min(until, *(blackout.until for blackout in blackouts))
             cut_off = CutOff(hosts=tuple(sorted(reporting)), since=since - START_MARGIN_SECONDS, until=end)
-            self._suspicion = _Suspicion(cut_off, blackouts, until)
+            self._suspicion = _Suspicion(cut_off, blackouts, changed_at=until)
 
     def record_batch(self, batch: Batch, now: float) -> None:
         """Record a batch as it is stored."""

@@ -9,6 +9,7 @@ from fivenines_core.wire.own_faults import HOST_LAG, LATE
 BLIND_SECONDS = 60.0
 """A check whose probes were all lost for this long makes its host overloaded."""
 OVER_SECONDS = 120.0
+"""An overload ends when the host has had no such check for this long."""
 REMOVED_SECONDS = 3600.0
 """A check of which nothing is reported for this long may have been removed, so it keeps no host overloaded."""
 FORGET_SECONDS = 32 * 86_400.0
@@ -26,20 +27,25 @@ class Overloads:
 
     def __init__(self) -> None:
         self._losses: dict[str, dict[str, _Losses]] = {}
+        """By host and check."""
         self._blind_at: dict[str, float] = {}
+        """When each overloaded host was last found to be so."""
 
     def step(self, batch: Batch, at: float) -> bool | None:
-        """Apply a batch that arrived at ``at``. Return True if its host is overloaded, and False when that ends.
+        """Apply a batch that arrived at ``at``. Return True if its host is overloaded, False when that ends, else None.
 
         Times of arrival are used, so that one long pause, whose probes are all reported together, is no overload.
         """
         losses = self._losses.setdefault(batch.host, {})
-        is_recused = batch.health is not None and batch.health.recused  # its tables have a ticket of their own
+        # A recused host gets a ticket of its own for its probes of DynamoDB tables, so then only its checks count here.
+        is_recused = batch.health is not None and batch.health.recused
         for row in batch.unobserved:
             if row.reason in (LATE, HOST_LAG) and (is_check(row.operation) or not is_recused):
-                losses[row.endpoint] = _Losses(losses[row.endpoint].first if row.endpoint in losses else at, at)
-        for reading in batch.readings if losses else ():
-            losses.pop(reading.series.endpoint or "", None)
+                first = losses[row.endpoint].first if row.endpoint in losses else at
+                losses[row.endpoint] = _Losses(first=first, last=at)
+        if losses:
+            for reading in batch.readings:
+                losses.pop(reading.series.endpoint or "", None)
         for check in [check for check, lost in losses.items() if at - lost.last > FORGET_SECONDS]:
             del losses[check]
         if any(
@@ -47,7 +53,7 @@ class Overloads:
         ):
             self._blind_at[batch.host] = at
             return True
-        if at - self._blind_at.get(batch.host, at) >= OVER_SECONDS:
+        if batch.host in self._blind_at and at - self._blind_at[batch.host] >= OVER_SECONDS:
             del self._blind_at[batch.host]
             return False
         return None

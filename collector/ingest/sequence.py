@@ -15,6 +15,7 @@ RANGES_MAX = 1000
 
 def contains(ranges: Ranges, number: int) -> bool:
     """Return whether ``number`` lies in one of the ranges."""
+    # A range that starts at ``number`` may sort after this pair, so the next range is tested too.
     i = bisect_right(ranges, (number, number)) - 1
     return any(first <= number <= last for first, last in ranges[max(i, 0) : i + 2])
 

@@ -1,6 +1,8 @@
 """Sum one source's requests by the values of all their fields together, in a bounded number of rows (pure).
 
+A row is one combination of a part, a client and the fields' values, such as the route ``/cart`` with the method ``POST``.
 If there would be too many rows, the values with the fewest recent failures are summed as ``RARE``. They could be no lead.
+The other values are *named*.
 """
 
 from collections import Counter, defaultdict
@@ -23,7 +25,7 @@ HALF_LIFE_SECONDS = 30
 LEAST_SHARES = (0.0, 0.01, 0.03, 0.1, 0.3, inf)
 """The share of the recent failures that a value needs to be named. Each is tried until the rows are few enough."""
 _PART, _CLIENT = " part", " client"
-"""No field's name begins with a blank."""
+"""The part and the client are tallied like two more fields. No real field's name begins with a blank."""
 
 _Ints = NDArray[np.integer]
 
@@ -67,17 +69,19 @@ class Tallying:
 
     def __init__(self) -> None:
         self._recent: dict[str, dict[str, float]] = {}
+        """By field and value, the recent failures of the worst values. They fade by half in ``HALF_LIFE_SECONDS``."""
         self._recent_failures = 0.0
-        """The recent failures of each field's worst values, and all of them."""
+        """All recent failures, which fade in the same way."""
         self._aged_at = 0.0
+        # A client's address is not passed on. It is replaced by a serial number, which stays while it is in the cache.
         serial_numbers = count(1)
         self._number_of = lru_cache(10 * REMEMBERED_VALUES)(lambda _address: str(next(serial_numbers)))
 
     def tally(self, items: Items, now: float) -> FieldTally:
-        """Sum at least one item."""
+        """Return the rows of the items, of which there must be at least one."""
         columns = {_PART: items.part, _CLIENT: _of_failures(items.client, items.failed), **items.fields}
         shares = self._shares_of_recent_failures(columns, items.failed, now)
-        # A part is needed only to pick out its own failure, so it is named only once it has one.
+        # A part without recent failures needs no leads. Its share is set below every threshold, so it is never named.
         shares[_PART][shares[_PART] == 0] = -inf
         for least in LEAST_SHARES:
             named = {field: _only(values, shares[field] >= least) for field, values in columns.items()}
@@ -89,13 +93,14 @@ class Tallying:
     def _shares_of_recent_failures(
         self, columns: Mapping[str, Values], failed: _Ints, now: float
     ) -> dict[str, NDArray[np.float64]]:
+        """Add the new failures to the recent ones. Return for each field the share of each of its ``texts`` in them."""
         weight = 0.5 ** (abs(now - self._aged_at) / HALF_LIFE_SECONDS)
         self._aged_at = now
         self._recent_failures = weight * self._recent_failures + int(failed.sum())
         shares = {}
         for field, (texts, indexes) in columns.items():
             recent = {text: weight * failures for text, failures in self._recent.get(field, {}).items()}
-            new = np.bincount(indexes, failed, len(texts))
+            new = np.bincount(indexes, weights=failed, minlength=len(texts))
             for index in np.flatnonzero(new).tolist():
                 recent[texts[index]] = recent.get(texts[index], 0.0) + new[index]
             self._recent[field] = dict(Counter(recent).most_common(REMEMBERED_VALUES))
@@ -103,12 +108,13 @@ class Tallying:
         return shares
 
     def _summed(self, items: Items, columns: Sequence[Values], rows: _Ints) -> tuple[TallyRow, ...]:
+        """Sum the items. ``rows`` has each item's row, and ``columns`` are the part, the client and then the fields."""
         good = np.bincount(rows, items.good).astype(np.int64).tolist()
         failed = np.bincount(rows, items.failed).astype(np.int64).tolist()
         # Each row takes its texts from one of its items: a failed one if it has any, for the sake of the request id.
         examples = np.zeros(len(good), np.int64)
         examples[rows] = np.arange(len(rows))
-        examples[rows[items.failed > 0]] = np.flatnonzero(items.failed)
+        examples[rows[items.failed > 0]] = np.flatnonzero(items.failed)  # these overwrite the good ones
         summed = []
         for row, item in enumerate(examples.tolist()):
             part, address, *values = (column.at(item) for column in columns)
@@ -126,7 +132,7 @@ def _of_failures(clients: Values | None, failed: _Ints) -> Values:
 
 
 def _only(values: Values, is_named: NDArray[np.bool_]) -> Values:
-    """Return the values with ``RARE`` for all that are not marked."""
+    """Return the values with ``RARE`` in place of each text that ``is_named`` does not mark. ``ABSENT`` always stays."""
     if ABSENT in values.texts:
         is_named[values.texts.index(ABSENT)] = True
     return Values([*values.texts, RARE], np.where(is_named[values.indexes], values.indexes, len(values.texts)))
@@ -136,6 +142,7 @@ def _rows_of_items(columns: Sequence[Values]) -> _Ints:
     """Return a number for each item, which is the same for those that agree in all columns."""
     rows: _Ints = np.zeros(len(columns[0].indexes), np.int64)
     for texts, indexes in columns:
+        # Combine the row so far and this column's value into one number, and renumber the distinct ones from 0.
         if indexes.min() != indexes.max():
             _, rows = np.unique(rows * len(texts) + indexes, return_inverse=True)
     return rows

@@ -3,6 +3,9 @@
 Availability is good requests divided by good plus bad requests. :func:`compute_partial_counts` sums the counts of some
 five-minute intervals, such as those in one file. :func:`combine_partial_counts` adds up such sums and divides only
 once, at the end. There is a separate result for each *observer*, which is a vantage and a level.
+
+The input is ``Totals``, a table in columns. Its row ``i`` has the dimensions ``keys[key[i]]``, the interval ``start[i]``,
+and one count for each outcome in ``counts[:, i]``.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -106,12 +109,14 @@ def _count_by_group(rows: Totals, group: Ints, observers: Sequence[tuple[Vantage
     is_counted = ~is_recused & ~is_excluded
     per_interval = _sum_by_interval(group[is_counted], rows.take(is_counted))
     counts = _sum_by_group(per_interval.key, per_interval.counts, size).T.tolist()
+    # Each row of ``busy`` is one interval with attempts, and its ``key`` is the group.
     busy = per_interval.take(per_interval.counts.sum(axis=0) > 0)
-    failing = np.bincount(busy.key[busy.counts[_BAD].sum(axis=0) > 0], minlength=size).tolist()
+    has_bad_attempts = busy.counts[_BAD].sum(axis=0) > 0
+    failing = np.bincount(busy.key[has_bad_attempts], minlength=size).tolist()
     seen = np.bincount(busy.key, minlength=size).tolist()
     versions: list[list[tuple[int, int]]] = [[] for _ in observers]
-    pairs, times = np.unique(np.stack([busy.key, busy.version]), axis=1, return_counts=True)
-    for number, version, count in zip(*pairs.tolist(), times.tolist(), strict=True):
+    groups_and_versions, interval_counts = np.unique(np.stack([busy.key, busy.version]), axis=1, return_counts=True)
+    for number, version, count in zip(*groups_and_versions.tolist(), interval_counts.tolist(), strict=True):
         versions[number].append((version, count))
     return [
         PartialCounts(*observer, tuple(counts[i]), recused[i], excluded[i], seen[i], failing[i], tuple(versions[i]))
@@ -149,7 +154,8 @@ def combine_partial_counts(partial_counts: Iterable[PartialCounts], start: float
 
 
 def _build_availability(parts: Sequence[PartialCounts], intervals: int) -> Availability:
-    sums = dict(zip(_OUTCOMES, map(sum, zip(*(part.counts for part in parts), strict=True)), strict=True))
+    counts_by_outcome = zip(*(part.counts for part in parts), strict=True)
+    sums = dict(zip(_OUTCOMES, map(sum, counts_by_outcome), strict=True))
     bad = sum(count for outcome, count in sums.items() if outcome in BAD)
     not_counted = sum(count for outcome, count in sums.items() if outcome.is_excluded)
     good = sum(sums.values()) - bad - not_counted

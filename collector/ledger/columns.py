@@ -83,7 +83,7 @@ class OutcomeUnpacker:
         """Return the series ids, flags and outcome counts; raises ValueError if ``body`` is damaged."""
         stream = zlib.decompressobj()
         try:
-            data = stream.decompress(body, len(self._usual))
+            data = stream.decompress(body, max_length=len(self._usual))  # at first that is 0, which means no limit
             is_usual = bool(data) and data == self._usual and not stream.eof
             if not is_usual:
                 data += stream.decompress(stream.unconsumed_tail) + stream.flush()
@@ -93,13 +93,21 @@ class OutcomeUnpacker:
             if not stream.eof or len(data) % (_VALUE_BYTES * COLUMNS):
                 raise ValueError("a sealed interval is damaged: it is incomplete")
             data = data[: len(data) // COLUMNS * _OUTCOME_COLUMNS]
-            # The number of rows is not stored, so a table of another size could begin with the same bytes. More than
-            # FLAGS * FLAGS rows rule that out: an id has at most FLAGS rows, so the last id is
-            # then greater than any flags value, and the drop after it shows where the id column ends.
-            if data == self._latest and len(data) > _VALUE_BYTES * _OUTCOME_COLUMNS * FLAGS * FLAGS:
+            if data == self._latest and _shows_its_size(data):
                 self._usual = data
             self._latest = data
         return np.frombuffer(data, dtype="<i8").reshape(_OUTCOME_COLUMNS, -1)
+
+
+def _shows_its_size(outcome_bytes: bytes) -> bool:
+    """Return whether only a table with the same number of rows can begin with these id, flag and outcome columns.
+
+    That number is not stored. But the ids rise and are followed by the flags, which are below ``FLAGS``. If the last id
+    is higher than that, the first drop in value marks the end of the ids. An id has at most ``FLAGS`` rows, so more than
+    ``FLAGS * FLAGS`` rows make sure of it.
+    """
+    row_bytes = _VALUE_BYTES * _OUTCOME_COLUMNS
+    return len(outcome_bytes) > row_bytes * FLAGS * FLAGS
 
 
 def sum_tables(tables: Iterable[Table]) -> Table:

@@ -1,4 +1,8 @@
-"""The ledger's background maintenance: seal finished intervals, delete expired rows, thin out failures (shell)."""
+"""The ledger's background maintenance: seal finished intervals, delete expired rows, thin out failures (shell).
+
+It also *settles* slots: once an interval gets no more counts, its slots are kept only where many requests failed.
+Each ``while await self._writer.work(…)`` repeats a short job until it is done, so that batches are written in between.
+"""
 
 import asyncio
 import logging
@@ -113,11 +117,13 @@ class Housekeeper:
         config = self._config
         # Nothing becomes due unless the file changes, an interval ends, or late data has waited long enough.
         state = (self._writer.commits, interval_of(at - config.seal_after_seconds))
-        if state != self._sealed_for or at - self._resealed_at >= RESEAL_SECONDS:
+        is_late_data_due = at - self._resealed_at >= RESEAL_SECONDS
+        if state != self._sealed_for or is_late_data_due:
             while await self._writer.work(prepare_summaries):
                 pass
             await self._seal(at)
             self._sealed_for = state
+        # With a short retention, rows are deleted more often, so that they outlive it by at most a tenth.
         pause = min(DELETE_SECONDS, config.feed_retention_seconds / 10, config.failure_retention_seconds / 10)
         if abs(at - self._deleted_at) >= pause:
             await self._delete(at)
@@ -145,8 +151,8 @@ class Housekeeper:
 
         Each is sealed at most once, because a backlog that is still arriving reopens it at once.
         """
-        reopened = at - self._resealed_at >= RESEAL_SECONDS
-        work = partial(Ledger.seal, at=at, after_seconds=self._config.seal_after_seconds, reopened=reopened)
+        is_late_data_due = at - self._resealed_at >= RESEAL_SECONDS
+        work = partial(Ledger.seal, at=at, after_seconds=self._config.seal_after_seconds, reopened=is_late_data_due)
         since = 0
         while sealed := await self._writer.work(partial(work, since=since)):
             for start, version in sealed:
@@ -156,7 +162,7 @@ class Housekeeper:
                 if version == 1:
                     self._gaps_since = start if self._gaps_since is None else min(self._gaps_since, start)
         await self._fill_gaps(at)
-        if reopened:
+        if is_late_data_due:
             self._resealed_at = at
 
     async def _fill_gaps(self, at: float) -> None:
@@ -169,7 +175,10 @@ class Housekeeper:
 
 
 def prepare_summaries(ledger: Ledger) -> bool:
-    """Do a part of the next sealing's work if there are many new series; return whether there were."""
+    """Do a part of the next sealing's work if there are many new series; return whether there were.
+
+    A sealed interval is also stored as a summary with fewer dimensions. This looks up each new series' place in that.
+    """
     if ledger.series_registry.unmapped_count < SUMMARY_BATCH_SERIES:
         return False
     with ledger.transaction():

@@ -1,6 +1,9 @@
 """Decide what becomes of each submission: drop duplicates, judge the host's health, number the feed's entries (pure).
 
 All of this happens in memory, so it goes on while the ledger's file cannot be written.
+
+An entry's number is its *cursor*. What is *admitted* is a feed entry together with its ``Record``, which has all else
+that must be stored. The collector's own announcements, such as that of an exclusion, travel as an empty scrape.
 """
 
 import contextlib
@@ -97,7 +100,8 @@ class Intake:
         if isinstance(decision, Duplicate):
             return decision
         self._seen_before.setdefault(sender, seen)
-        # The lost batches never come again, and their time is already recorded as unobserved.
+        # If this sender sends in order, any lower numbers that are missing were acknowledged and then lost. They never
+        # come again, and their time is already recorded as unobserved, so they are marked as seen.
         closes_gap = in_order and self.has_lost_batches
         self.seen[sender] = sequence.fill_below(decision.seen, batch.sequence) if closes_gap else decision.seen
         return self._accept(batch, points, at, admitted)
@@ -108,19 +112,21 @@ class Intake:
         excluded = select_excluded_readings(self.exclusions, trusted_readings(batch.readings, host_is_recused=recused))
         entry, body = self._next_entry(batch, at, excluded)
         seen = self.seen[batch.host, batch.boot]
-        admitted.append((Record(entry.cursor, at, body, recused, batch.boot, seen, span, points=points), entry))
+        record = Record(entry.cursor, at, body, recused=recused, boot=batch.boot, seen=seen, span=span, points=points)
+        admitted.append((record, entry))
         if retraction := self.uplink_filter.centre.find_retraction():
             admitted += self._retract(retraction, at)
         return Stored(entry.cursor, batch)
 
     def _retract(self, retraction: Retraction, at: float) -> list[Admitted]:
         """Take the failures of a centre that was cut off out of the counts, and notify the alarm engine."""
+        # Sum the single failures by series and interval.
         readings = tuple(
             Reading(series=key.series, at=key.start, counts=counts_of(counts))
             for key, counts in collect(retraction.readings, recused=False).items()
         )
         planned = [each for each in readings if each.series.level is Level.ATTEMPT]
-        # The engine is told as it is of an exclusion. Counts that are excluded already must not be taken off twice.
+        # To the engine, they are announced like an exclusion. Those that are excluded already must not come off twice.
         changes = [each for each in planned if not select_excluded_readings(self.exclusions, [each])]
         admitted = self.announce_exclusion_changes(changes, at)
         entry, body = self._next_entry(ScrapeSubmission(zone="", cut_off=retraction.cut_off), at, ())

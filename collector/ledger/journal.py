@@ -56,6 +56,7 @@ class Journal:
         self._descriptor = os.open(folder / FILE_NAME, os.O_RDWR | os.O_CREAT, 0o600)
         self._header = b""
         self._size = 0
+        """The offset after the last record that the ledger's file lacks, or 0 if there is none."""
         self._has_gap = False
         if not self.lost_seconds:
             self._mark(self._boot)
@@ -87,7 +88,7 @@ class Journal:
     def append(self, records: Sequence[Record], *, sync: bool) -> bool:
         """Append records, and return whether they and all earlier ones are in the file (with ``sync``, on the disk)."""
         payloads = [msgspec.msgpack.encode(record) for record in records]
-        data = b"" if self._size else self._header
+        data = b"" if self._size else self._header  # the first append writes from offset 0, and so begins with the name
         data += b"".join(_FRAME.pack(len(payload), zlib.crc32(payload)) + payload for payload in payloads)
         if self._has_gap or self._size + len(data) > BYTES_MAX:
             return False

@@ -23,7 +23,7 @@ _HOUR_SECONDS = 3_600
 
 @dataclass(frozen=True, slots=True)
 class PastCounts:
-    """All that is known of the time ``span``, of which the source had ``watched`` some.
+    """The counts of the time ``span``. ``watched`` are the times within it for which the source has results.
 
     Each of the ``rows`` has an interval's ``START``, an index into ``series``, and the ``GOOD`` and ``FAILED`` requests.
     """
@@ -37,12 +37,16 @@ class PastCounts:
     samples: Sequence[PartReadings] = ()
     """The single samples behind those slots, if they come from Prometheus."""
     holes: Collection[Span] = ()
-    """The times over which one sample's requests are spread. If reading stopped within one, the rest would be lost."""
+    """The times without samples, over which the next sample's requests are spread.
+
+    No piece ends within one. If reading stopped after that piece, the rest of those requests would be lost.
+    """
 
     def pieces(self, rows_max: int) -> Iterator["PastCounts"]:
         """Divide the time into pieces of about so many rows, the newest first."""
         since, until = self.span
         newest_first = np.sort(self.rows[:, START])[::-1]
+        # Cut at the interval of every ``rows_max``-th row. Each piece runs from its cut to the previous piece's.
         cuts = {float(start) for start in newest_first[rows_max::rows_max] if start > since}
         cuts = {cut for cut in cuts if not any(start < cut < end for start, end in self.holes)}
         for cut in sorted({since, *cuts}, reverse=True):
@@ -53,7 +57,10 @@ class PastCounts:
                 slots = slots.take((interval_of(cut) <= starts) & (starts < until))
             samples = [sample for sample in self.samples if cut <= max(sample.at, since) < until]
             watched = clip(self.watched, cut, until)
-            yield PastCounts((cut, until), watched, self.series, self.rows[is_inside], slots, samples)
+            rows = self.rows[is_inside]
+            yield PastCounts(
+                span=(cut, until), watched=watched, series=self.series, rows=rows, slots=slots, samples=samples
+            )
             until = cut
 
     def tables(self) -> Iterator[tuple[int, Table]]:

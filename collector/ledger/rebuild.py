@@ -120,7 +120,9 @@ def replace_file(path: Path, rebuilt: Rebuilt) -> None:
     """Put the draft in the place of the ledger's file, whose write connection must be closed."""
     if rebuilt.kept_as is not None:
         # Delete the oldest damaged files to make room for this one. The pattern leaves out their ``-wal`` files.
-        for old in sorted(path.parent.glob(f"{path.stem}.damaged-*[Z+]"))[: 1 - DAMAGED_FILES_MAX]:
+        oldest_first = sorted(path.parent.glob(f"{path.stem}.damaged-*[Z+]"))
+        kept_count = DAMAGED_FILES_MAX - 1
+        for old in oldest_first[:-kept_count]:
             _remove(old)
     path.with_suffix(".draft").rename(path.with_suffix(".rebuilt"))
     sync_folder(path.parent)

@@ -29,7 +29,10 @@ def under_all_names(exclusions: Iterable[Exclusion], renames: Renames) -> list[E
 
 
 def under_current_names(parts: Sequence[Totals], renames: Renames) -> Totals:
-    """Return the sum of the totals that were read for each of :func:`stored_filters`."""
+    """Return the sum of the totals that were read for each of :func:`stored_filters`, under the current names.
+
+    ``parts`` has those totals in the filters' order: the first is for the current name, and the others for former ones.
+    """
     if not renames:
         return parts[0]
     selected = (parts[0], *(_of_services(totals) for totals in parts[1:]))

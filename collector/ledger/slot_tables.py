@@ -3,6 +3,9 @@
 Nobody knows which slots are worth keeping before an interval's last counts are in. So each commit appends all its slots
 to the table ``recent_slots``, as one *piece* for each source and interval. To *settle* an interval is to add up its
 pieces, and move what is worth keeping to the table ``slots``. Readers get the same answer before and after.
+
+A *sheet* has the slots of one source in one interval, with a row for the whole service and one for each part. A piece
+is a packed sheet. A row is worth keeping if it has a minute in which at least ``kept_share`` of the requests failed.
 """
 
 import sqlite3
@@ -66,7 +69,10 @@ class QuietIntervals:
         """When each interval's newest piece was first seen, by the piece's id."""
 
     def find(self, database: sqlite3.Connection, now: float) -> list[int]:
-        """Return their starts. ``now`` is the time of a monotonic clock."""
+        """Return the starts of the intervals to settle. ``now`` is the time of a monotonic clock.
+
+        An interval that still has unsealed counts, in the table ``running``, is left alone.
+        """
         newest_first = database.execute(
             "SELECT start, max(id), sum(length(body)) FROM recent_slots GROUP BY start"
             " HAVING NOT EXISTS (SELECT 1 FROM running WHERE running.start = recent_slots.start) ORDER BY max(id) DESC"
@@ -102,7 +108,7 @@ class SlotReader:
         finally:
             database.rollback()
         sheets = {}
-        for (start, source), kept in (settled | recent).items():
+        for (start, source), kept in (settled | recent).items():  # a recent sum includes what was settled before
             if kept:
                 sheets[start, _SOURCE.decode(source)] = add_up(kept if with_parts else [kept.own])
         return totals_of(sheets)
@@ -114,7 +120,7 @@ class SlotReader:
             if piece not in self._recent:
                 self._recent[piece] = _select_kept(database, start, source, self._kept_share)
             recent[start, source] = self._recent[piece]
-        if recent:
+        if recent:  # forget the cached sums that have been settled since, or have got a newer piece
             newest = database.execute("SELECT max(id) FROM recent_slots GROUP BY start, source")
             self._recent = {piece: self._recent[piece] for (piece,) in newest if piece in self._recent}
         return recent
@@ -136,7 +142,7 @@ def _select_kept(database: sqlite3.Connection, start: int, source: str, kept_sha
     sheet = add_up([*before, *(body for (body,) in recent)]).worth_keeping(kept_share)
     if sheet is None:
         return None
-    own, *parts = sheet.rows
+    own, *parts = sheet.rows  # the first row is the whole service's
     return _Kept(_pack([own], sheet.counts[:, :1]), _pack(parts, sheet.counts[:, 1:]))
 
 

@@ -36,6 +36,7 @@ def load_intake(database: sqlite3.Connection, exclusions: Sequence[Exclusion]) -
     """Return the intake's state as of the last commit."""
     query = database.execute
     newest, at = query("SELECT cursor, received_at FROM feed ORDER BY cursor DESC LIMIT 1").fetchone() or (0, 0.0)
+    # In this table of its own, SQLite keeps the highest cursor (a feed entry's number) that was ever used.
     (issued,) = query("SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = 'feed'").fetchone()
     seen = {
         (host, boot): tuple((first, last) for first, last in json.loads(ranges))
@@ -48,7 +49,9 @@ def load_intake(database: sqlite3.Connection, exclusions: Sequence[Exclusion]) -
             "SELECT host, since, max(until), recused, reasons FROM health_spans GROUP BY host"
         )
     }
-    return Intake(newest, max(newest, issued), at, seen, spans, exclusions)
+    return Intake(
+        newest=newest, issued=max(newest, issued), received_at=at, seen=seen, spans=spans, exclusions=exclusions
+    )
 
 
 def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pending: Pending) -> None:
@@ -109,20 +112,16 @@ def record_lost_time(
     database: sqlite3.Connection, registry: SeriesRegistry, pending: Pending, since: float, until: float
 ) -> None:
     """Add to ``pending`` an estimate of the probes in a span whose results are lost, from the rate just before it."""
-    attempts: Counter[tuple[Series, int]] = Counter()
     first = interval_of(since) - INTERVAL_SECONDS
-    for start, number, _, *vector in database.execute("SELECT * FROM running WHERE start >= ?", (first,)):
-        attempts[registry.get(number), start] += sum(vector[: len(OUTCOMES)])
-    for series, rows in pending.counts().items():
-        attempts.update(
-            {(series, start): sum(row[: len(OUTCOMES)]) for (start, _), row in rows.items() if start >= first}
-        )
+    attempts = _count_attempts_from(first, database, registry, pending)
+    # Sum them by the dimensions of unobserved probes: host, zone, endpoint, connection and operation.
     cells: Counter[tuple[str, str, str, str, str]] = Counter()
     for (series, _), count in attempts.items():
         if series.level is Level.ATTEMPT and series.vantage is Vantage.CANARY:
             connection = series.connection or Connection.FRESH
             cells[series.host, series.zone, series.endpoint or "", connection, series.operation] += count
-        elif series.vantage is Vantage.SERVER:  # unobserved scrapes are counted, not the requests in them
+        elif series.vantage is Vantage.SERVER:
+            # For a server, the collector's lost scrapes are counted, and not the requests in them.
             cells[COLLECTOR, series.zone, series.host, Connection.POOLED, series.operation] = 1
     observed_seconds = max(1.0, since - min((start for _, start in attempts), default=first))
     until = min(until, since + LOST_SECONDS_MAX)
@@ -131,3 +130,17 @@ def record_lost_time(
         for cell, count in cells.items():
             estimate = math.ceil(count * seconds / observed_seconds)
             pending.unobserved[UnobservedKey(start, *cell, LOST)] += max(1, estimate)
+
+
+def _count_attempts_from(
+    first: int, database: sqlite3.Connection, registry: SeriesRegistry, pending: Pending
+) -> Counter[tuple[Series, int]]:
+    """Return the unsealed attempts, stored or pending, by series and interval, from the interval ``first`` on."""
+    attempts: Counter[tuple[Series, int]] = Counter()
+    for start, number, _, *vector in database.execute("SELECT * FROM running WHERE start >= ?", (first,)):
+        attempts[registry.get(number), start] += sum(vector[: len(OUTCOMES)])
+    for series, rows in pending.counts().items():
+        attempts.update(
+            {(series, start): sum(row[: len(OUTCOMES)]) for (start, _), row in rows.items() if start >= first}
+        )
+    return attempts

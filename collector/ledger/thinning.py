@@ -37,11 +37,14 @@ _decode_cause = msgspec.json.Decoder(_Cause).decode
 
 @dataclass(slots=True)
 class _Run:
-    """``last`` is the id and size of the run's latest failure, unless that one is to stay."""
+    """The times of a run's latest failure, and of the latest one that stays for good.
+
+    ``deletable`` is the id and size of its latest failure, unless that one stays. It is deleted if the run goes on.
+    """
 
     last_at: float
     kept_at: float
-    last: tuple[int, int] | None = None
+    deletable: tuple[int, int] | None = None
 
 
 class Thinning:
@@ -51,7 +54,9 @@ class Thinning:
         self._bytes_max = bytes_max
         self._size = 0
         self._measured_id: int | None = -1
+        """The id of the last row whose bytes have been added to ``_size``."""
         self._position: tuple[float, int] | None = (-math.inf, 0)
+        """The time and id of the last row that has been searched for repeats."""
         self._runs: dict[tuple[str, int, _Cause], _Run] = {}
 
     def step(self, database: sqlite3.Connection) -> bool:
@@ -71,6 +76,7 @@ class Thinning:
         return bool(rows) and self._size > self._bytes_max
 
     def _measure(self, database: sqlite3.Connection, after: int) -> bool:
+        # When no rows are left, max(id) is NULL, which ends this phase. The pass goes on only if the bound is exceeded.
         self._measured_id, size = database.execute(
             "SELECT max(id), total(size) FROM"
             " (SELECT id, length(observation) + ? AS size FROM failures WHERE id > ? ORDER BY id LIMIT ?)",
@@ -91,17 +97,19 @@ class Thinning:
             is_marked = body.endswith(_MARK)
             run = self._runs.get(key)
             if run is None or (at - run.last_at > GAP_SECONDS and not is_marked):
-                self._runs[key] = _Run(at, at)
+                self._runs[key] = _Run(last_at=at, kept_at=at)
                 continue
-            if run.last is not None:
-                last_id, last_size = run.last
+            if run.deletable is not None:
+                last_id, last_size = run.deletable
                 self._delete(database, last_id, last_size)
                 to_mark.pop(last_id, None)
                 if not is_marked:
                     to_mark[number] = body[:-1] + _MARK  # in place of the closing brace
-            run.last_at, run.last = at, (number, len(body))
-            if at - run.kept_at >= SAMPLE_SECONDS:
-                run.kept_at, run.last = at, None
+            run.last_at = at
+            run.deletable = (number, len(body))
+            if at - run.kept_at >= SAMPLE_SECONDS:  # this one stays as the hour's sample
+                run.kept_at = at
+                run.deletable = None
         database.executemany("UPDATE failures SET observation = ?2 WHERE id = ?1", to_mark.items())
 
     def _delete(self, database: sqlite3.Connection, number: int, size: int) -> None:

@@ -1,7 +1,11 @@
 """Group the ledger's series for a totals query, and build the query's result (pure).
 
 The query's ``kind`` is ``tables`` (outcomes by table), ``cells`` (by zone and endpoint), ``checks`` (by all three),
-``latency`` (latency buckets by table) or ``locations`` (outcomes and latency buckets by table and zone).
+``latency`` (latency buckets by table), ``locations`` (outcomes and latency buckets by table and zone) or ``hosts``
+(outcomes by table, zone and host). A *group* is the series that agree in those dimensions.
+
+A ``Table`` is indexed by ``[column, row]``. In the ledger's, a row has a series' id, its flags (recused, excluded) and
+its counts. In ``Totals``, ``keys`` has the distinct combinations of dimensions, and ``key`` each row's index among them.
 """
 
 from collections.abc import Mapping, Sequence
@@ -59,7 +63,8 @@ class TotalGrouping:
 
     def find_series_ids(self, where: Mapping[str, str]) -> list[int]:
         """Return the ids of the series whose group matches ``where``."""
-        ids: list[int] = (np.flatnonzero(self._matches(where)[self.codes()[1:]]) + 1).tolist()
+        groups_from_id_1 = self.codes()[1:]  # no series has the id 0
+        ids: list[int] = (np.flatnonzero(self._matches(where)[groups_from_id_1]) + 1).tolist()
         return ids
 
     def _matches(self, where: Mapping[str, str]) -> NDArray[np.bool_]:
@@ -70,7 +75,10 @@ class TotalGrouping:
         return matches
 
     def sum_intervals(self, intervals: Sequence[tuple[int, int, Table]]) -> Table:
-        """Sum each interval's ``(start, version, table by series)`` by group."""
+        """Sum each interval's ``(start, version, table by series)`` by group.
+
+        The result has a row for each interval and code, with the columns from ``_START`` to ``_FIRST_SUM`` and beyond.
+        """
         # A table's latency buckets follow its outcomes.
         first = FIRST_COUNT + (len(OUTCOMES) if self._kind == "latency" else 0)
         width = len(KINDS[self._kind])
@@ -80,8 +88,10 @@ class TotalGrouping:
         sums = np.empty((_FIRST_SUM + width, sum(sizes)), dtype=np.int64)
         sums[_START] = np.repeat([start for start, _, _ in intervals], sizes)
         sums[_VERSION] = np.repeat([version for _, version, _ in intervals], sizes)
+        # Fill in each row's code and counts. Writing through ``out`` saves a copy of these large arrays.
         np.add((self.codes() * FLAGS).take(row_keys[ID]), row_keys[FLAG_BITS], out=sums[_CODE])
         np.concatenate([table[first : first + width] for table in tables], axis=1, out=sums[_FIRST_SUM:])
+        # Rows with the same interval and code get the same sort key, and are added up.
         sort_keys = sums[_START] * (len(self._group_numbers) * FLAGS) + sums[_CODE]
         if (sort_keys[1:] > sort_keys[:-1]).all():  # already sorted, and no two rows to add up
             return sums

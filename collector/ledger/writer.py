@@ -2,6 +2,9 @@
 
 Batches that are submitted at the same time form a group, which shares one transaction and one fsync. Each stored batch
 also becomes an entry of the feed.
+
+A job's way is ``_put`` on the event loop, ``_run_jobs`` and ``_report_results`` on the thread, and ``_resolve`` on the
+loop again, which updates the status and wakes the caller.
 """
 
 import asyncio
@@ -191,6 +194,11 @@ class LedgerWriter:
         problem: str | None,
         position: tuple[int, int, float],
     ) -> None:
+        """Hand the results to their callers. The other arguments were read on the thread, right after the jobs.
+
+        ``seconds`` is the duration of the write, or None unless a group was stored. ``position`` has the ledger's
+        ``newest``, ``issued`` and ``received_at``.
+        """
         self._record_health(problem)
         newest, self.status.issued, self.status.received_at = position
         self._thread.wake(newest)
@@ -201,7 +209,7 @@ class LedgerWriter:
                     self.tallies.keep(result.cursor, submission.tallies, self.status.received_at)
                 for listener in self.status.on_stored:
                     listener(result.batch or submission, self.status.received_at)
-        self._thread.resolve(jobs, results, lambda error: not isinstance(error, RejectedError))
+        self._thread.resolve(jobs, results, should_raise=lambda error: not isinstance(error, RejectedError))
         if seconds is not None:
             self.status.on_commit(seconds, len(jobs))
 

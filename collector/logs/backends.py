@@ -37,10 +37,12 @@ class Backends:
         return np.array([self._is_for_none(*way) for way in ways])[indexes]
 
     def _is_for_none(self, frontend: str, backend: str, server: str, host: str, status: str) -> bool:
+        # HAProxy appends "~" to the frontend's name if the connection uses TLS.
         if (backend, server, status) != (frontend.removesuffix("~"), _NO_SERVER, "503"):
             return False
         return len(self.served) < SERVED_MAX and self.served.isdisjoint(_checksums(backend, host))
 
 
 def _checksums(backend: str, host: str) -> set[int]:
+    # The slash keeps a backend apart from a host of the same name.
     return {zlib.crc32(name.encode()) for name in (f"{backend}/", as_label(HOST, host)) if name}

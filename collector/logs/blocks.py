@@ -12,8 +12,10 @@ class Blocks:
     def __init__(self, first_bytes: bytes) -> None:
         is_utf_16 = first_bytes.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))  # as PowerShell saves it
         self._decoder = codecs.getincrementaldecoder("utf-16" if is_utf_16 else "utf-8-sig")("replace")
-        # Where line feeds end the lines, a carriage return must not, or a stranger could begin a line with one.
-        self._carriage_return = "\n" if first_bytes.count(b"\r") > 2 * first_bytes.count(b"\n") else ""
+        # A few files end their lines with a carriage return alone. In all others it is deleted, because a stranger could
+        # otherwise forge a line by putting one into a request.
+        ends_lines_with_return = first_bytes.count(b"\r") > 2 * first_bytes.count(b"\n")
+        self._in_place_of_return = "\n" if ends_lines_with_return else ""
         self._is_json_array = is_json_array(first_bytes)
         self._unfinished = ""
         self._last_line = ""
@@ -25,12 +27,12 @@ class Blocks:
         if "\0" in text:  # far faster than a replacement that finds nothing
             text = text.replace("\0", "")
         if "\r" in text:
-            text = text.replace("\r", self._carriage_return)
+            text = text.replace("\r", self._in_place_of_return)
         if self._is_json_array:
             lines, self._unfinished = objects_as_lines(text)
             return _without_long_lines(lines)
         end = text.rfind("\n") + 1
-        self._unfinished = text[end : end + LINE_LENGTH_MAX + 1]
+        self._unfinished = text[end : end + LINE_LENGTH_MAX + 1]  # just enough to show that a line is too long
         if not end:
             return ""
         block = _without_long_lines(text[:end])
@@ -44,7 +46,7 @@ class Blocks:
             return ""
         if self._is_json_array:
             return as_unreadable(line)
-        # A JSON object shows by itself whether it is whole.
+        # A line with fewer quotes than the one before is taken to be cut off. A JSON object shows that by itself.
         is_torn = not line.endswith("}") and _quotes_in(line) < _quotes_in(self._last_line)
         return f"{UNREADABLE_LINE if is_torn or len(line) > LINE_LENGTH_MAX else line}\n"
 

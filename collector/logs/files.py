@@ -17,7 +17,10 @@ BLOCK_BYTES = 1024 * 1024
 STANDARD_INPUT = Path("/dev/stdin")
 _COMPARED_BYTES = 4096
 _FILLER_SHARE = 0.75
-"""A chunk that mostly repeats itself waits until it proves to be no filler, which would be slow to parse."""
+"""Unpacked chunks are held back while this share of them is repetition.
+
+They may be the filler of a compression bomb, which would be slow to parse. If so, the unpacker soon raises an error.
+"""
 
 
 class LogFileError(Exception):
@@ -33,8 +36,9 @@ class FoundFiles(NamedTuple):
 
 def find_files(patterns: Iterable[str]) -> FoundFiles:
     """Return the files that these names or glob patterns select. ``-`` is ``STANDARD_INPUT``."""
+    # Of several names for one file, such as a link and its target, only one is kept.
     paths = {path.resolve(): path for pattern in patterns for path in _selected_by(pattern)}.values()
-    # A pipe can be read only once.
+    # Only regular files are searched for copies, because a pipe can be read only once.
     files = {path for path in paths if path != STANDARD_INPUT and path.is_file()}
     plain_first = sorted(files, key=lambda path: (path.suffix in PACKED_SUFFIXES, path))
     copies = find_copies(plain_first, _readable_chunks)

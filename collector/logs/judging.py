@@ -1,4 +1,8 @@
-"""Give each request in a log its part and its verdict (pure)."""
+"""Give each request in a log its part and its verdict (pure).
+
+Here a *verdict* says what a line means for the service, such as good, failed or another service's. It comes from the
+status first. The selectors in the settings can change it, and then come the special cases in :meth:`Judge.judge`.
+"""
 
 import re
 from collections import defaultdict
@@ -87,7 +91,7 @@ class Judge:
         if settings.fails_after_seconds:
             self.absent_fields.add(DURATION)
         self.fields = tuple(dict.fromkeys([USER_AGENT, *self._deciding, *backends.FIELDS, *sorted(self.absent_fields)]))
-        """The fields that it needs."""
+        """The fields that the parser must read from each line."""
 
     @property
     def format_names(self) -> list[str]:
@@ -95,7 +99,7 @@ class Judge:
         return list(dict.fromkeys(each.name for each in self.formats))
 
     def skips(self, line: Unwrapped) -> bool:
-        """Return whether the setting ``skip`` makes a note of a line that no format has read."""
+        """Return whether the setting ``skip`` declares a line that no format has read to be a message, not a request."""
         pattern = self._settings.skip
         if pattern is None or looks_like_a_failed_request(line.text):
             return False
@@ -116,7 +120,9 @@ class Judge:
         # Each distinct combination of values is judged once, and then every line takes the result of its own.
         of_combinations = np.array(list(map(self._verdict_and_status, combinations)))
         verdict, status = of_combinations.T.take(indexes, axis=1)
+        # HAProxy answers a scanner with 503. That is no failure if the backend and host have never been served.
         verdict[self.backends.requests_for_none(lines) & (verdict == Verdict.FAILED)] = Verdict.NO_BACKEND
+        # Traefik and Envoy answer 404 if they have no route. That may be an outage if the route has been served before.
         if routing := lines.conventions.routing:
             tenants = self._tenants_in_paths(lines)
             for index, without_route in self.routes.judge(lines, routing, status, ended_at, tenants).items():
@@ -135,6 +141,7 @@ class Judge:
         return Requests(ended_at, verdict, self._parts_of(lines, have_verdict(verdict, COUNTED), now), status, seconds)
 
     def _tenants_in_paths(self, lines: ParsedLines) -> Column | None:
+        """Return each line's tenant if the settings cut it out of the path, as in ``/t/acme``, and otherwise None."""
         if self._settings.part != PATH or not self._settings.part_pattern:
             return None
         paths = lines.columns[PATH]
@@ -163,7 +170,11 @@ class Judge:
         if by_status is Verdict.CALLERS_FAULT and match_any(self._good, labels):
             by_status = Verdict.GOOD
         # Skip the conditions on a field that no line has had. If it is misspelt, no request would fail, or all would.
-        bad = tuple(each for each in self._bad if self.absent_fields.isdisjoint(matcher.label for matcher in each))
+        bad = tuple(
+            alternative
+            for alternative in self._bad
+            if self.absent_fields.isdisjoint(matcher.label for matcher in alternative)
+        )
         if not bad or labels[STATUS] == NO_RESPONSE:
             return by_status
         if match_any(bad, labels):
@@ -188,6 +199,7 @@ class Judge:
         return np.array(numbers)[indexes]
 
     def _name_within_time(self, value: str) -> str:
+        """Return the part that a field's value names, or ``OTHER`` if ``part_pattern`` takes too long on it."""
         try:
             return self._remembered_name(value[:VALUE_LENGTH_MAX])
         except PatternTooSlowError:

@@ -27,11 +27,15 @@ SAMPLE_SECONDS = 5
 UNUSUAL_FAILURES = 3
 UNUSUAL_SHARE = 0.005
 ALERT_SECONDS = 30
-"""Everything is tallied for this long after a part, or the whole, has had so many failures in one block."""
+"""Everything is tallied for this long after unusual failures of a part, or of the whole service.
+
+Failures are unusual if one block of lines has at least ``UNUSUAL_FAILURES``, and they make up ``UNUSUAL_SHARE`` of it.
+"""
 ADDRESS_SECONDS = 300
 ADDRESSES_MAX = 50_000
 _REQUEST_ID = re.compile(r"(?=.*\d)[\w=-]{6,64}", re.ASCII)
 _METHOD = re.compile(r"[A-Z]{3,12}")
+"""Strangers may have written a request id or a method, so only those that look like one are passed on."""
 
 
 class LogTallies:
@@ -57,7 +61,8 @@ class LogTallies:
         minute = now // 60
         self._lines_by_minute = {each: self._lines_by_minute.get(each, 0) for each in (minute - 1, minute)}
         self._lines_by_minute[minute] += len(requests.verdict)
-        by_part = np.bincount(requests.part, np.isin(requests.verdict, FAILURES))
+        # ``failed`` and ``lines`` have an element for each part, and a last one for the whole service.
+        by_part = np.bincount(requests.part, weights=np.isin(requests.verdict, FAILURES))
         failed = np.append(by_part, by_part.sum())
         lines = np.append(np.bincount(requests.part), len(requests.part))
         if ((failed >= UNUSUAL_FAILURES) & (failed >= UNUSUAL_SHARE * lines)).any():
@@ -100,6 +105,10 @@ class LogTallies:
         return fields
 
     def _count_addresses(self, addresses: list[str], now: float) -> int:
+        """Note client addresses, and return how many distinct ones the log has had lately.
+
+        They are counted in periods of ``ADDRESS_SECONDS``. The previous period's count holds until it is exceeded.
+        """
         if abs(now - self._addresses_since) > ADDRESS_SECONDS:
             self._earlier_addresses = len(self._addresses)
             self._addresses = set()

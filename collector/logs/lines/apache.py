@@ -1,11 +1,17 @@
-"""Translate the text of Apache's ``LogFormat`` into the variables of nginx (pure)."""
+"""Translate the text of Apache's ``LogFormat`` into the variables of nginx (pure).
+
+For example, ``%h %t "%r" %>s %{User-Agent}i`` becomes
+``${remote_addr} [${time_local}] "${request}" ${status} ${http_user_agent}``.
+"""
 
 import re
 
 from collector.logs.lines.log_format import GIVEN_FORMAT, Conventions, TimeOf
 
 _DIRECTIVE = re.compile(r"%[<>!\d,]*(?:\{(?P<argument>[^}]*)\})?[<>]?(?P<letter>\^\w\w|[a-zA-Z%])")
+"""One directive, such as ``%h``, ``%>s``, ``%{Referer}i`` or ``%!200,304{Referer}i``. Its modifiers are ignored."""
 _WHOLE_LINE = re.compile(r'(?:LogFormat\s+)?"(?P<template>(?:[^"\\]|\\.)*)"(?:\s+[\w-]+)?')
+"""A template as it is pasted from Apache's configuration: ``LogFormat "…" combined``, or only the part in quotes."""
 _VARIABLES = {
     "%": "%",
     "a": "${remote_addr}",
@@ -37,7 +43,11 @@ _TWO_TIME_PIECES = re.compile(
     r"%\{(?P<first>(?P<end>end:)?[^}]*)\}t(?P<between>[ .,:T]?)"
     r"%\{(?(end)(?:end:)?|(?:begin:)?)(?!begin|end|[mu]?sec\})(?P<second>[^}]*)\}t"
 )
-"""Pieces are parts of one time, as in ``%{%T}t.%{msec_frac}t``. An end after a start, or an epoch, is another time."""
+"""Two directives that together write one time. ``%{%T}t.%{msec_frac}t`` is joined into ``%{%T.msec_frac}t``.
+
+The second may repeat the first one's prefix, ``begin:`` or ``end:``. With the other prefix it is a different time, and
+so is an epoch such as ``%{msec}t``. Those do not match.
+"""
 
 
 def is_apaches(template: str) -> bool:
@@ -54,6 +64,7 @@ def from_apache(text: str) -> tuple[str, Conventions]:
     while _TWO_TIME_PIECES.search(template):
         template = _TWO_TIME_PIECES.sub(r"%{\g<first>\g<between>\g<second>}t", template)
     directives = list(_DIRECTIVE.finditer(template))
+    # The first time counts, and of several durations (%D and %T) the one with the finest unit.
     time = next((each["argument"] or "" for each in directives if each["letter"] == "t"), "")
     unit_seconds = min((_unit_seconds(each) for each in directives if each["letter"] in "DT"), default=1.0)
     conventions = Conventions(
@@ -86,8 +97,9 @@ def _as_variable(directive: re.Match[str], unit_seconds: float) -> str:
     if letter == "s" and ">" not in directive[0] and "%>s" in directive.string:
         return "${first_status}"  # before an internal redirect
     if letter in "DT" and _unit_seconds(directive) > unit_seconds:
-        return "${rough_duration}"
+        return "${rough_duration}"  # under this name it is not taken for the duration
     if letter in _VARIABLES:
         return _VARIABLES[letter]
+    # Any other is named after its argument, so that %{X-Tenant}i becomes ${http_x_tenant}, or else after its letter.
     name = _PREFIXES.get(letter, "") + re.sub(r"[^a-z0-9]", "_", argument.lower())
     return f"${{{name or letter.lstrip('^')}}}"

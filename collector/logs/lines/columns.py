@@ -20,7 +20,10 @@ _COUNTED_NUMBERS_MAX = 10_000
 
 
 class Column(NamedTuple):
-    """A field's distinct ``values``, and for each line the index of its own. A line without the field has ``""``."""
+    """A field's distinct ``values``, and for each line the index of its own. A line without the field has ``""``.
+
+    Lines with ``GET``, ``PUT`` and ``GET`` give the values ``["GET", "PUT"]`` and the indexes ``[0, 1, 0]``.
+    """
 
     values: list[str]
     indexes: NDArray[np.int32]
@@ -53,7 +56,10 @@ class Column(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ParsedLines:
-    """Some lines of one format. ``fields`` are all those that one of them has, and unknown numbers are NaN."""
+    """Some lines of one format. Unknown numbers are NaN, and a line whose ``logged_at`` is NaN is unreadable.
+
+    ``columns`` has only the fields that were asked for. ``fields`` names all that one sample line has.
+    """
 
     conventions: Conventions
     fields: list[str]
@@ -84,7 +90,8 @@ class ParsedLines:
         """Return the distinct combinations of some fields' values, and for each line the index of its own."""
         columns = [self.columns[field] for field in fields]
         indexes = np.zeros(len(self), np.int64)
-        # Lines get the same index if they agree in all columns so far.
+        # Lines get the same index if they agree in all columns so far. Each step combines that index and the next
+        # column's into one number, and renumbers the distinct ones from 0.
         for column in columns:
             if len(column.values) > 1:
                 _, indexes = _distinct(indexes * len(column.values) + column.indexes)

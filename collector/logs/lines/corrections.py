@@ -7,10 +7,11 @@ from collector.logs.lines.entries import Entry
 
 
 class Correction(NamedTuple):
-    """``apply`` gets the entries that have the ``key``, if ``may_apply`` to its value.
+    """A change to an *entry*, a line's values by key. ``apply`` is called if the value under ``key`` passes ``may_apply``.
 
-    So one key shows which lines of a block need to be decoded whole. If its value is an object, ``may_apply`` must not
-    look into it, since that may have been skipped.
+    The test is separate so that the fast JSON reader, which decodes only some values, can tell from that one key which
+    lines it must decode whole. If the value is an object, ``may_apply`` must not look into it, since that reader may
+    have left out its contents.
     """
 
     key: str

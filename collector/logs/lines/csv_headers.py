@@ -6,7 +6,10 @@ from collections.abc import Iterable
 
 TITLE_LINES_MAX = 10
 SIGN_OF_A_REQUEST = re.compile(r"[:{]|\b\d{3}|(?<![A-Za-z ])/| /[^ ]")
-"""A stranger can write the names of columns into a request. But its line has a time, a status or a path too."""
+"""A sign that a line is no header: a colon, a brace, three digits, or a slash as in ``/cart`` but not in ``Date/Time``.
+
+A stranger can write the names of columns into a request. But its line has a time, a status or a path too.
+"""
 
 
 def delimiter_of(header: str) -> str:

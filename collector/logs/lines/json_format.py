@@ -35,7 +35,7 @@ class JsonFormat(KeyedFormat):
         self._record_types: dict[tuple[str, ...], _RecordType] = {}
 
     def _entries_of(self, lines: Sequence[str], fields: tuple[str, ...]) -> Entries:
-        if not self._names:
+        if not self._names:  # no keys are known yet, so these lines are decoded whole
             self._learn_from(lines)
             return super()._entries_of(lines, fields)
         if fields not in self._record_types:
@@ -46,6 +46,7 @@ class JsonFormat(KeyedFormat):
         return records
 
     def _learn_from(self, lines: Sequence[str]) -> None:
+        """Add the keys of an evenly spaced sample of the lines to the known ``_names``."""
         sample = map(json_entry, lines[:: 1 + len(lines) // LINES_TO_LEARN_FROM])
         # If all lines need a correction, as Azure's do, records would only have each of them decoded twice.
         usual = [entry for entry in sample if not may_need_correction(entry)]
@@ -56,7 +57,10 @@ class JsonFormat(KeyedFormat):
 
 
 class _RecordType:
-    """It allows only the keys in ``names``, and has only the values at the ``paths`` and those for the corrections."""
+    """A struct type for records, and its decoder, which refuses a line that has any key outside ``names``.
+
+    It decodes only the values at the ``paths``, and those that show whether a correction applies. The others stay raw.
+    """
 
     def __init__(self, names: frozenset[str], paths: Collection[KeyPath]) -> None:
         types = _types_by_key([*paths, *((each.key,) for each in CORRECTIONS)])
@@ -80,6 +84,7 @@ class _RecordType:
         remaining = iter(lines)
         records: list[msgspec.Struct] = []
         refused = set()
+        # The lines are decoded in one call, for speed. After an error, ``remaining`` goes on behind the refused line.
         while len(records) < len(lines):
             try:
                 records.extend(map(self._decoder.decode, remaining))  # it keeps the records before an error
@@ -90,7 +95,10 @@ class _RecordType:
 
 
 def _types_by_key(paths: Iterable[KeyPath]) -> dict[str, Any]:
-    """Return a type for the first key of each path. An object on the way keeps only the keys that lead further."""
+    """Return a type for the first key of each path. An object on the way keeps only the keys that lead further.
+
+    The paths ``("status",)`` and ``("req", "url")`` give ``Any`` for ``status``, and for ``req`` a dict with only ``url``.
+    """
     further: defaultdict[str, list[KeyPath]] = defaultdict(list)
     types: dict[str, Any] = {}
     for key, *inner in paths:

@@ -30,7 +30,10 @@ class TimeOf(Enum):
 
 
 class Routing(NamedTuple):
-    """The fields with a proxy's ``route`` and ``entry_point``. The route matches the pattern ``none`` if there was none."""
+    """The names of the fields in which a proxy logs a request's ``route`` and ``entry_point``.
+
+    ``none`` is a regular expression for the value of the route's field when the proxy has found no route.
+    """
 
     route: str
     none: str
@@ -53,6 +56,7 @@ class Conventions:
     """How to make the server log the host."""
     may_be_traefik: bool = False
     is_cloudflare: bool = False
+    """These two switch on rules for that program's lines in :mod:`collector.logs.meanings`."""
     repeated_by: str = ""
     """The field with a request's id, if the request has a line for each message that it has logged."""
     waited_between: tuple[str, ...] = ()
@@ -69,7 +73,10 @@ class Conventions:
 
 
 class Found(NamedTuple):
-    """Lines of one format. ``values`` lacks the fields that the format lacks. ``fields`` are all those of one line."""
+    """Lines of one format. ``values`` has each line's text for each wanted field, unless the format lacks that field.
+
+    ``fields`` names all the fields of one sample line, wanted or not.
+    """
 
     conventions: Conventions
     values: Mapping[str, Sequence[str]]

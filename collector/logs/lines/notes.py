@@ -54,16 +54,22 @@ _OTHER = re.compile("|".join(_OTHER_NOTES.values()), re.ASCII)
 _REQUEST = re.compile(
     rf'\b(?:{METHODS})\b|HTTP/[\d.]++\\?"|(?i:status)\w{{0,5}}\W{{1,4}}\d|\[\d\d/\w{{3}}/\d{{4}}:', re.ASCII
 )
+"""A sign of a request: ``GET``, ``HTTP/1.1"``, ``status=2`` or ``[04/Mar/2024:``."""
 _FAILING_STATUS = re.compile(r"(?<![\w.#\[])(?<!\d:)(?<!:\d\d,)(?<!line )(?:5[0-3]\d|[45]99)(?![\w.])")
+"""A number such as 503 or 499 by itself, but not in ``#503``, ``[503]``, ``10.0.0.1:503``, ``10:00:02,503`` or ``line 503``."""
 _NO_RESPONSE = re.compile(r'HTTP/[\d.]++" (?:-|0++) |/\+?\d++ -1 |(?i:status|code)"?[:=] ?"?0++\b|\bat=error\b| 000\b')
+"""The ways to log that there was no response: ``HTTP/1.1" - ``, HAProxy's -1, ``status=0``, ``at=error`` or 000."""
 _PATH = re.compile(r'(?<![^\s"=])/[\w/.-]*+')
 _ANSWERED = re.compile(r'HTTP/[\d.]++" [1-4]\d\d\b(?<!499)')
+"""A status in the common format that is no failure. A 503 elsewhere in that line is something else, such as a size."""
 _TORN_INTO = re.compile(r'HTTP/[\d.]++" \d{3} |(?:/[-+]?\d++){4} (?:\d{3}|-1) |[^\s:]\{"(?:ts|time\w*+|level)":')
-"""The status of the common format or of HAProxy, or the start of a line of JSON."""
+"""A sign that another line was written into a note: a status of the common format or of HAProxy, or the start of JSON."""
 _BEFORE_A_REQUEST_IN_JSON = re.compile(r'[^{]++(?<= )(?=.*"status\w*+": ?"?\d).*\}$')
+"""A text that is followed by a JSON object with a status."""
 _OF_HEROKUS_APPLICATION = re.compile(
     r'[^="]{0,100}?(?<![\w.-])(?:app|heroku)[\[/ ](?!router)(?!heroku router)[\w.-]++[\]: ]'
 )
+"""A line whose source is ``app[web.1]`` or ``heroku[web.1]``, but not ``heroku[router]``."""
 
 
 def is_note(line: str) -> bool:
