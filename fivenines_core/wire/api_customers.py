@@ -59,9 +59,15 @@ class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
     requests: int | None = None
     """A part's requests in the period."""
     gaps: tuple[tuple[float, float], ...] = ()
-    """The service's gaps, if they could change the verdict or the credit as downtime. They count as up."""
+    """The service's gaps, which count as up.
+
+    They are listed only if counting them as downtime could change the verdict or the credit.
+    """
     uncounted_run: LongRun | None = None
-    """The longest run of failures, if runs exceed the allowed downtime although a contract by intervals is not missed."""
+    """The longest run of failures, as a warning under a contract that counts by intervals.
+
+    It is set only if the target is not missed, although all runs together lasted longer than the allowed downtime.
+    """
     has_open_run: bool = False
     """True if no request has succeeded since a failure in the period, and more failures could change verdict or credit."""
 
@@ -129,11 +135,17 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     page_path: str = ""
     page_url: str = ""
     credit_differs: bool = False
-    """True if the latest sent version has another credit. After an upgrade, that can be so without ``changed``."""
+    """True if the present figures give another credit than the latest sent version.
+
+    After an upgrade of fivenines, that can be so although the ``state`` is not ``changed``.
+    """
     time_zone: str | None = None
-    """That of the contract's periods and hours."""
+    """The time zone of the contract's periods and hours."""
     longest_silence: Silence | None = None
-    """Only under a contract by intervals, only for the operator, and only if no line has ``gaps``."""
+    """The longest time in which one of the customer's services had no requests. Only the operator sees it.
+
+    It is set only if the contract counts by intervals, and no line has ``gaps``.
+    """
     withdrawn: tuple[SentVersion, ...] = ()
     """The versions that were cancelled before they reached anybody. They keep their numbers, and are not in ``sent``."""
 

@@ -48,9 +48,13 @@ class Incident(IncidentRecord):
 
     @property
     def works_since(self) -> float | None:
-        """The time of a recovery that has yet to last. Only searches have ``recovered_at``; else the parts tell."""
+        """Since when all services have worked again while the incident stays open, or None."""
+        if self.recovered_at:
+            return self.recovered_at
+        # Most responses lack the incident's own ``recovered_at``. It then follows from the services' times.
         times = [each.recovered_at or 0.0 for each in self.affected if each.state != "recovered"]
-        return self.recovered_at or (max(times) if self.state == "open" and times and all(times) else None)
+        do_all_work_again = bool(times) and all(times)
+        return max(times) if self.state == "open" and do_all_work_again else None
 
     @property
     def downtime(self) -> float | None:

@@ -46,8 +46,9 @@ class Span(msgspec.Struct, frozen=True, kw_only=True):
 class MuteSettings(msgspec.Struct, frozen=True, kw_only=True):
     """A silence or a maintenance window.
 
-    The times of a repeating window are those of the first; in the status, of the present one. ``exclude`` takes its
-    downtime out of the figures, and ``needs`` maps dependent services to what they need.
+    For a repeating window, ``starts_at`` and ``ends_at`` are those of its first occurrence. In the ``mutes`` of the
+    engine's status, they are those of the current occurrence instead. ``exclude`` takes the window's downtime out of
+    the figures, and ``needs`` maps dependent services to what they need.
 
     If it was added with ``team``, ``teams`` has each team's present services, which ``scope`` lists too. ``revision``
     counts how often they have changed.

@@ -8,7 +8,7 @@ from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.people import Role
 
 Int64 = Annotated[int, msgspec.Meta(ge=-(2**63), le=2**63 - 1)]
-"""A larger number would make every snapshot of the engine fail."""
+"""An integer that fits 64 bits. A larger one could not be stored, and would make every snapshot of the engine fail."""
 
 
 class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

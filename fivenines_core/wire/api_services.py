@@ -28,7 +28,10 @@ class CheckResult(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ZoneCell(msgspec.Struct, frozen=True, kw_only=True):
-    """The last minute's probes of one endpoint that one zone served, or that its canaries sent and no zone served."""
+    """The last minute's probes of one endpoint in one zone.
+
+    A probe counts for the zone that served it. If no zone did, it counts for the zone of the canary that sent it.
+    """
 
     zone: str
     endpoint: str
@@ -61,8 +64,8 @@ class Check(msgspec.Struct, frozen=True, kw_only=True):
 class JobStatus(msgspec.Struct, frozen=True, kw_only=True):
     """A service's heartbeat. ``state`` is ``new``, ``waiting``, ``healthy``, ``running``, ``late`` or ``failing``.
 
-    ``started_at`` is of its oldest open run, and ``pages_at`` is null while it fails. ``runs_on_time`` and ``runs``
-    count today and the 29 days before; they are null if no run is recorded.
+    ``started_at`` is the start of its oldest unfinished run, and ``pages_at`` is null while it fails. ``runs_on_time``
+    and ``runs`` count today and the 29 days before; they are null if no run is recorded.
     """
 
     state: str
@@ -79,7 +82,11 @@ class JobStatus(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ServiceIncident(msgspec.Struct, frozen=True, kw_only=True):
-    """An open incident of a service. A note, about a certificate or a minority of locations, changes no state."""
+    """An open incident of a service.
+
+    ``is_note`` is true if the service works despite it, as when a certificate expires soon or only a few locations see
+    failures. Such an incident does not change the service's state.
+    """
 
     id: str
     severity: str = "watch"
@@ -117,7 +124,8 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     * ``recovered_at``: since when an ``ok`` service has worked again while its incident stays open.
     * ``is_unprobed``: an open incident keeps it failing or degraded while its checks have no recent result.
     * ``incidents``: the open ones, beginning with those in which it fails.
-    * ``source``: of ``good`` and ``bad``. Without ``canaries`` it is ``counters``: the servers', else the customers'.
+    * ``source``: who counted ``good`` and ``bad``. It is ``canaries`` if the service is probed. Otherwise it is
+      ``counters``, which means the servers' counts, or the customers' if the servers have none.
     * ``has_uptime``: false for the store, ``dynamodb:`` services and jobs. ``uptime`` is null until it is watched.
     * ``uptime_verdict``: ``met``, ``missed`` or ``not_enough_watched``.
     * ``downtime_allowed_seconds``, ``downtime_budget_remaining``: the error budget, and the fraction that is left.
@@ -127,10 +135,11 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     * ``availability``: the share of probes or requests that succeeded.
     * ``watched_since``: the hour of the first probe, until that is 30 days ago.
     * ``budget_failures``: the failed probes that the objective allows; null without planned probes.
-    * ``full_budget_remaining``: the fraction of them that is left, or else the same as ``budget_remaining``, which
-      divides by the failures allowed among the attempts made so far.
-    * ``burn_rate``: of the last hour. ``budget_gone_at`` and ``full_budget_gone_at`` estimate when it spends each
-      budget; null if it never does or the budget is spent.
+    * ``budget_remaining``: the fraction that is left of the failures allowed among the attempts made so far.
+    * ``full_budget_remaining``: the fraction that is left of ``budget_failures``, which covers a full 30 days of probes.
+      Without planned probes, it is the same as ``budget_remaining``.
+    * ``burn_rate``: that of the last hour. ``budget_gone_at`` and ``full_budget_gone_at`` estimate when each of the two
+      budgets will be spent at this rate. They are null if that never happens, or has happened already.
     * ``counters``: the counted requests of a service that has checks too.
     * ``traffic``: the requests that its ``servers`` and its ``clients`` have counted in 30 days.
     * ``pending_seconds``: the downtime that counts towards the page, while it is down and has not paged.
@@ -230,10 +239,12 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
 
     ``watched_seconds`` is the time that its figures cover, which may be far less than the service's.
     ``counts_for_uptime`` is false if ``uptime_from`` leaves the source out. ``watched_until`` is the end of its results,
-    to within five minutes. ``unreadable_since`` is null unless none of its targets can be scraped.
-    ``targets`` is the number of those, and ``unreadable_targets`` of the ones whose last scrape failed. Each
-    address of a host name is one, and so is each instance behind a Prometheus.
-    ``statuses`` says what counts as what, and ``warnings`` why the settings may be wrong.
+    to within five minutes.
+
+    ``targets`` is the number of servers that are scraped. Each address of a host name counts as one, and so does each
+    instance behind a Prometheus. ``unreadable_targets`` is the number of those whose last scrape failed, and
+    ``unreadable_since`` is set only while all of them fail. ``statuses`` says which statuses count as good, as failed
+    or not at all, and ``warnings`` why the settings may be wrong.
     ``pending_since`` is the start of a failure of its requests that has not yet lasted long enough for an alert.
     ``stopped_since`` is set while the requests that it used to count have stopped.
     ``is_failing`` is true while it sees an outage, whether or not that has raised an alert yet.
@@ -263,7 +274,8 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     ``parts_omitted`` counts those beyond the request's ``limit``. ``blips`` has the newest 20 of the last 30 days.
     ``sources`` is empty for a service without real traffic. ``counted_at`` and ``reading_past`` are as in ``Services``.
     ``budget_spent_seconds`` is the downtime so far after each 24 hours of the last 30 days, or null if they are unwatched.
-    ``gaps`` are the silences of those days in which it usually has requests, if as downtime they would spend its budget.
+    ``gaps`` are the times in those days in which it had no requests, although it usually has some. They are listed only
+    if they would spend its error budget, were they counted as downtime.
     """
 
     at: float = 0.0

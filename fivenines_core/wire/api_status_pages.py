@@ -37,7 +37,11 @@ class Addressee(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class UpdatePreview(PageList, frozen=True, kw_only=True):
-    """The pages that would show an update. If the operator ``must_choose``, there are none without ``to``."""
+    """The pages that would show an update.
+
+    ``must_choose`` is true if the incident may concern only some customers. The request's ``to`` must then name some of
+    the ``choices``; without it, no page shows the update.
+    """
 
     must_choose: bool = False
     choices: tuple[Addressee, ...] = ()

@@ -32,7 +32,7 @@ from fivenines_core.wire.series import FeedEntry, Health, Reading, Series, Unobs
 MAX_BODY_BYTES = 4 * 1024 * 1024
 MAX_READINGS_PER_BATCH = 10_000
 BY_PART_HEADER = "Feed-By-Part"
-"""It is a header because an older collector refuses a parameter that it does not know."""
+"""Asks for feed entries with ``by_part``. It is a header because an older collector refuses an unknown parameter."""
 
 T = TypeVar("T")
 

@@ -336,7 +336,7 @@ def _read_increments(header: Counts | FeedHeader, cursor: _Cursor) -> Frame:
             values = cursor.read_array(section.count, _DTYPES[section.width])
             numbers = _read_numbers(cursor, section.count, section.first)
         increments.append(Increments(section.place, numbers, values))
-    return Frame(header, np.empty(0, _U4), tuple(increments), (), cursor.offset)
+    return Frame(header, numbers=np.empty(0, _U4), increments=tuple(increments), columns=(), end=cursor.offset)
 
 
 def _read_names(header: Names, cursor: _Cursor) -> Frame:
@@ -344,7 +344,7 @@ def _read_names(header: Names, cursor: _Cursor) -> Frame:
         raise FrameError(f"count: {header.count}, at most {MAX_NAMES}")
     numbers = _read_numbers(cursor, header.count, header.first)
     columns = tuple(_read_texts(column, header.count, cursor) for column in header.columns)
-    return Frame(header, numbers, (), columns, cursor.offset)
+    return Frame(header, numbers=numbers, increments=(), columns=columns, end=cursor.offset)
 
 
 def _read_texts(column: Column, count: int, cursor: _Cursor) -> Texts:

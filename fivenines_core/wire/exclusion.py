@@ -16,9 +16,10 @@ class LedgerExclusion(msgspec.Struct, frozen=True):
 
 
 class IncidentExclusion(msgspec.Struct, frozen=True, kw_only=True):
-    """An incident whose downtime up to ``at`` does not count for one service or part, or with None for any.
+    """An incident whose downtime up to ``at`` does not count.
 
-    Later downtime counts, so that a relapse is never excluded unseen. ``incident`` may be the id of an outage.
+    ``service`` is the service or part to which this applies, or None if it applies to all. Later downtime counts, so
+    that a relapse is never excluded unseen. ``incident`` may be the id of an outage.
     """
 
     incident: str

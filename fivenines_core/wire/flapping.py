@@ -10,8 +10,12 @@ from fivenines_core.wire.marks import Timestamp
 
 RETURN_SECONDS = 1_800.0
 """A failure within this time of a recovery is a return."""
-RETURN_PAGE_SECONDS, RETURN_RECOVERY_SECONDS = 120.0, 600.0
+RETURN_PAGE_SECONDS = 120.0
+"""A return pages once it has lasted this long."""
+RETURN_RECOVERY_SECONDS = 600.0
+"""After a return, the alert stays open until the service has worked for this long."""
 RETURNED, STAYS_DOWN = "returned", "stays_down"
+"""The reasons in an incident's timeline for a return, and for the page about one that lasts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,5 +29,7 @@ class Returns:
 
     def after(self, since: float, seconds: float) -> "Returns":
         """Return the state once the service has failed for ``seconds`` without a break, from ``since`` on."""
-        count = self.count + (since > self.since)
-        return Returns(max(since, self.since), count, count if seconds >= RETURN_PAGE_SECONDS else self.lasting)
+        is_new_return = since > self.since
+        count = self.count + 1 if is_new_return else self.count
+        lasting = count if seconds >= RETURN_PAGE_SECONDS else self.lasting
+        return Returns(since=max(since, self.since), count=count, lasting=lasting)

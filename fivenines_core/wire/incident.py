@@ -187,29 +187,40 @@ class Worsening:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AffectedService:
-    """One service's part in an incident about checks. Silences and routes apply to each part separately.
+    """One of the services in an incident. Silences and routes apply to each of them separately.
 
     ``scope`` is the scope that the incident would have with this service alone, and ``summary`` says how it fails.
-    ``state`` is ``pending`` while the service has not been down for its own ``page_after``. ``was_due`` is false
-    until then, and the service's own destinations are not notified. ``since`` and ``until`` bound its own failure,
-    and ``budget_burned`` is the fraction of its own 30-day error budget that the failure has cost.
 
-    ``reason`` is its most frequent failure reason, with the HTTP ``status`` if there was one. ``address`` is the
-    ``IP:port`` of its failures if they all have the same, and ``locations`` saw them. ``healthy_checks`` and
-    ``healthy_addresses`` have succeeded since it began to fail, and ``healthy_locations`` have seen only successes.
-    ``earlier`` holds the start and end of its previous failures while other services kept the incident open.
-    ``down_since`` is when all probes of a check began to fail: 0 if only some fail, and None in older records.
-    ``returns`` is set if this failure came back under the flapping rule, and ``end_reason`` once it has ended.
-    ``failures`` and ``attempts`` count its own probes. Triage adds ``acknowledged_by``.
-    ``recovered_at`` is set while it works again, but stays ``failing`` to absorb flapping. ``downtime_seconds`` is that
-    of the current episode, planned work included; it is None for a location's ticket, in a delayed notification, and in
-    older records.
+    Its state:
 
-    ``unwatched_seconds`` is the time in its latest outage for which there are no results, and which is no downtime.
-    ``blip_seconds`` is the downtime of earlier blips, if they made it page before its ``page_after`` was over.
-    ``worsening`` is the latest check to go down everywhere, if the outage began smaller.
-    ``traffic`` is set if its servers or clients count failures. If only they do, it has no ``checks``. ``failing``
-    then has the scope of each failure, without the muted parts unless nothing else fails.
+    * ``state``: ``pending`` while the service has not been down for its own ``page_after``.
+    * ``was_due``: false until it has been down for that long. Meanwhile, its own destinations are not notified.
+    * ``recovered_at``: set while it works again, but its ``state`` stays ``failing`` in case the failure returns.
+    * ``returns``: set if this failure came back under the flapping rule.
+    * ``end_reason``: set once the failure has ended.
+    * ``acknowledged_by``: added by triage.
+
+    Its times and their cost:
+
+    * ``since``, ``until``: the start and end of its own failure.
+    * ``earlier``: the start and end of its previous failures while other services kept the incident open.
+    * ``down_since``: when all probes of a check began to fail. It is 0 if only some fail, and None in older records.
+    * ``downtime_seconds``: its downtime in the current episode, planned work included. It is None for a location's
+      ticket, in a delayed notification, and in older records.
+    * ``budget_burned``: the fraction of its own 30-day error budget that the failure has cost.
+    * ``unwatched_seconds``: the time in its latest outage for which there are no results, and which is no downtime.
+    * ``blip_seconds``: the downtime of earlier blips, if they made it page before its ``page_after`` was over.
+
+    What fails:
+
+    * ``reason``: its most frequent failure reason, with the HTTP ``status`` if there was one.
+    * ``failures``, ``attempts``: the counts of its own probes.
+    * ``address``: the ``IP:port`` of its failures, if they all have the same.
+    * ``locations``: the locations that saw the failures. ``healthy_locations`` have seen only successes.
+    * ``healthy_checks``, ``healthy_addresses``: those that have succeeded since it began to fail.
+    * ``worsening``: the latest check to go down everywhere, if the outage began smaller.
+    * ``traffic``: set if its servers or clients count failures. If no check fails too, ``checks`` is empty.
+    * ``failing``: with ``traffic``, the scope of each failure. Muted parts are left out, unless nothing else fails.
     """
 
     service: ServiceName
@@ -277,7 +288,7 @@ class AffectedService:
 
 
 MAX_FAULTS = 100
-"""The limit on a service's faults in one episode. The last one takes in all that follow."""
+"""The limit on a service's faults in one episode. Any further faults are merged into the last one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -300,7 +311,7 @@ class Fault:
 class Episode:
     """An earlier open period of an incident that was reopened because its scope failed again soon after closing.
 
-    ``affected`` holds the services' parts at its end, and ``budget_burned`` what it cost.
+    ``affected`` holds its services as they were at its end, and ``budget_burned`` what it cost.
     """
 
     opened_at: Timestamp

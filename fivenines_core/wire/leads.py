@@ -15,13 +15,14 @@ ABSENT = ""
 RARE = "…"
 """It stands for all values that have too few failures to be tallied by name."""
 HOLD_SECONDS = 60
-"""A busy log with few failures is tallied only once in this time."""
+"""Leads stay valid for this long after their counts, because a busy log with few failures is tallied only this often."""
 
 
 class TallyRow(NamedTuple):
-    """The requests of one part that have the same ``values``. ``request_id`` is that of a failed one, if any.
+    """The requests of one part that have the same ``values``, one for each of the ``fields`` of its :class:`FieldTally`.
 
-    ``client`` is a serial number in place of the failed requests' address.
+    ``client`` is a serial number that stands for the address from which the failed requests came. ``request_id`` is that
+    of a failed one, if any.
     """
 
     part: str
@@ -61,14 +62,19 @@ class FieldCounts:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Lead:
-    """Up to three values of a field. A second lead is judged on the requests that the first leaves."""
+    """Up to three values of a field that have most of the failures.
+
+    A second lead is judged only on the requests that do not have the values of the first.
+    """
 
     field: str
     values: tuple[str, ...]
     share_of_failures: float
+    """The share of all failures that have one of these values."""
     failed_share: float
+    """The share that fails among the requests with these values."""
     others_failed_share: float
-    """The share of their own requests that fail, and that of the field's other values."""
+    """The share that fails among the requests with the field's other values."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -89,5 +95,8 @@ class Leads:
     """Both are set if nearly all failures come from a few of the clients' addresses."""
 
     def hold_at(self, failed_at: float) -> bool:
-        """Return whether they are recent enough to describe a request that failed then. The cause may change."""
+        """Return whether these leads are recent enough for a request that failed at ``failed_at``.
+
+        Older leads may mislead, because the cause of the failures can change.
+        """
         return failed_at <= self.until + HOLD_SECONDS

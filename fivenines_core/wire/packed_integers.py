@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from fivenines_core.wire.compression import compress, zstd
 
 _WIDTHS = (1, 2, 4, 8)
-"""Deflated data, as zlib writes it, never begins with one of these bytes."""
+"""The possible widths in bytes. zlib's output never begins with such a byte, so the first byte tells the forms apart."""
 
 
 def pack_plain(column: NDArray[np.int64]) -> bytes:
@@ -24,6 +24,7 @@ def pack_plain(column: NDArray[np.int64]) -> bytes:
 
 def pack_compact(column: NDArray[np.int64]) -> bytes:
     """Return a column in the compact form."""
+    # A negative n needs as many bits as -1 - n: -128 fits one byte, as 127 does. One more bit holds the sign.
     largest = max(int(column.max(initial=0)), -1 - int(column.min(initial=0)))
     width = next(width for width in _WIDTHS if largest.bit_length() < 8 * width)
     return bytes([width]) + compress(column.astype(f"<i{width}").tobytes())

@@ -18,7 +18,7 @@ class User(msgspec.Struct, frozen=True):
 
 
 class LinkRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A look at a ``link``, or with ``confirm`` its use."""
+    """The request to open a sign-in or acknowledgement ``link``. Without ``confirm``, it only shows what the link is for."""
 
     link: str
     confirm: bool = False

@@ -17,7 +17,10 @@ COLLECTOR = "collector"
 """The host name recorded for data that the collector gathered itself."""
 
 PUSHED_ROLE = "pushed"
-"""The role of a :class:`ScrapeState` that only holds the warnings about pushed metrics, such as ``api/servers``."""
+"""The ``role`` of a :class:`ScrapeState` that stands for no scrape, and only carries warnings about pushed metrics.
+
+Its ``target`` names the service and the source, such as ``api/servers``.
+"""
 PUSHED_DOUBT_SECONDS = 600.0
 """Such a warning is shown for this long after the last sign of its cause."""
 
@@ -83,9 +86,9 @@ class Reading:
     latency: tuple[int, ...] = ()
     failures: tuple[Observation, ...] = ()
     replica: int | None = None
-    """For a caller of a service, a number for the process that has pushed these counts. The ledger does not keep it."""
+    """If a service's caller has pushed these counts, a number that tells its process apart. The ledger omits it."""
     process: str | None = None
-    """For a service's server or caller that pushes them, the name of its pod or host. The ledger does not keep it."""
+    """If a service's server or caller has pushed these counts, the name of its pod or host. The ledger omits it."""
     refusals: dict[str, int] | None = None
     """For pushed metrics, the requests that got a 4xx, as in :class:`PartReadings`. None of them is a success."""
     covered_seconds: int = 1
@@ -108,16 +111,26 @@ class PartReadings:
     latency: dict[str, tuple[int, ...]] = field(default_factory=dict)
     statuses: dict[str, dict[str, int]] = field(default_factory=dict)
     refusals: dict[str, int] = field(default_factory=dict)
-    """The requests of all parts that got a 4xx which ``good`` does not name, by status. No figure uses them."""
+    """The *refused* requests of all parts together, by status. No figure uses them.
+
+    A request is refused if it got a 4xx that the source's setting ``good`` does not list.
+    """
     refused_successes: dict[str, int] = field(default_factory=dict)
-    """Those of them that ``counts`` has as successes, by part. Servers' counters take a 4xx for one."""
+    """The refused requests that ``counts`` has as successes, by part. In servers' counters, a 4xx counts as a success."""
     has_overflowed: bool = False
     timeout_seconds: int = 0
-    """How much older a log's failed lines were than those before them, because it dates a request by its start."""
+    """For a log, how much older its failed lines usually were than the newest line before them.
+
+    Some servers date a line by the start of its request, but write it at the end. This is then the time for which they
+    wait before a request fails.
+    """
     writer: str = ""
     """For a log, the file or the shipper from which these lines have come."""
     instance: str = ""
-    """The process that has counted them: its pod or host, or its ``instance`` in a Prometheus with not too many."""
+    """The process that has counted these requests: its pod or host, or its label ``instance`` in a Prometheus.
+
+    It is empty if that Prometheus has too many instances to follow them one by one.
+    """
     covered_seconds: int = 1
 
     def readings(self) -> list[Reading]:
@@ -152,8 +165,11 @@ class PartReadings:
 class TrafficTimes:
     """The times of a service's traffic that a log or the history in Prometheus has shown.
 
-    ``read_back`` are those of the ``watched`` times that were read too late to page. ``changed_since`` is the time of the
-    oldest such count. The counts of the past go straight into the ledger's intervals, and ``past`` has their hourly sums.
+    ``watched`` holds the start and end of each such time. ``read_back`` holds those of them that were read too late to
+    page. ``changed_since`` is the time of the oldest count that was read so late.
+
+    The *past* is what a log or a Prometheus holds from times in which the collector was not following it. Its counts go
+    straight into the ledger's intervals, and the feed has only their hourly sums, in ``past``.
     """
 
     service: str
@@ -163,11 +179,15 @@ class TrafficTimes:
     changed_since: float | None = None
     past: tuple[PartReadings, ...] = ()
     missed: tuple[PartReadings, ...] = ()
-    """For a gap in which the collector was off, the samples around its failures. Only the alerts use them."""
+    """The samples around the failures that happened while the collector was off. Only the alerts use them."""
     unreadable: tuple[tuple[float, float], ...] = ()
     """The times in which a log had lines that could not be counted, so that it may have had successes."""
     in_files_until: float | None = None
-    """The end of a piece of the past that was read from files. Its silences are watched, even if the log is pushed."""
+    """If a piece of the past was read from log files, the end of that piece.
+
+    No line can have been lost on its way from a file. So a time without lines before this counts as watched, even if
+    the log's current lines are pushed.
+    """
 
 
 def seconds_covered(since: float, at: float) -> int:
@@ -212,9 +232,10 @@ class ServerState:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Instances:
-    """The number of a service's processes behind a Prometheus, and the ``instance`` of those that are not counted.
+    """A service's processes behind a Prometheus: their ``total``, and the names of those whose counts are missing.
 
-    For a log, those are the files or shippers that fell silent while they failed, and the total is unknown.
+    For a log, ``unreadable`` names the files or shippers that fell silent while their requests were failing. The total
+    is then unknown, and stays 0.
     """
 
     total: int = 0
@@ -231,7 +252,8 @@ class ScrapeState:
     that did not respond.
 
     A service's metrics page has one of ``servers`` for each address of its host, and is ``up`` if any can be read.
-    A Prometheus has ``instances``. ``statuses`` and ``warnings`` say what the service's settings make of the counters.
+    A Prometheus has ``instances``. ``statuses`` says which statuses the service's settings count as good or as failed,
+    and ``warnings`` why those settings may be wrong.
     """
 
     target: str
@@ -246,16 +268,16 @@ class ScrapeState:
     statuses: StatusCounts | None = None
     warnings: tuple[str, ...] = ()
     is_log: bool = False
-    """A log stays readable when its server dies, so only its :class:`TrafficTimes` are watched."""
+    """True for a log. It stays ``up`` when its server dies, so only its :class:`TrafficTimes` count as watched time."""
     is_reading_past: bool = False
     may_lack_failures: bool = False
     """True if so much of a log is not understood that its good lines prove no recovery."""
     is_only_late: bool = False
     """True if a log is not ``up`` merely because its lines are old or from the future, as with a wrong clock."""
     left_writers: tuple[str, ...] = ()
-    """The files of a log that had lines of late, and have been removed, as with a replaced replica."""
+    """The files of a log that recently had lines and have since been removed, as when a replica is replaced."""
     refusing_hosts: tuple[str, ...] = ()
-    """Those in ``is_read_by_host`` that have refused the connection. A failed look-up or a lost network is not that."""
+    """The hosts in ``is_read_by_host`` that have refused the connection. A failed lookup or a lost network is no refusal."""
 
     @property
     def service(self) -> str:
@@ -307,11 +329,12 @@ class FeedEntry:
 
     ``cut_off`` retracts failures of earlier entries. They are counted in ``excluded`` too.
 
-    ``by_part`` holds the scraped counts of one service. They are not repeated in ``readings``. ``tallies`` has the
-    same requests by their fields, and only while the entry is new.
+    ``by_part`` holds the scraped counts of one service. They are not repeated in ``readings``. ``tallies`` divides the
+    same requests by fields such as the route, to find leads. It is not stored, so only a recent entry has it.
 
-    ``only_for_alerts`` are pushed lines of a log whose times lie in its past, which is counted from files. They are new
-    if their server's clock is behind, so the alerts need them.
+    ``only_for_alerts`` holds counts that go into no figure. They come from a log's pushed lines that are dated in its
+    past (see :class:`TrafficTimes`), which is counted from its files instead. The alerts still need them, because a
+    line that looks old may be new, and come from a server whose clock is behind.
     """
 
     cursor: int

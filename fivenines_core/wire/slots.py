@@ -18,6 +18,7 @@ SLOT_SECONDS = 10
 SLOTS_PER_MINUTE = 60 // SLOT_SECONDS
 SLOTS_PER_INTERVAL = INTERVAL_SECONDS // SLOT_SECONDS
 ONE_REQUEST = 1_000
+"""The value that stands for one request in a slot."""
 _SHARE_TOLERANCE = 1e-9
 """A minute that is exactly at a contract's threshold must not miss it by the rounding of floats."""
 
@@ -32,10 +33,10 @@ GOOD_SLOTS = slice(0, SLOTS_PER_INTERVAL)
 FAILED_SLOTS = slice(SLOTS_PER_INTERVAL, 2 * SLOTS_PER_INTERVAL)
 BOOKED_GOOD = SLOT_COLUMNS.index("booked_good")
 BOOKED_FAILED = SLOT_COLUMNS.index("booked_failed")
-"""How much of the interval's five-minute counts has been given slots. Any counts beyond that have none.
+"""The columns that say how much of the interval's five-minute counts was also spread over slots. The rest has no slots.
 
-This can differ from the sum of the slots: a sample is booked in the interval in which it ends, but its first slots may
-lie in the interval before.
+A sample is *booked*, that is, added to the five-minute counts, in the interval in which it ends. Its first slots may lie
+in the interval before, so these columns can differ from the sum of the row's slots.
 """
 LATE_FAILED = SLOT_COLUMNS.index("late_failed")
 """The failures in the slots that come from samples of over 70 seconds, so that their times are only an estimate."""
@@ -62,7 +63,8 @@ def are_worth_keeping(counts: NDArray[np.int64], kept_share: float) -> NDArray[n
     (:mod:`fivenines_core.model.kept_slots`).
     """
     percent = 100 * (kept_share - _SHARE_TOLERANCE)
-    # If a bad minute of the interval before is booked in this one, only the slots keep it from counting twice.
+    # Failures that are booked here, but are not in this row's slots, happened in the interval before. If they are enough
+    # for a bad minute there, this row is needed too: without it, its five-minute counts would charge them again.
     from_before = counts[BOOKED_FAILED] - counts[FAILED_SLOTS].sum(axis=0)
     requests_per_minute = (counts[BOOKED_GOOD] + counts[BOOKED_FAILED]) / MINUTES_PER_INTERVAL
     follows_bad_minute = (from_before > 0) & (100 * from_before >= percent * requests_per_minute)

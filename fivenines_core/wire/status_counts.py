@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 LISTED_MAX = 8
 KEPT_MAX = 30
-"""The limits for each outcome. They matter if a label holds error messages, of which each may differ."""
+"""The most statuses of one outcome that are shown, and that are kept. A label may hold ever new error messages."""
 MEANINGS = {"499": "the caller gave up"}
 
 

@@ -69,7 +69,7 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     recused: bool = False
     excluded: bool = False
     host: str | msgspec.UnsetType = msgspec.UNSET
-    """It is left out of the other kinds' JSON, because older readers refuse a field that they do not know."""
+    """Set only in the kind ``hosts``. Other kinds leave it out of their JSON, as older readers refuse an unknown field."""
 
     @property
     def part(self) -> Part | None:

@@ -14,9 +14,15 @@ VANTAGE_OF: dict[TrafficSource, Vantage] = {"servers": Vantage.SERVER, "clients"
 
 WhenTrafficStops = Literal["page", "ticket", "ignore"]
 TRAFFIC_STOPPED = "traffic_stopped"
-"""The reason of an alert about successes that have gone missing, in any of these ways."""
+"""The reason of an alert about successes that have gone missing, whatever its ``StopKind``."""
 StopKind = Literal["stop", "refusal", "crash", "lost_writer"]
-"""Requests stay away, 4xx take their place, all servers are down, or some files or senders no longer deliver."""
+"""The way in which good requests have gone missing.
+
+* ``stop``: the requests stay away.
+* ``refusal``: responses with a 4xx take their place.
+* ``crash``: all servers are down.
+* ``lost_writer``: some files or senders no longer deliver.
+"""
 ANY_4XX = "HTTP 4xx"
 """The status of refused requests whose source does not give the exact one."""
 
@@ -47,7 +53,10 @@ class FailedShare:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailingTraffic:
-    """A service's failure, as its servers and clients count it. A share counts from its start, or since it changed."""
+    """A service's failure, as its servers and clients count it.
+
+    Each share is measured from the start of the failure, or from the latest change of that share.
+    """
 
     since: Timestamp
     sources: tuple[FailedShare, ...]
@@ -63,8 +72,9 @@ class FailingTraffic:
     """What the service's parts are, such as ``tenant``."""
     worst_parts: tuple[FailedShare, ...] = ()
     part_count: int = 0
+    """The number of the parts to which the failure is limited. ``worst_parts`` lists only a few of them."""
     lowest_part_share: float = 0.0
-    """The number of the parts to which it is limited, and the failed share of the mildest."""
+    """The failed share of the least affected of those parts."""
     only_part: str | None = None
     """The part to which the failure is limited, if there is one."""
     is_limited_to_parts: bool = False
@@ -72,32 +82,32 @@ class FailingTraffic:
     further_parts: tuple[str, ...] = ()
     """The latest few of the parts that went down after the first page."""
     further_routes: tuple[str, ...] = ()
-    """The routes that began to fail under a page whose lead had named another."""
+    """The latest few of the routes that began to fail after a page had named another route as its lead."""
     zone: str | None = None
     version: str | None = None
     """The zone and the software version of the servers that count nearly all failures, while others work."""
     newer_version: str | None = None
     """A version that appeared after ``version`` did, so that rolling back to the failing one would not help."""
     lost_writers: tuple[str, ...] = ()
-    """The servers, files or senders that have fallen silent with it, although nobody has taken over their requests."""
+    """The servers, files or senders that fell silent during the failure, and whose requests nobody has taken over."""
     lone_client: str | None = None
     """A small client that fails while the other clients and the servers do not."""
     unmuted_since: Timestamp | None = None
-    """Set at the end of an alert in which only muted parts failed before this time."""
+    """If at first only muted parts failed, the start of the first other failure. It is set when the alert ends."""
     is_over: bool = False
-    """True if this has ended while the service's checks still fail."""
+    """True if the requests no longer fail, while the service's checks still do."""
     is_standing: bool = False
     """True for the standing errors of the last day, which page nobody."""
     stopped_per_minute: float | None = None
-    """Set if requests do not fail, but have stopped arriving: so many were usual. Its shares are then zero."""
+    """If requests do not fail, but have stopped arriving, their usual number per minute. The failed shares are then 0."""
     stop_kind: StopKind | None = None
-    """How they have gone missing. Incidents of releases up to 0.5.0 lack it, and are all of the kind ``stop``."""
+    """How the requests have gone missing. Incidents of releases up to 0.5.0 lack it, and are all of the kind ``stop``."""
     missing_share: float | None = None
     """The share of the usual good requests that is missing: in a stop, or after the errors of an outage have ceased."""
     refusal: FailedShare | None = None
-    """What arrives instead of them: the commonest 4xx, such as ``HTTP 404``, with its share of all requests."""
+    """The commonest 4xx that has replaced the good requests, such as ``HTTP 404``, with its share of all requests."""
     leads: Leads | None = field(default=None, compare=False)
-    """Where the failed requests are. Other leads alone are no news, and cause no message."""
+    """What sets the failed requests apart. Comparisons ignore it, so that a change of the leads alone causes no message."""
 
     @property
     def has_stopped(self) -> bool:
