@@ -8,7 +8,11 @@ from typing import Any
 
 
 class BackgroundRefresh:
-    """Runs one refresh at a time. Its owner keeps the latest result, and serves that while a refresh takes long."""
+    """Runs one refresh at a time. Its owner keeps the latest result, and serves that while a refresh takes long.
+
+    The owner calls :meth:`start` when a refresh is due, and :meth:`rest` to set the pause before the next one.
+    ``wait_seconds`` is the limit of :meth:`wait_briefly`.
+    """
 
     def __init__(self, wait_seconds: float = 0.0) -> None:
         self._wait_seconds = wait_seconds

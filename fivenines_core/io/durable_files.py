@@ -67,7 +67,8 @@ def replacing(path: Path, *, mode: int = 0o666, durable: bool = True) -> Iterato
     except BaseException as error:
         with contextlib.suppress(OSError):
             draft.unlink()
-        if isinstance(error, OSError) and error.filename == str(draft):  # the same fault should read the same
+        # Name the real file. The draft's random name would give the same fault a different message each time.
+        if isinstance(error, OSError) and error.filename == str(draft):
             raise OSError(error.errno, error.strerror, str(path)) from error
         raise
     if durable:

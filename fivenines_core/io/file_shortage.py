@@ -20,10 +20,15 @@ class FileShortages:
         self._skipped_at: dict[str, float] = {}
 
     def record_skip(self, host: str, at: float, limit: int | None = None) -> None:
-        """Record that a probe was skipped or cut short. Without ``limit``, a report that may name it is kept."""
+        """Record that a probe was skipped or cut short, at most once a second for each host.
+
+        ``limit`` is the host's limit of open files, which only the canary itself knows. A collector in the same process
+        does not replace an open report, because the canary's own is more exact.
+        """
         if 0 <= at - self._skipped_at.get(host, -math.inf) < 1.0:
             return
-        self._skipped_at[host], key = at, (TroubleKind.OUT_OF_FILES, f"canary {host}")
+        self._skipped_at[host] = at
+        key = (TroubleKind.OUT_OF_FILES, f"canary {host}")
         if limit is not None:
             TROUBLES.report(*key, f"its limit of {limit} open files is too low for all waiting probes")
         elif not any((report.kind, report.component) == key and not report.is_over for report in TROUBLES.reports()):

@@ -1,7 +1,8 @@
 """Open HTTP sessions that follow the policy for outgoing connections (shell).
 
-Every session trusts what a check trusts. Only what is sent to outside receivers asks for :func:`proxy_of`: a proxy
-must not stand unasked between fivenines and what it measures, or between its own components.
+Every session verifies certificates by the same rules as a check. No session uses the environment's proxy by itself,
+because a proxy must not stand unasked between fivenines and what it measures, or between its own components. Code that
+sends to outside receivers gets the proxy from :func:`proxy_of`.
 """
 
 import os

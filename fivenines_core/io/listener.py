@@ -142,6 +142,7 @@ class _Connection(web.RequestHandler):
         self.request: web.Request | None = None
         self.since = listener.loop.time()
         self.idle_seconds = listener.options.request_seconds
+        """How long it may stay idle. After its first request, this becomes ``KEEPALIVE_SECONDS``."""
         self._head_bytes = 0
         self._latest_body: StreamReader | None = None
 
@@ -320,7 +321,9 @@ class _Listener:
 
     async def _with_deadline(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Run ``handler`` with a deadline that applies only until the body has arrived (RFC 9110 §15.5.9)."""
-        seconds, deadline = self.options.request_seconds, asyncio.timeout(None)
+        seconds = self.options.request_seconds
+        # This timeout has no time of its own. ``expire`` triggers it, but only if the body is still incomplete by then.
+        deadline = asyncio.timeout(None)
 
         def expire() -> None:
             if not request.content.is_eof():
@@ -332,7 +335,7 @@ class _Listener:
                 return await handler(request)
         except (TimeoutError, ConnectionError) as error:
             if request.content.is_eof() and not deadline.expired():
-                raise
+                raise  # the body has arrived, so this is the handler's own error
             raise RequestRejected(408, "body_timeout", f"the body did not arrive within {seconds:g} s") from error
         finally:
             timer.cancel()

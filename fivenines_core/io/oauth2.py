@@ -75,7 +75,7 @@ class TokenCache:
     async def get(self, post: Post, deadline: float) -> str:
         """Return a token, or raise :class:`TokenFailed`. A failed renewal is no failure while the old token lasts."""
         now = monotonic()
-        # The token must last until the caller's deadline. If it does, there is no need to wait for another's renewal.
+        # The token must last until the caller's deadline. If it does, use it even while another caller is renewing it.
         is_valid = deadline < self._expires_at
         if is_valid and (now < self._renew_at or self._lock.locked()):
             return self._token
@@ -86,7 +86,8 @@ class TokenCache:
         except TimeoutError:
             raise TokenFailed("timeout") from None
         try:
-            if self._expires_at <= old_expiry:  # or else another caller has got one meanwhile
+            was_renewed_meanwhile = self._expires_at > old_expiry
+            if not was_renewed_meanwhile:
                 # While the old token is valid, the renewal gets only half of the time, and the caller the rest.
                 await self._fetch(post, (now + deadline) / 2 if is_valid else deadline)
         except TokenFailed:

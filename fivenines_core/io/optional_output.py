@@ -77,15 +77,20 @@ class BackgroundWriter(io.RawIOBase):
                 self._changed.wait_for(lambda: self._backlog)
                 data, lost = bytes(self._backlog), self._lost_lines
                 self._backlog, self._lost_lines, self._is_sending = bytearray(), 0, True
-            # _send_all returns the refused bytes. If the notice of lost lines is refused, these lines are lost too.
-            if lost and self._send_all(self._notice(lost)):
-                lost += data.count(b"\n")
-            else:
-                lost = self._send_all(data).count(b"\n")
+            unreported = self._send_after_notice(data, lost)
             with self._changed:
-                self._lost_lines += lost
+                self._lost_lines += unreported
                 self._is_sending = False
                 self._changed.notify_all()
+
+    def _send_after_notice(self, data: bytes, lost: int) -> int:
+        """Say that ``lost`` lines are missing, and send ``data``. Return the lost lines that are still to be reported."""
+        if lost:
+            refused_notice = self._send_all(self._notice(lost))
+            if refused_notice:  # no output may come before the notice, so the data is lost too
+                return lost + data.count(b"\n")
+        refused_data = self._send_all(data)
+        return refused_data.count(b"\n")
 
     def _notice(self, lost: int) -> bytes:
         lines = "1 line of output was" if lost == 1 else f"{lost} lines of output were"

@@ -1,7 +1,8 @@
 """Make libraries that are built on ``requests`` trust what a check trusts (shell).
 
-They take no TLS context, know only certifi's CAs, and are strict from Python 3.13. So urllib3's factory is wrapped,
-with no effect outside :func:`system_trust`: users' Python checks share the process.
+Such libraries accept no TLS context from us. They know only certifi's CAs, and from Python 3.13 on they reject some
+certificates that curl accepts. So this module wraps the function with which urllib3 creates its contexts. The wrapper
+changes nothing outside :func:`system_trust`, because users' Python checks may use ``requests`` in the same process.
 """
 
 import contextlib
@@ -32,7 +33,7 @@ def system_trust() -> Iterator[None]:
 def _wrap_factory() -> None:
     module: Any = importlib.import_module("urllib3.connection")
     if (create := getattr(module, "create_urllib3_context", None)) is None:
-        return  # a later urllib3 must still deliver, with its own trust
+        return  # if a later urllib3 lacks this function, requests must still be sent, with its default CAs
 
     def create_context(*arguments: Any, **keywords: Any) -> ssl.SSLContext:
         context: ssl.SSLContext = create(*arguments, **keywords)

@@ -25,7 +25,9 @@ async def keep_running(
     while True:
         began = monotonic()
         try:
-            await asyncio.ensure_future(work())  # a failed TaskGroup can leave its own task marked as cancelled
+            # The work gets a task of its own. A TaskGroup that fails can leave the task that runs it marked as
+            # cancelled, which ``is_stopping`` would take for a request to stop.
+            await asyncio.ensure_future(work())
         except BaseException as error:
             if is_stopping(error) or not may_restart():
                 raise

@@ -4,7 +4,7 @@ A mark on a setting's type, such as ``Holds.SECRET`` (:mod:`fivenines_core.model
 that setting, unless a nearer mark of the same class replaces it.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from functools import cache, cached_property, partial, reduce
 from typing import Any, NamedTuple, cast
 
@@ -36,20 +36,25 @@ class _Choice(NamedTuple):
 
 
 class _SchemaOnDemand(MarkedSchema):
-    """Describes a model only when a file reaches it, since the whole schema takes longer than loading most files."""
+    """Describes a model only when a file reaches it, since the whole schema takes longer than loading most files.
+
+    The public methods override those of pydantic's generator. In place of each model's schema, it leaves a function
+    under ``_DESCRIBE``, which ``SchemaShape._flatten`` calls once it needs that model.
+    """
 
     def model_schema(self, schema: Any) -> Schema:
         return {_DESCRIBE: cache(partial(self._describe, schema))}
 
     def _describe(self, schema: Any) -> Schema:
-        # All threads share a shape, and a generator has state while it works.
+        # Any thread may call this, and a generator has state while it works. So each call gets a generator of its own.
         generator = _SchemaOnDemand()
         generator.definitions = self.definitions
         return MarkedSchema.model_schema(generator, schema)
 
     def get_defs_ref(self, core_mode_ref: CoreModeRef) -> DefsRef:
         core_ref, _ = core_mode_ref
-        return DefsRef(self.normalize_name(core_ref))  # the usual name depends on what a generator has seen before
+        # All generators must give a definition the same name. pydantic's depends on what a generator has seen before.
+        return DefsRef(self.normalize_name(core_ref))
 
     def default_schema(self, schema: Any) -> Schema:
         return self.generate_inner(schema["schema"])  # no shape needs the default, which is slow to encode
@@ -78,6 +83,7 @@ class SchemaShape:
         self.words: dict[str, str] = {word.lower(): word for word in words} if all(words) else {}
 
     def _flatten(self, choice: _Choice) -> Iterator[_Choice]:
+        """Yield the alternatives other than null, following references and unions, and collecting marks on the way."""
         schema = choice.schema
         marks = choice.marks | {type(mark): mark for mark in schema.get(MARKS_KEY, ())}
         if "$ref" in schema:
@@ -133,10 +139,18 @@ class SchemaShape:
         """Return the shape at the end of a path of keys."""
         return reduce(SchemaShape.child, path, self)
 
-    def keys_of(self, kinds: Iterable[object]) -> frozenset[str]:
-        """Return the allowed keys, leaving out alternatives whose ``kind`` is not in ``kinds``."""
-        tables = (choice.schema.get("properties", {}) for choice in self._choices)
-        return frozenset(key for keys in tables if keys.get("kind", {}).get("const") in (None, *kinds) for key in keys)
+    def keys_of(self, kinds: Collection[object]) -> frozenset[str]:
+        """Return the allowed keys, leaving out alternatives whose ``kind`` is not in ``kinds``.
+
+        In a union such as that of the checks, each model has a fixed value for its key ``kind``, such as ``http``.
+        """
+        allowed: set[str] = set()
+        for choice in self._choices:
+            properties = choice.schema.get("properties", {})
+            fixed_kind = properties.get("kind", {}).get("const")
+            if fixed_kind is None or fixed_kind in kinds:
+                allowed.update(properties)
+        return frozenset(allowed)
 
 
 @cache
@@ -146,7 +160,8 @@ def shape_of(model: Any) -> SchemaShape:
     adapter.rebuild()
     generator = _SchemaOnDemand()
     schema = generator.generate_inner(adapter.core_schema)
-    return SchemaShape([_Choice(schema, {})], cast("Schema", generator.definitions))  # they grow as it is used
+    # The definitions are not copied, because each model that is described later adds to them.
+    return SchemaShape([_Choice(schema, {})], cast("Schema", generator.definitions))
 
 
 def units_per_second(setting: str) -> float | None:

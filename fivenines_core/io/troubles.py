@@ -37,7 +37,8 @@ class TroubleBoard:
     ) -> None:
         """Raise a trouble, or update its detail. An event with another detail counts as a new one.
 
-        ``since`` is for a trouble whose time is stored, so that a restart does not make it news.
+        A caller that has stored the start of its trouble passes it as ``since``, so that the trouble does not look new
+        after a restart. ``may_have_moved`` is as in :class:`Trouble`.
         """
         detail = shorten(one_line(detail), MAX_DETAIL_CHARS)
         with self._lock:

@@ -79,18 +79,17 @@ def locate(location: Iterable[str | int], node: Node) -> tuple[KeyPath, Node, in
     Parts that the user did not write, such as a union's tag, are skipped. For a setting that was written in shorthand,
     the shorthand's key is followed.
     """
-    line, keys = node.line, []
+    line = node.line
+    keys: list[str | int] = []
     for part in location:
-        key: str | int | None = part
         if isinstance(node.value, dict) and isinstance(part, str):
-            if (key := written_key(part, node.value)) is None:
-                continue
-            line, node = node.key_lines[key], node.value[key]
+            key = written_key(part, node.value)
+            if key is not None:
+                line, node = node.key_lines[key], node.value[key]
+                keys.append(key)
         elif isinstance(node.value, list) and isinstance(part, int) and part < len(node.value):
             line, node = node.value[part].line, node.value[part]
-        else:
-            continue
-        keys.append(key or part)
+            keys.append(part)
     return tuple(keys), node, line
 
 
@@ -101,16 +100,16 @@ def written_key(setting: str, keys: Container[str]) -> str | None:
 
 def _format_error(error: Mapping[str, Any], tree: Node, shape: SchemaShape) -> str:
     path, node, line = locate(error["loc"], tree)
-    parent, keys = shape, list(path)
-    for key in path:
-        parent, shape = shape, shape.child(key)
-    if error["type"] == "missing":
+    parent_shape, value_shape = shape.at(path[:-1]), shape.at(path)
+    keys = list(path)
+    if error["type"] == "missing":  # the path ends at the mapping that lacks the key
         keys.append(error["loc"][-1])
     if error["type"] == "extra_forbidden":
-        message = _unknown_key_message(error["loc"], node, parent)
+        message = _unknown_key_message(error["loc"], node, parent_shape)
     else:
-        message = _with_variables_as_written(_error_message(error, shape), node)
-    return ": ".join(filter(None, (f"{node.file}:{line}", ".".join(map(str, keys or error["loc"])), message)))
+        message = _with_variables_as_written(_error_message(error, value_shape), node)
+    dotted_key = ".".join(map(str, keys or error["loc"]))
+    return ": ".join(filter(None, (f"{node.file}:{line}", dotted_key, message)))
 
 
 def _unknown_key_message(location: KeyPath, value: Node, parent: SchemaShape) -> str:
@@ -121,6 +120,7 @@ def _unknown_key_message(location: KeyPath, value: Node, parent: SchemaShape) ->
     if location[:1] == ("services",) and re.fullmatch("(?i)(en|dis)abled?|paused?|active|skip", key):
         return "no such key; to pause a service, comment it out, or mute it with 'fivenines silence add'"
     suggestion = _suggest_key(key, parent.keys_of(location))
+    # A key without a value is often the rest of a value with a comma: {objective: 99,9} has the keys objective and 9.
     if value.is_null and key[:1].isdigit():
         return "no such key; a comma within {…} begins a new key, so write decimals with a point, and lists in […]"
     if value.is_null:
@@ -135,8 +135,10 @@ def _with_variables_as_written(message: str, node: Node) -> str:
     because they may occur in the message by chance.
     """
     filled = {name: value for _, leaf in node.leaves() for name, value in (leaf.filled or {}).items() if value}
+    # The longest value goes first, because it may contain a shorter one.
     for name, value in sorted(filled.items(), key=lambda item: -len(item[1])):
         if node.filled or len(value) >= MIN_EMBEDDED_CHARS:
+            # The message has the value as it is, or as ``repr`` escapes it. Part of a longer word or number is not it.
             spellings = "|".join(map(re.escape, (repr(value)[1:-1], value)))
             message = re.sub(rf"(?<![\w.])(?:{spellings})(?!\w)", f"${{{name}}}", message)
     return f"{message} (check the variable {' and '.join(node.filled)})" if node.filled else message

@@ -14,6 +14,9 @@ from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.settings import Holds, Unset
 
 REFERENCE = re.compile(r"\$\$\{|\$\{(?P<name>[A-Za-z_]\w*)(?::-(?P<default>[^{}]*))?\}|\$\{", re.ASCII)
+"""Matches the escape ``$${``, a whole reference, or a stray ``${``. Only a whole reference has a ``name``."""
+# In ``https://me:${PASSWORD}@host/``, the first two match the text on either side of the variable. The third matches
+# what precedes the variable in ``https://host/?a=1&key=${KEY}``.
 _BEFORE_PASSWORD = re.compile(r"\w+://[^/?#@]*")
 _AFTER_PASSWORD = re.compile(r"[^/?#]*@")
 _BEFORE_PARAMETER = re.compile(r"(?:\w+://|/)[^\s?]*\?(?:\S*&)?[^\s=&]+=")
@@ -91,7 +94,7 @@ def _fill_text(
             text += match["default"]
         elif name in environ:
             value = _escape_in_url(environ[name], text, written[position:])
-            variables.filled.append(Use(name, path, node, shape, value, text))
+            variables.filled.append(Use(name, path, node, shape, value=value, before=text))
             filled[name] = value
             text += value
         elif Unset.STAYS in shape.marks:

@@ -76,7 +76,7 @@ def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileErro
     remedy = "check the syntax: indentation, brackets, and quotes around a value with : # * @ % , [ or {"
     if "escape" in str(error.problem) or "hex" in str(error.problem):
         remedy = "put a value with backslashes in single quotes"
-    elif re.search(r"""[:-] +(["'])[^"']*\1 *[^\s#,:}\]]""", written):
+    elif re.search(r"""[:-] +(["'])[^"']*\1 *[^\s#,:}\]]""", written):  # as in title: "Shop" checkout
         remedy = "text follows a closing quote, so put the whole value in quotes of the other kind"
     elif re.search(r"[:-] +>=? *\d", written):
         remedy = (
@@ -90,7 +90,11 @@ def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileErro
 
 
 class _Composer:
-    """Builds :class:`Node` trees from the parser's events."""
+    """Builds :class:`Node` trees from the parser's events.
+
+    All methods draw from one iterator. ``_node`` consumes the events of a node's children too, so ``documents`` sees
+    only those of the roots. The children of a mapping are its keys and values in turn.
+    """
 
     def __init__(self, text: str, file: str, parser: Any) -> None:
         self._events: Iterator[Any] = yaml.parse(text, parser)
@@ -117,7 +121,7 @@ class _Composer:
             # For the alias budget, each 100 characters count as one more node.
             node.value, node.size = event.value, 1 + len(event.value) // 100
             # A plain scalar may later be read as a number or a flag. Its tag decides that, or else the lack of quotes.
-            node.plain = tag in _OTHER_TAGS if tag else not event.style
+            node.plain = (tag in _OTHER_TAGS) if tag else not event.style
             node.unfolded = self._unfold(event)
             if node.plain and re.fullmatch("[“„‘].*[”“’]", event.value):
                 raise node.error("typographic quotes", 'write straight ones: "…"')
@@ -141,7 +145,9 @@ class _Composer:
         lines = self._lines[event.start_mark.line : event.end_mark.line + 1]
         lines[-1] = lines[-1][: event.end_mark.column]
         lines[0] = lines[0][event.start_mark.column :]
-        return re.sub(r"^([&!]\S*\s*|#.*\s*)+", "", "\n".join(line.strip() for line in lines))
+        written = "\n".join(line.strip() for line in lines)
+        # The event's text begins with any "&anchor" or "!tag", and with the comments between those and the value.
+        return re.sub(r"^([&!]\S*\s*|#.*\s*)+", "", written)
 
     def _resolve_alias(self, alias: Node, anchor: str, depth: int) -> Node:
         node = self._anchors.get(anchor)
