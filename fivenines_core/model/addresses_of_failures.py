@@ -4,16 +4,27 @@ from collections.abc import Iterable
 from itertools import accumulate
 
 NEARLY_ALL = 0.8
-"""A real site has other failures beside a robot's. At two, the robots' route had 84 % and 91 % of them."""
+"""The share of the failures that the few addresses must have.
+
+It is well below 1, because a site has other failures beside a robot's. At two real sites, the route that the robots
+requested had 84 % and 91 % of all failures.
+"""
 FEW_ADDRESSES = 10
+"""The most addresses that can count as few."""
 LEAST_FAILURES = 4
+"""An address counts only with this many failures. Otherwise any ten failures would come from "few" addresses."""
 MANY_TIMES = 4
-"""Several addresses are few only among this many times as many. They may otherwise be the proxies in front."""
+"""Two or more addresses count as few only if the site has this many times as many in all.
+
+Otherwise they may be the proxies in front of the site, through which all clients come.
+"""
 
 
 def few_addresses(failures_by_address: Iterable[int], failures: int, addresses: int) -> int | None:
-    """Return how many of all ``addresses`` have nearly all the ``failures``, or None if those are not few."""
-    # Ten failures cannot come from more than ten addresses, however many would fail. So each needs several.
+    """Return the number of addresses that have nearly all the failures, or None if they are not few.
+
+    ``failures`` is the number of all failed requests, and ``addresses`` that of all the clients' addresses.
+    """
     worst = sorted((each for each in failures_by_address if each >= LEAST_FAILURES), reverse=True)[:FEW_ADDRESSES]
     for count, covered in enumerate(accumulate(worst), 1):
         if covered >= NEARLY_ALL * failures:

@@ -13,6 +13,7 @@ _DAY_GROUPS = {
     "weekends": "sat-sun",
 }
 _TIME = re.compile(r"(?P<hour>\d\d?)(?:[:.h]?(?P<minute>[0-5]\d)(?::00)?)?h?(?P<half>[ap]m)?")
+"""Matches ``9``, ``09:30``, ``9.30``, ``9h30``, ``0930``, ``09:30:00``, ``17h`` and ``5pm``. ``half`` is am or pm."""
 _SMALL_HOUR = re.compile(r"(?:^|\s)([1-6](?:[:.][0-5]\d)?)$")
 _TIME_ZONE = re.compile(r"(?i)\b(utc|gmt|[cew]et|[ecmp]t|[a-z]e?[sd]t|(africa|america|asia|australia|europe)/\w+)\b")
 _CRON_WILDCARD = re.compile(r"(?<!\S)\*(/\d+)?(?!\S)")
@@ -67,7 +68,7 @@ def time_of_day_doubt(text: str) -> str | None:
 def parse_weekday(word: str) -> int:
     """Return 0 for ``Monday``, ``Mon.``, ``M`` or ``mondays``, and so on. Raises ``ValueError``."""
     start = word.lower().rstrip(".:")
-    if len(start) > len("wed"):
+    if len(start) > len("wed"):  # drop the s of "mondays" or "weds", but not that of "s" for Saturday or Sunday
         start = start.removesuffix("s")
     names = [name for name in WEEKDAYS if name.startswith(start)]
     if not start or not names:

@@ -14,6 +14,7 @@ Sending = Literal["manually", "automatically"]
 Interval = Literal["1m", "5m", "1h", "period"]
 _ROW_SECONDS: dict[Interval | None, int] = {"1m": 60, "5m": 300, "1h": 3_600, "period": 300, None: 300}
 SAMPLES_PER_INTERVAL = 4
+"""With fewer samples in a contract's interval, the counts cannot show in which interval a request failed."""
 CREDIT_DIGITS = 2
 
 
@@ -27,7 +28,11 @@ class Threshold:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Counting:
-    """A contract's definition of downtime (docs/reference/contracts.md). Without an ``interval`` it is fivenines' own."""
+    """A contract's definition of downtime (docs/reference/contracts.md).
+
+    ``interval`` is the length of the intervals in which the contract judges its period, and ``period`` makes the whole
+    period a single one. Without an ``interval``, downtime is counted by fivenines' own rules.
+    """
 
     interval: Interval | None = None
     down_at: Threshold | None = None
@@ -41,12 +46,18 @@ class Counting:
 
     @property
     def row_seconds(self) -> int:
-        """The length of a row of the proof. A period that is a single interval is listed by five minutes."""
+        """The time that one row covers in the list that proves a contract's figure.
+
+        That is the contract's interval, or five minutes if it has none or judges the whole period at once.
+        """
         return _ROW_SECONDS[self.interval]
 
     @property
     def needs_healthy_counts(self) -> bool:
-        """True if requests are summed over longer than the ledger's intervals, so that healthy ones weigh in too."""
+        """True if the figure also depends on the counts of five-minute intervals in which nothing failed.
+
+        That is so if requests are summed over an hour or the whole period, where good ones lower the failed share.
+        """
         return self.interval in ("1h", "period") and self.uptime_from != ("checks",)
 
     def is_blurred_by(self, sample_seconds: float) -> bool:
@@ -67,7 +78,10 @@ class CreditTier:
     multiple: float = 0.0
 
     def credit(self, down_share: float) -> float:
-        """Return its days, or else its percentage. A multiple is rounded half up, and is at most the whole fee."""
+        """Return the credit in days, or else in percent of the fee. ``down_share`` is the downtime's share of the period.
+
+        Only a ``multiple`` depends on that share. Its percentage is rounded half up, and is at most 100.
+        """
         if not self.multiple:
             return self.days or self.percent
         scale: int = 10**CREDIT_DIGITS

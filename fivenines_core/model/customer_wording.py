@@ -140,7 +140,8 @@ def silence(row: CustomerRow) -> str:
     longest = row.longest_silence
     if longest is None:
         return ""
-    # The period's end is on none of its days, so the date is always given.
+    # local_time omits the date for a time on the same day as ``now``. The period's end is already on the day after its
+    # last, so passing it always gives the date.
     began = local_time(longest.start, row.time_zone or "UTC", now=row.end)
     return (
         f"Longest silence: {longest.service} had no requests for {duration(longest.end - longest.start)} from {began}. "

@@ -21,7 +21,10 @@ def healthy_seconds(faults: Sequence[Fault]) -> float:
 
 
 def page_time(fault: Fault, faults: Sequence[Fault], timeline: Sequence[TimelineEntry]) -> float | None:
-    """Return the time of the first page after one of the ``faults`` was found, and before its service's next was."""
+    """Return when ``fault``, which is one of the incident's ``faults``, first paged, or None if it did not.
+
+    A page belongs to it from the time it was found until shortly after its end, or until its service's next fault.
+    """
     later = [each.found_at for each in faults if each.service == fault.service and each.found_at > fault.found_at]
     until = min([(fault.until or inf) + LATEST_PAGE_SECONDS, *later])
     return next((each.at for each in timeline if each.event == "paged" and fault.found_at <= each.at < until), None)

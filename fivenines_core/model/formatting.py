@@ -17,7 +17,7 @@ def uptime_percent(ratio: float) -> str:
     """
     if ratio in (0, 1):
         return f"{int(ratio) * 100} %"
-    # The float's own error goes first, or 1 - 0.07 would be shown as 92.99 %.
+    # Rounding to 15 decimals first removes the float's own error, or 1 - 0.07 would be shown as 92.99 %.
     exact = min(Decimal(f"{ratio:.15f}") * 100, Decimal("99.9999"))
     step = Decimal("0.0001") if exact >= 99 else Decimal("0.01")
     return f"{exact.quantize(step, ROUND_FLOOR)} %"
@@ -32,7 +32,9 @@ def percent(ratio: float) -> str:
     """Format a statistic, such as a confidence bound: ``34.8 %``, ``99.995 %``. It never rounds up to 100 %."""
     if ratio < 0.99:
         return f"{ratio * 100:.3g} %"
-    return f"{float((Decimal(repr(float(ratio))) * 100).quantize(Decimal('0.0001'), ROUND_FLOOR)):.7g} %"
+    exact = Decimal(repr(float(ratio))) * 100
+    rounded_down = exact.quantize(Decimal("0.0001"), ROUND_FLOOR)
+    return f"{float(rounded_down):.7g} %"
 
 
 def failed_percent(ratio: float) -> str:

@@ -17,6 +17,7 @@ MAX_SUMMARY_CHARS = 256
 """A collector refuses a whole batch if the summary of one request is longer."""
 _PATH_SAFE = "/%:@!$&'()*+,;=-._~"
 _SECOND_URL = re.compile(r"(?:\s|^[^?=]*[,;])[a-z][a-z0-9+]*://")
+"""Matches a scheme after a blank, comma or semicolon. Within a query, as in ``?to=a,https://b``, only a blank counts."""
 _LOGIN_AS_HOST = re.compile(r"(?i)\w+://(?!localhost:)[\w-]+:\d*[/?#][^/@=]+@(?:[a-z][\w-]*\.[a-z]|\d+(?:\.\d+){3})")
 """In ``https://me:12/ss@shop.example/``, the slash in the password makes a host and port of ``me:12``."""
 
@@ -71,5 +72,6 @@ HttpUrl = Annotated[Line, AfterValidator(validate_url)]
 @lru_cache(maxsize=4096)
 def summarize_request(method: str, url: str) -> str:
     """Return the method and URL, without the query string and tokens, which may be secret."""
-    start = urlsplit(url)._replace(query="", fragment="").geturl()[: MAX_SUMMARY_CHARS + 200]  # ample for any token
+    # The URL is cut well beyond the limit, so that a token that crosses the limit is still recognized and masked.
+    start = urlsplit(url)._replace(query="", fragment="").geturl()[: MAX_SUMMARY_CHARS + 200]
     return shorten(f"{method} {without_secrets(start)}", MAX_SUMMARY_CHARS)

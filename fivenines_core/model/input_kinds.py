@@ -37,18 +37,21 @@ class ListOf(Mark):
         return entries
 
     def _read(self, choices: dict[str, str], value: Any) -> Any:
+        """Return the entries. ``choices`` maps any fixed choices from lower case to the spelling that they are given."""
         entries = self.entries(value)
         if choices and isinstance(entries, list):
             return [choices.get(str(entry).lower(), entry) for entry in entries]
         return entries
 
     def __get_pydantic_core_schema__(self, source: Any, handler: Any) -> Any:
+        """Make pydantic split the value before it validates it. ``source`` is the setting's type, ``tuple[X, ...]``."""
         entry_type = get_args(source)[0]
         choices = get_args(entry_type) if get_origin(entry_type) is Literal else ()
         read = partial(self._read, {choice.lower(): choice for choice in choices})
         return BeforeValidator(read).__get_pydantic_core_schema__(source, handler)
 
     def __get_pydantic_json_schema__(self, core_schema: Any, handler: Any) -> Any:
+        """Allow a text in place of the list. The text gets the marks of the list, and those of its entries."""
         as_list = super().__get_pydantic_json_schema__(core_schema, handler)
         as_text: dict[str, Any] = {"type": "string"}
         if MARKS_KEY in as_list:
@@ -87,6 +90,7 @@ class FilePlace(Mark):
 
 
 LIST_MARKS: frozenset[Mark] = frozenset({*ListOf, FilePlace.REPORTS})
+"""The marks of the settings in which one text may list several entries. Reports can go to several places."""
 
 Words = Annotated[tuple[Public, ...], ListOf.WORDS]
 Names = Annotated[tuple[Public, ...], ListOf.NAMES]

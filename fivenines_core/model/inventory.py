@@ -74,7 +74,10 @@ class MonitoredService:
     failure_rules: Mapping[TrafficSource, str] = field(default_factory=dict)
     """For each source, the words that tell a customer which requests count as failed, and which are left out."""
     probed_parts: Mapping[str, str] = field(default_factory=dict)
-    """By check, the part in which the servers count its probes. If they have no such part, those are in ``other``."""
+    """For each check whose probes the servers count among the real requests, the part in which they count them.
+
+    The probes are subtracted from that part, or from ``other`` if the servers have no such part.
+    """
     polled_sources: frozenset[TrafficSource] = frozenset()
     """The sources that the collector reads by itself, from counters or files. The others are pushed."""
     logged_sources: frozenset[TrafficSource] = frozenset()

@@ -10,7 +10,7 @@ from fivenines_core.model.formatting import duration
 CLOCK_SKEW_SECONDS = 5.0
 """A ping this long before a cron time belongs to that run, because the job's clock may be ahead."""
 EARLY_SECONDS = 300.0
-"""A run may be this early for a cron time, if it cannot be the previous time's."""
+"""A run may be this early for a cron time, provided that it is nearer to that time than to the previous one."""
 _NICKNAMES = {
     "@hourly": "0 * * * *",
     "@daily": "0 0 * * *",

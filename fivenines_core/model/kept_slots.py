@@ -9,7 +9,11 @@ ANY_FAILURE = 0.0
 
 
 def kept_share(slas: Iterable[Sla]) -> float:
-    """Return the failed share of a minute from which slots are kept. Longer intervals need only five-minute counts."""
+    """Return the share of a minute's requests that must have failed for its slots to be kept.
+
+    That is the lowest share that matters to fivenines' own rule, or to a contract that counts requests by the minute.
+    A contract with longer intervals needs only the five-minute counts.
+    """
     shares = [BAD_MINUTE_SHARE]
     for sla in slas:
         counting = sla.counting

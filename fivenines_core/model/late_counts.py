@@ -23,7 +23,11 @@ MAX_UNREAD_SECONDS = 3600.0
 
 
 class Portion(NamedTuple):
-    """The start of an ``interval``, and the fractions of a count that lie before its start and before its end."""
+    """The piece of a count that belongs to the interval that starts at ``interval``.
+
+    ``before_start`` and ``before_end`` are the fractions of the count that lie before the interval's start and end. A
+    count that covers three whole intervals has 1/3 and 2/3 for the second.
+    """
 
     interval: int
     before_start: float
@@ -35,10 +39,11 @@ class Portion(NamedTuple):
 
 
 def portions(since: float, until: float) -> list[Portion]:
-    """Return the intervals to which the count of this time belongs."""
-    last = interval_of(ceil(until) - 1)
-    if last - since <= GAP_SECONDS:
-        return [Portion(last, 0.0, 1.0)]
+    """Return a portion for each interval that gets some of a count made from ``since`` to ``until``."""
+    last_interval = interval_of(ceil(until) - 1)
+    # A count that reaches back into the interval before no further than an ordinary sample does is not divided.
+    if last_interval - since <= GAP_SECONDS:
+        return [Portion(last_interval, before_start=0.0, before_end=1.0)]
     seconds = until - since
     return [
         Portion(start, max(0.0, (start - since) / seconds), min(1.0, (start + INTERVAL_SECONDS - since) / seconds))

@@ -23,7 +23,10 @@ SECRET_NAME = re.compile(r"(?i)key|token|secret|pass|pwd|auth|sig|cookie|session
 
 _LONG_WORD = re.compile(r"(?<![!#-~])[!#-~]{500,}")
 """500 or more ASCII characters without a space or ``"``. They are cut out, being unreadable and slow to search."""
-# The three alternatives are a login after ://, user:password@ without a scheme, and a password that contains spaces.
+# The three alternatives match the login, up to its @, in these texts:
+#   https://me:pw@host       a login after ://, but not the @ in a path such as https://host.example/@ann
+#   me:pw@host               a login without a scheme, but not mailto:ann@host
+#   https://me:my pw@host    a password with spaces, but not what follows a port, as in "http://host:80 or ann@host"
 _LOGIN = re.compile(
     r"""
       (?<=://)(?!(?:[\w-]+(?:\.[\w-]+)+|localhost)(?::\d+)?/)\S{1,500}@  # an @ after a host name is part of the path
@@ -33,6 +36,10 @@ _LOGIN = re.compile(
     re.VERBOSE,
 )
 _QUERY = re.compile(r"""(://(?:(?!://)[^\s'"?])*\?)[^\s'"]+|([?#])[\w-]+=[^\s'"]+""")
+"""Matches a URL with a query, or else a ``?name=value`` or ``#name=value`` by itself.
+
+The group of the alternative that matches holds the text to keep, which ends with the ``?`` or ``#``.
+"""
 _URL_PATH = re.compile(r"://[^\s/'\"]*(/[^\s\"]*)")
 # Matches "password": "value", token=value and Bearer value. The one group that matches holds the value.
 _ASSIGNED = re.compile(
@@ -50,7 +57,7 @@ class Secret(NamedTuple):
 
 
 _registered: dict[Secret, tuple[tuple[str, re.Pattern[str]], ...]] = {}
-"""The spellings of each secret, in lower case and as a pattern whose group is the part to mask."""
+"""For each secret, a pair for each of its spellings: the text in lower case, and its :func:`_pattern`."""
 
 
 def register_secrets(secrets: Iterable[Secret]) -> None:
@@ -100,6 +107,7 @@ def _path_spans(text: str) -> Iterator[Span]:
 
 
 def _foreign_spans(text: str) -> Iterator[Span]:
+    """Yield the tokens anywhere in a monitored service's text, and the values that follow a name such as ``password``."""
     yield from token_spans(text)
     yield from (match.span(match.lastindex or 0) for match in _ASSIGNED.finditer(text))
 
@@ -120,6 +128,10 @@ def _registered_spans(text: str) -> Iterator[Span]:
 
 
 def _pattern(value: str, after: str = "") -> re.Pattern[str]:
+    """Return a pattern whose group 1 is the value to mask.
+
+    A short value must be a whole word. With ``after``, the value must follow that text, and end a word.
+    """
     is_short = len(value) < MIN_EMBEDDED_CHARS
     start = re.escape(after) or (r"(?<!\w)" if is_short else "")
     end = r"(?!\w)" if is_short or after else ""
@@ -138,7 +150,7 @@ def _mask(text: str, spans: Iterable[Span]) -> str:
     """Mask all spans at once, so that masking one secret cannot hide another that overlaps it."""
     masked, position = "", 0
     for start, end in sorted(spans):
-        if start > position or not masked:
+        if start > position or not masked:  # a span that touches or overlaps the previous one shares its mask
             masked += text[position:start] + MASK
         position = max(position, end)
     return masked + text[position:]

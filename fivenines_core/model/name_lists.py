@@ -31,7 +31,7 @@ def split_names(text: str) -> list[str]:
     """Split at commas, semicolons and line breaks. A name may have blanks, like the group ``Domain Admins``."""
     names: list[str] = []
     for line in text.splitlines():
-        # The pieces of CN=ops,DC=example would match the members of every group in that directory.
+        # An LDAP name such as CN=ops,DC=example stays whole. Its piece DC=example would match every group there.
         is_one_name = _DIRECTORY_NAME.search(line)
         names += [line] if is_one_name else _SEPARATOR.split(line)
     return [name.strip() for name in names if name.strip()]
@@ -41,7 +41,7 @@ def split_words(text: str) -> list[str]:
     """Split at commas, semicolons, line breaks, blanks and the word ``and``."""
     words = []
     for line in text.splitlines():
-        # A URL's query may have any of these signs.
+        # A line with a URL's query stays whole, because a query may contain any of the separators.
         has_query = re.search(r"\?\S*=", line)
         words += [line.strip()] if has_query else _SEPARATOR.sub(" ", _AND.sub(" ", line)).split()
     return words

@@ -15,6 +15,7 @@ RECOVERY_SECONDS = 10.0
 DOWNTIME_WINDOW_SECONDS = 600.0
 """Outages within this time add up towards ``page_after``."""
 SHORT_OUTAGE_SECONDS = 120.0
+"""An outage is *short* if it lasts less than this."""
 
 PageAfterReason = Literal["configured", "objective", "recent_short_outage"]
 

@@ -25,7 +25,8 @@ def part_name(value: str) -> str:
     if value.startswith("/") and path_tokens(value):
         value = without_secrets(value, anywhere=True)
     name = value.removeprefix("/")
-    # Without a slash, this part would be taken for the whole service, and have no alert or uptime of its own.
+    # UNSPLIT is the name for all requests of a service that has no parts. A real part of that name, such as the route
+    # /requests, gets a slash. Otherwise it would be taken for the whole service, and have no alert or uptime of its own.
     if name == UNSPLIT:
         return f"/{name}"
     return name or value

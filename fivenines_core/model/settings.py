@@ -28,6 +28,7 @@ class Mark(Enum):
     """The base of all marks."""
 
     def __get_pydantic_json_schema__(self, core_schema: Any, handler: Any) -> Any:
+        """Add this mark to the schema of the type that it annotates, if pydantic is generating a :class:`MarkedSchema`."""
         schema = handler(core_schema)
         if not isinstance(handler.generate_json_schema, MarkedSchema):
             return schema
@@ -209,6 +210,7 @@ def keys_with(model: type[BaseModel], mark: Mark) -> Iterator[str]:
 
 
 def _parts(annotation: object) -> Iterator[object]:
+    """Yield a type and all that is nested in it. For ``Public | None``, that includes ``str`` and ``Holds.PUBLIC``."""
     yield annotation
     for argument in get_args(annotation):
         yield from _parts(argument)

@@ -74,7 +74,10 @@ def service_of_key(key: "TotalKey") -> str | None:
 
 
 def counted_name(series: Series) -> str:
-    """Return a name that shows a series' service even without the operation: ``shop`` becomes ``shop/``."""
+    """Return the series' ``table``, with a slash added if it is a whole service: ``shop`` becomes ``shop/``.
+
+    :func:`service_of` can then tell the name from that of a database table, even without the series' operation.
+    """
     return f"{series.table}/" if service_of(series.table, series.operation) == series.table else series.table
 
 

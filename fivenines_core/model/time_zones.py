@@ -15,6 +15,7 @@ _WITHOUT_SUMMER_TIME = {
     "MST": ("America/Denver", "America/Phoenix"),
     "GMT": ("Europe/London", "UTC"),
 }
+"""For each of these names, a zone that has summer time and is probably meant, and one that has none."""
 
 
 def canonical_time_zone(name: str) -> str:
@@ -22,6 +23,8 @@ def canonical_time_zone(name: str) -> str:
     known, typed = _zones(), name.strip().replace(" ", "_").casefold()
     if typed in known:
         return known[typed]
+    # Suggest a zone by its whole name or by its city alone. If zones share a city, the reverse order lets the first
+    # in the alphabet win.
     places = [zone for zone in sorted(known, reverse=True) if "/" in zone and not zone.startswith("etc/")]
     spellings = {zone.rpartition("/")[2]: zone for zone in places} | {zone: zone for zone in places}
     close = get_close_matches(typed, spellings, n=1, cutoff=0.8)

@@ -28,6 +28,7 @@ _FORMATS = re.compile(
 # _RUN and _BASE64 find the candidates for the test of randomness. A run may have +, / and = in percent-encoded form.
 _RUN = re.compile(r"(?:[\w+-]|%(?:2[BFbf]|3[Dd])){10,}={0,2}", re.ASCII)
 _BASE64 = re.compile(r"(?<![\w+/.:-])[A-Za-z0-9+][A-Za-z0-9+/]{31,}={0,2}", re.ASCII)
+# The run my-getUser42 has the chunks my and getUser42, and the second chunk has the pieces get, User and 42.
 _CHUNK = re.compile(r"[A-Za-z0-9]+")
 _PIECE = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+")
 # A pronounceable word has three or more letters, a vowel, and no unlikely sequence such as five consonants in a row.
@@ -52,17 +53,23 @@ def _are_random(chunks: list[str]) -> bool:
     text = "".join(chunks)
     if len(text) < MIN_MIXED_CHARS:
         return False
-    # A chunk is split where the kind of character changes: getUser42 has the pieces get, User and 42, and so two
-    # switches. ``noise`` is the fraction of the text in pieces that are not words. Short chunks of one piece add none.
-    mixed = [pieces for chunk in chunks if len(pieces := _PIECE.findall(chunk)) > 1 or len(chunk) >= 20]
-    switches = sum(len(pieces) - 1 for pieces in mixed)
-    noise = sum(len(piece) for pieces in mixed for piece in pieces if not _WORD.fullmatch(piece.lower())) / len(text)
+    # A switch is the step from one piece of a chunk to the next, so getUser42 has two. ``noise`` is the fraction of the
+    # text in pieces that are not words.
+    switches = noisy_chars = 0
+    for chunk in chunks:
+        pieces = _PIECE.findall(chunk)
+        if len(pieces) > 1 or len(chunk) >= 20:  # a short chunk of one piece, such as 2026 or html, is no evidence
+            switches += len(pieces) - 1
+            noisy_chars += sum(len(piece) for piece in pieces if not _WORD.fullmatch(piece.lower()))
+    noise = noisy_chars / len(text)
     # A short text, or one with separators as in a slug, needs stronger evidence than one long chunk.
     if len(text) < MIN_RANDOM_CHARS:
         has_all_kinds = all(any(map(is_kind, text)) for is_kind in (str.isupper, str.islower, str.isdigit))
         return has_all_kinds and switches >= 4 and noise >= 0.7
     if len(chunks) > 1:
         return switches * 4 >= len(text) and noise >= 0.45
+    # What remains is one long chunk. Names seldom have digits after letters in three places.
     if switches >= 3:
         return noise >= 0.4 or len(re.findall(r"[A-Za-z]\d", text)) >= 3
-    return len(text) >= 20 and noise >= 0.6 and sum(map(text.lower().count, "jqxz")) >= 2  # rare in words
+    # It hardly switches, like a key of lower-case letters only. It must then also have letters that are rare in words.
+    return len(text) >= 20 and noise >= 0.6 and sum(map(text.lower().count, "jqxz")) >= 2
