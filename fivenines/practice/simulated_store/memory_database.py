@@ -49,6 +49,8 @@ class MemoryDatabase:
 
     ``blank`` is the content of an empty database, which supplies the file header. ``grow`` is called before each write,
     and ``step`` before any other change to a file. Both may raise OSError to simulate a disk fault.
+
+    ``progress`` says how many of the WAL's entries, which SQLite calls frames, are valid, and how many are durable.
     """
 
     def __init__(
@@ -181,7 +183,7 @@ class _PageFile(PageLayer, apsw.VFSFile):
         self._file.sync()
 
     def xFileControl(self, op: int, ptr: int) -> bool:  # noqa: N802 (SQLite's name)
-        self.about_to_copy(op)
+        self.about_to_copy(op)  # writes the mark file if ``op`` announces a checkpoint
         # Ignore size hints, which would grow the real lock file.
         return op in (apsw.SQLITE_FCNTL_SIZE_HINT, apsw.SQLITE_FCNTL_CHUNK_SIZE) or super().xFileControl(op, ptr)
 

@@ -16,7 +16,10 @@ GARBAGE_CHANCE = 0.3
 
 @dataclass(slots=True)
 class _UnsyncedWrite:
-    """A write at ``offset``, or a truncation if ``data`` is empty, with the old bytes (``before``) and ``size``."""
+    """A write of ``data`` at ``offset``. If ``data`` is empty, it is a truncation of the file at ``offset``.
+
+    To undo it, ``before`` holds the bytes that it replaced or cut off, and ``size`` the file's previous size.
+    """
 
     offset: int
     data: bytes

@@ -148,7 +148,8 @@ class World:
     def _new_clock(self, rng: random.Random) -> DriftingClock:
         """Create a node's monotonic clock, with a random origin and a slightly wrong rate."""
         offset = rng.uniform(1.0, 1e6)
-        return DriftingClock(self._loop.time, offset, self._loop.time(), 1.0 + RATE_BOUND * rng.uniform(-1.0, 1.0))
+        rate = 1.0 + RATE_BOUND * rng.uniform(-1.0, 1.0)
+        return DriftingClock(self._loop.time, offset, self._loop.time(), rate)
 
     def note(self, kind: str, text: str) -> None:
         """Append an event to the trace."""
@@ -311,6 +312,7 @@ class World:
         disk.power_off()
         if (stopping := self._graceful_stops.get(name)) is not None:
             stopping.cancel()
+        # Closing a disk restores its power. One that is in use stays off until its node has been closed.
         if not in_use:
             disk.close()
 
