@@ -75,10 +75,16 @@ def find_targets(
             elif kind and kind.value in _SCRAPE_RESOURCES and _asks_for_probes(node):
                 name = section.section("metadata").text("name")
                 yield from _scrape_resource_targets(name, section.section("spec"))
-            elif any(has_key(child, "url") for child in children(node.get("serviceMonitor") or node, "targets")):
+            elif _is_helm_values(node):
                 yield from _helm_targets(section.section("serviceMonitor"))
         except Exception as error:  # noqa: BLE001 -- one odd job must not stop the others
             yield RequestedProbe(name, node, problem=omission_reason(error))
+
+
+def _is_helm_values(node: Node) -> bool:
+    """Return whether ``node`` lists targets as the values of the chart prometheus-blackbox-exporter do."""
+    monitor = node.get("serviceMonitor")
+    return monitor is not None and any(has_key(target, "url") for target in children(monitor, "targets"))
 
 
 def _or_problem(template: RequestedProbe, targets: Iterator[RequestedProbe]) -> Iterator[RequestedProbe]:

@@ -14,6 +14,7 @@ import msgspec
 from cfa.config import DurabilityConfig
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
+from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import ServerAssessment, Severity
@@ -32,7 +33,7 @@ CLEAR_FRACTION = 0.5
 """The incident closes once no node exceeds this fraction of either threshold, so a flapping stall is one incident."""
 CLEAR_SECONDS = 15.0
 FORGET_SECONDS = 300.0
-"""The time after which a node that has stopped reporting is ignored."""
+"""The time after which a node that has stopped reporting no longer keeps the incident open."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -85,16 +86,18 @@ class StalledArchiveDetector:
 
     def evaluate(self, at: float, old: Incident | None) -> Detection | None:
         """Return a detection if the stall has begun, widened, worsened or ended; ``old`` is the open incident."""
-        self.reports = {name: report for name, report in self.reports.items() if at - report.at < FORGET_SECONDS}
-        unhealthy = [report for report in self.reports.values() if report.since is not None]
-        if self.dismissed:
-            unhealthy = self._drop_dismissed(unhealthy)
-        if old is not None:
-            self.healthy_since = (self.healthy_since or at) if self._all_healthy() else None
-            if self.healthy_since is None:
-                return self._detect_escalation(old, unhealthy, at) if unhealthy else None
-            is_over = at - self.healthy_since >= CLEAR_SECONDS
-            return Detection(AlarmSignal.CLEAR, "recovered", at, key=KEY) if is_over else None
+        recent = [report for report in self.reports.values() if at - report.at < FORGET_SECONDS]
+        unhealthy = self._drop_dismissed([report for report in recent if report.since is not None])
+        if old is None:
+            # Silent nodes are forgotten only between incidents. An open one needs their zones and their last state.
+            self.reports = {report.node: report for report in recent}
+            return self._detect_stall(unhealthy, at)
+        if all(self._has_caught_up(report) for report in recent):
+            return self._detect_end(at)
+        self.healthy_since = None
+        return self._detect_escalation(old, unhealthy, at) if unhealthy else None
+
+    def _detect_stall(self, unhealthy: list[ArchiveReport], at: float) -> Detection | None:
         began_at = min((report.since for report in unhealthy if report.since is not None), default=at)
         if not unhealthy or at - began_at < SETTLE_SECONDS:
             return None
@@ -102,27 +105,34 @@ class StalledArchiveDetector:
         severity, reason = self._severity(unhealthy)
         return Detection(AlarmSignal(severity), reason, at, self._details(unhealthy, self._scope(unhealthy)), KEY)
 
-    def _all_healthy(self) -> bool:
-        limits = self._config
-        return all(
-            report.age <= CLEAR_FRACTION * limits.unarchived_seconds
-            and report.spent <= CLEAR_FRACTION * limits.wal_budget_ratio
-            for report in self.reports.values()
-        )
+    def _detect_end(self, at: float) -> Detection | None:
+        """Close the incident once the reporting nodes have been healthy for long enough.
+
+        It is a recovery only if no node has fallen silent while it was behind.
+        """
+        if self.healthy_since is None:
+            self.healthy_since = at
+        if at - self.healthy_since < CLEAR_SECONDS:
+            return None
+        is_confirmed = all(self._has_caught_up(report) for report in self.reports.values())
+        return Detection(AlarmSignal.CLEAR, "recovered" if is_confirmed else NO_RECENT_RESULTS, at, key=KEY)
+
+    def _has_caught_up(self, report: ArchiveReport) -> bool:
+        is_age_low = report.age <= CLEAR_FRACTION * self._config.unarchived_seconds
+        is_log_small = report.spent <= CLEAR_FRACTION * self._config.wal_budget_ratio
+        return is_age_low and is_log_small
 
     def _drop_dismissed(self, unhealthy: list[ArchiveReport]) -> list[ArchiveReport]:
-        """Forget the dismissals of nodes that have recovered, and return the reports that no dismissal covers.
-
-        A dismissed page covers both severities. A dismissed ticket covers a node only while it deserves a ticket.
-        """
+        """Forget the dismissals of nodes that have recovered, and return the reports that no dismissal covers."""
         self.dismissed = {
             report.node: self.dismissed[report.node] for report in unhealthy if report.node in self.dismissed
         }
-        return [
-            report
-            for report in unhealthy
-            if self.dismissed.get(report.node) not in ("page", self._severity([report])[0])
-        ]
+        return [report for report in unhealthy if not self._is_dismissed(report)]
+
+    def _is_dismissed(self, report: ArchiveReport) -> bool:
+        """Return whether a dismissal covers the report. That of a page covers a ticket too, but not the reverse."""
+        severity, _ = self._severity([report])
+        return self.dismissed.get(report.node) in ("page", severity)
 
     def mark_resolved(self, _incident: Incident) -> None:
         """Dismiss the currently unhealthy nodes after a manual close, until one crosses a threshold again."""
@@ -183,7 +193,7 @@ class StalledArchiveDetector:
         )
 
     def state(self) -> dict[str, Any]:
-        """Return the state to store in a snapshot."""
+        """Return the state to store in a snapshot, under the keys that released snapshots use."""
         return {
             "said": list(self.reports.values()),
             "well_since": self.healthy_since,

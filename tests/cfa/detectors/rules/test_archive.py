@@ -99,13 +99,28 @@ def test_a_budget_that_is_half_spent_pages_at_once():
     ]
 
 
-def test_a_node_that_stops_reporting_does_not_keep_an_incident_open():
+def test_a_stalled_node_that_falls_silent_ends_its_incident_without_an_all_clear():
     story = Story()
     story.report(az1_1=70)
     story.report(az1_1=80)
     assert story.incident is not None
-    story.report(330, az2_1=1)
+    for _ in range(33):
+        story.report(az2_1=1)
     assert story.incident is None
+    assert story.incidents.closed[0].closed_reason == "no_recent_results"
+
+    for age in (70, 80, 1, 1):
+        story.report(az2_1=age)
+    assert sorted(incident.closed_reason for incident in story.incidents.closed) == ["no_recent_results", "recovered"]
+
+
+def test_a_silent_node_still_counts_for_its_zone():
+    story = Story()
+    story.report(20, az1_1=70, az1_2=1)
+    for _ in range(31):
+        story.report(az1_2=40)
+    story.report(az1_2=70)
+    assert story.incident.scope == {"zone": "az1"}
 
 
 def test_the_ticket_survives_a_restart_of_the_evaluator():
