@@ -1,8 +1,20 @@
 """Describe an incident found in request counts: failing tables, or slow responses (pure).
 
-Incidents list a service's parts among their tables, under a name such as ``api/acme``.
-``STORE`` is the service name for the database tables that belong to no configured service.
+Failures are described here if they are those of database tables: of a ``dynamodb:`` service, or of ``STORE``, the name
+for the tables that belong to no service. Any other service's failing traffic goes into its own alert
+(``has_traffic_alert``), and gets here only in an incident of release 0.2.0 or earlier.
+Slow responses are described here for every service.
+
+The title names the incident's scope, in which ``table`` may also hold a part:
+
+    a table of STORE                    table=orders    writes fail in table orders
+    a group of tables                   group=billing   writes fail in the tables of billing
+    a table of a ``dynamodb:`` service  table=db/users  requests fail on users
+    a part of any other service         table=api/acme  slow responses for tenant acme
+    a whole service                     service=api     slow responses
 """
+
+from typing import NamedTuple
 
 from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
@@ -27,6 +39,12 @@ SOURCES = {
 }
 
 
+class _SlowCheckOrPart(NamedTuple):
+    name: str
+    since: float
+    latency: str
+
+
 def describe_counters(situation: Situation) -> Description:
     """Describe failing requests, and say who counted them."""
     incident = situation.incident
@@ -48,7 +66,7 @@ def describe_counters(situation: Situation) -> Description:
             *_worst_facts(situation),
             *(dependent_facts(situation) if is_store else ()),
         ),
-        spends_budget=is_store or is_probed,
+        spends_budget=is_store or is_probed,  # whether the message may give the cost as a share of the error budget
         steps=(step,),
     )
 
@@ -61,24 +79,21 @@ def describe_slowness(situation: Situation) -> Description:
     where = _where(situation)
     too_long = "too long" if incident.slow_ms is None else f"over {incident.slow_ms:,g} ms"
     lead = f"{_counts(situation)} have taken {too_long} {situation.since}."
-    # Each example is about one check or part that is slow now. ``at`` is its start, and ``detail`` has the latency.
-    began = min((example.at for example in incident.examples), default=0.0)
+    slow = _slow_checks_and_parts(situation)
+    began = min((each.since for each in slow), default=0.0)
     if began >= incident.first_failure_at + PAUSE_SECONDS:
         first = situation.time(incident.first_failure_at)
         lead = (
             f"Slow since {situation.time(began)}, and earlier at {first}. {_counts(situation)} have taken {too_long}."
         )
-    slow = [(_slow_part(situation, example.endpoint), example.detail) for example in incident.examples]
-    latencies = "; ".join(f"{part} {detail}".lstrip() for part, detail in slow[:MAX_NAMES])
-    only_slow_part = ""
-    if len(slow) == 1 and "service" in incident.scope:
-        only_slow_part, _ = slow[0]
-    on_check = f" on {only_slow_part}" if only_slow_part else ""
+    latencies = "; ".join(f"{each.name} {each.latency}".lstrip() for each in slow[:MAX_NAMES])
+    is_only_one_slow = len(slow) == 1 and "service" in incident.scope
+    on_check_or_part = f" on {slow[0].name}" if is_only_one_slow and slow[0].name else ""
     zone = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
     version = f" with version {incident.scope['version']}" if "version" in incident.scope else ""
     return Description(
         subject=f"{name}{where}",
-        title=f"{name}: slow responses{where or on_check}{zone}{version}",
+        title=f"{name}: slow responses{where or on_check_or_part}{zone}{version}",
         lead=lead,
         services=services,
         facts=(Fact("Slow responses", latencies),) if slow else _worst_facts(situation),
@@ -87,7 +102,15 @@ def describe_slowness(situation: Situation) -> Description:
     )
 
 
-def _slow_part(situation: Situation, name: str) -> str:
+def _slow_checks_and_parts(situation: Situation) -> list[_SlowCheckOrPart]:
+    """Return what is slow now. The incident stores each check or part as one of its examples."""
+    return [
+        _SlowCheckOrPart(name=_short_name(situation, example.endpoint), since=example.at, latency=example.detail)
+        for example in situation.incident.examples
+    ]
+
+
+def _short_name(situation: Situation, name: str) -> str:
     """Return the request of a check, or the name of a part. Among several services, the full name says more."""
     first, *others = services_in(situation.incident)
     if others:
@@ -99,9 +122,9 @@ def _slow_part(situation: Situation, name: str) -> str:
     return _labelled_part(situation, name) or without_owner(name)
 
 
-def _labelled_part(situation: Situation, table: str) -> str:
+def _labelled_part(situation: Situation, name: str) -> str:
     """Return ``tenant acme`` for ``api/acme``, or "" if no label divides the service."""
-    part = parse_name(table)
+    part = parse_name(name)
     service = situation.inventory.services.get(part.service)
     labels = set(service.part_labels.values()) - {""} if service else set()
     if not labels or part.name in (SUM_OF_PARTS, UNSPLIT):
@@ -119,7 +142,8 @@ def _where(situation: Situation) -> str:
     scope = situation.incident.scope
     tables = situation.incident.blast_radius.tables
     services = services_in(situation.incident)
-    if all(map(situation.inventory.has_traffic_alert, services)):
+    has_database_tables = not all(map(situation.inventory.has_traffic_alert, services))
+    if not has_database_tables:
         part = _labelled_part(situation, scope.get("table", ""))
         return f" for {part}" if part else ""
     is_store = services == (STORE,)
@@ -136,6 +160,6 @@ def _worst_facts(situation: Situation) -> tuple[Fact, ...]:
     """Name the worst routes or tables. The incident lists only the first few dozen, so no total is given."""
     tables = situation.incident.blast_radius.tables
     names = list(tables[:MAX_NAMES])
-    if len(services_in(situation.incident)) == 1:  # the title names the service already
+    if len(services_in(situation.incident)) == 1:  # the title names the service, so ``api/acme`` becomes ``acme``
         names = [without_owner(table) or table for table in names]
     return (Fact("Worst", some_of(names)),) if len(tables) > 1 else ()
