@@ -3,6 +3,15 @@
 An alert stays open while a flapping service is watched, and takes in whatever else fails meanwhile. A *subject* is a
 part, or the service as a whole (``WHOLE``). Subjects that begin to fail together are one *fault*. This is only a record
 for people: no page depends on it.
+
+A tenant with few requests shows its failure late, so "together" also depends on when it last worked:
+
+    12:00  acme begins to fail, and goes on failing   the fault's ``since``
+    12:01  that is noticed                            the fault's ``found_at``
+    12:05  bolt begins to show failures               ``failing_since``
+
+If bolt last worked at 11:58 (``worked_at``), it may have been broken since 12:00, and joins acme's fault. If it still
+worked at 12:03, it gets a fault of its own.
 """
 
 from collections.abc import Sequence
@@ -24,7 +33,8 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
     """A fault that may still be going on.
 
     It has failed from ``since`` to ``until``, and was first noticed at ``found_at``. If checks have failed in it,
-    ``summary`` says how. Otherwise it describes the traffic at the tick with the highest share, ``worst_share``.
+    ``summary`` says how. Otherwise it describes the tick at which its failures were the highest share of all the
+    service's requests, ``worst_share``.
     """
 
     since: Timestamp
@@ -33,7 +43,8 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
     subjects: set[str] = set()
     summary: str = ""
     worst_share: float = 0.0
-    have_checks_failed: bool = False
+    involves_checks: bool = msgspec.field(default=False, name="have_checks_failed")  # the name in snapshots
+    """True from the first failure of checks on, also after they have recovered."""
     do_checks_fail: bool = False
     does_traffic_fail: bool = False
 
@@ -41,14 +52,19 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
     def is_failing(self) -> bool:
         return self.do_checks_fail or self.does_traffic_fail
 
-    def takes_in(self, subject: str, since: float, worked_at: float) -> bool:
-        """Return whether a failure from ``since`` on belongs to this fault. Its subject worked at ``worked_at``."""
-        if not self.is_failing and since > self.until:
+    def takes_in(self, subject: str, failing_since: float, worked_at: float) -> bool:
+        """Return whether a subject's failure belongs to this fault. ``worked_at`` matters only for a part."""
+        was_over_by_then = not self.is_failing and failing_since > self.until
+        if was_over_by_then:
             return False
-        if subject in self.subjects or abs(since - self.since) <= TOGETHER_SECONDS:
+        began_together = abs(failing_since - self.since) <= TOGETHER_SECONDS
+        if subject in self.subjects or began_together:
             return True
-        # A tenant with few requests shows its failure late. It belongs here unless it worked after this was found.
-        return subject != WHOLE and since > self.since and worked_at <= self.found_at
+        if subject == WHOLE:
+            return False
+        showed_later = failing_since > self.since
+        has_worked_meanwhile = worked_at > self.found_at
+        return showed_later and not has_worked_meanwhile
 
 
 class FaultLog(msgspec.Struct, omit_defaults=True):
@@ -58,12 +74,12 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
 
     def follow_checks(self, since: float, summary: str, now: float, *, pause_seconds: float) -> None:
         """Record that checks fail. A pause of up to ``pause_seconds`` since their last failure was no recovery."""
-        entry = next((each for each in reversed(self.entries) if each.have_checks_failed), None)
+        entry = next((each for each in reversed(self.entries) if each.involves_checks), None)
         has_recovered = entry is not None and not entry.do_checks_fail and since - entry.until > pause_seconds
         if entry is None or has_recovered:
-            entry = self._entry_for(WHOLE, since, worked_at=since, now=now)
+            entry = self._entry_for(WHOLE, since, worked_at=since, now=now)  # ``worked_at`` is unused for WHOLE
         entry.summary = summary
-        entry.have_checks_failed = True
+        entry.involves_checks = True
         entry.do_checks_fail = True
 
     def end_checks(self, up_since: float) -> None:
@@ -82,14 +98,14 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
             assigned.append((entry, failure))
         for entry in self.entries:
             failing = [failure for owner, failure in assigned if owner is entry]
-            entry.does_traffic_fail = any(each.is_failing and not each.end_reason for each in failing)
-            if not failing or entry.have_checks_failed:  # the summary of the checks is never replaced
+            entry.does_traffic_fail = any(map(_goes_on, failing))
+            if not failing or entry.involves_checks:  # the summary of the checks is never replaced
                 continue
-            share = sum(each.share_of_all for each in failing)
-            is_worst = entry.does_traffic_fail and share > entry.worst_share
+            share_of_service = sum(each.share_of_all for each in failing)
+            is_worst = entry.does_traffic_fail and share_of_service > entry.worst_share
             if is_worst or not entry.summary:
                 entry.summary = how_requests_fail(_narrowed(description, failing))
-                entry.worst_share = share
+                entry.worst_share = share_of_service
 
     def _entry_for(self, subject: str, since: float, worked_at: float, now: float) -> _FaultSoFar:
         """Add a subject to the newest fault that fits, preferring one that has it already, and return that fault.
@@ -116,11 +132,17 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
         for entry in self.entries:
             since = started_at if entry is self.entries[0] else max(started_at, entry.since)
             ends_with_alert = entry.is_failing or (entry is last_to_end and bool(ended_at))
-            until = ended_at if ends_with_alert else entry.until
+            until: float | None
+            if not ends_with_alert:
+                until = max(since, entry.until)
+            elif ended_at is None:
+                until = None  # still open
+            else:
+                until = max(since, ended_at)
             fault = Fault(
                 service=service,
                 since=since,
-                until=None if until is None else max(since, until),
+                until=until,
                 found_at=entry.found_at,
                 summary=entry.summary,
                 parts=() if WHOLE in entry.subjects else tuple(sorted(entry.subjects)[:MAX_WORST_PARTS]),
@@ -129,12 +151,18 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
         return faults
 
 
+def _goes_on(failure: TrafficFailure) -> bool:
+    """Return whether it still fails. One can end without having worked again, as when its source is removed."""
+    return failure.is_failing and not failure.end_reason
+
+
 def _narrowed(traffic: FailingTraffic, failures: Sequence[TrafficFailure]) -> FailingTraffic:
     """Return the description of a service's traffic as if it had only these failures."""
-    if any(failure.is_general for failure in failures):
+    is_limited_to_parts = not any(failure.is_general for failure in failures)
+    if not is_limited_to_parts:
         return replace(traffic, only_part=None, is_limited_to_parts=False)
     # Two sources may report the same part. Its higher share is sorted last, and so is the one that is kept.
-    shares = {each.part: each.share for each in sorted(failures, key=lambda each: each.share)}
+    shares = {each.part: each.share for each in sorted(failures, key=lambda each: each.share)}  # of its own requests
     parts = sorted((FailedShare(name, share) for name, share in shares.items()), key=lambda part: -part.share)
     return replace(
         traffic,
