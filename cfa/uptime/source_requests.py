@@ -2,6 +2,14 @@
 
 A :class:`Mask` is an excuse in the form that is needed here: a time, and whose failed requests it covers. It may cover
 the whole subject, or only some *places*. A place is one part, or that part as one host counts it.
+
+A mask can be limited to a part in two ways. Its ``scope`` is that of the excuse, and may have patterns. Its ``part`` is
+set if an incident is excluded, which gives a mask for each part that failed in it. Both must fit:
+
+    Mask(start, end)                                     the whole subject
+    Mask(start, end, scope=(("table", "api/acme"),))     acme, for which work was planned
+    Mask(start, end, part="acme")                        acme, which failed in an excluded incident
+    Mask(start, end, (("host", "web1"),), part="acme")   acme, but only as web1 counts it
 """
 
 from collections import defaultdict
@@ -13,7 +21,7 @@ from cfa.incidents.silence import lies_inside
 from cfa.uptime.masks import Mask
 from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import Downtime, spans_of
-from cfa.uptime.requests.end_to_end import Subject, downtimes_of
+from cfa.uptime.requests.end_to_end import DowntimeInputs, downtimes_of
 from cfa.uptime.requests.masking import without_places, without_times
 from cfa.uptime.requests.rules import NOTHING_SHARED, Shared
 from cfa.uptime.requests.runs import failed_slots, open_run
@@ -35,10 +43,12 @@ class Charged(NamedTuple):
     def failed_share(self, start: float, end: float) -> float | None:
         """Return the share that failed in a period's unmasked time.
 
-        It is unknown (None) if the period has an interval with only successes, since their number is not kept.
+        Counts are kept only for intervals that have failures. Of the others, ``worked`` says just that they may have
+        had successes. If the period has such an interval, the total is unknown, and the result is None.
         """
         own = self.requests.between(start, end)
-        if subtract(own.worked, spans_of(own.intervals)):
+        uncounted_times = subtract(own.worked, spans_of(own.intervals))
+        if uncounted_times:
             return None
         counts = [self.requests.counted_in(*span) for span in subtract([(start, end)], self.masked)]
         failures = sum(failed for _, failed in counts)
@@ -65,9 +75,11 @@ class SourceRequests:
     """The service's present and former names, by any of which an excuse may name a part."""
     requests: Requests
     readable: Sequence[Span]
+    """The times in which a request would have been counted. No other time can be downtime."""
     places: Mapping[PartAtHost, Requests]
     """The failures of single parts, zones and hosts, for the times in which an excuse is limited to some."""
     shared: Shared = NOTHING_SHARED
+    """What counts for every tenant: total outages, and the downtime of requests ``lost`` before this source."""
     _results: dict[frozenset[Mask], Charged] = field(default_factory=dict, init=False)
 
     def charged(self, masks: Sequence[Mask]) -> Charged:
@@ -81,9 +93,9 @@ class SourceRequests:
     def charge_together(wanted: Iterable[tuple["SourceRequests", Sequence[Mask]]]) -> None:
         """Work out what :meth:`charged` will return for some sources and masks. That is quicker than one by one."""
         keys = dict.fromkeys((source, source._key(masks)) for source, masks in wanted)
-        subjects = [source._subject(list(key)) for source, key in keys]
-        for (source, key), subject, downtime in zip(keys, subjects, downtimes_of(subjects), strict=True):
-            source._results[key] = Charged(subject.requests, downtime, subject.masked)
+        all_inputs = [source._downtime_inputs(list(key)) for source, key in keys]
+        for (source, key), inputs, downtime in zip(keys, all_inputs, downtimes_of(all_inputs), strict=True):
+            source._results[key] = Charged(inputs.requests, downtime, inputs.masked)
 
     def _key(self, masks: Sequence[Mask]) -> frozenset[Mask]:
         """Return the masks as a key of ``_results``, cut off at the end of the readable time.
@@ -93,24 +105,31 @@ class SourceRequests:
         until = self.readable[-1][1] if self.readable else 0.0
         return frozenset(mask.until(until) for mask in masks if mask.start < until)
 
-    def _subject(self, masks: Sequence[Mask]) -> Subject:
-        return Subject(self.unexcused(masks), self.readable, self.masked_times(masks), self.shared)
+    def _downtime_inputs(self, masks: Sequence[Mask]) -> DowntimeInputs:
+        return DowntimeInputs(self.unexcused(masks), self.readable, self.masked_times(masks), self.shared)
 
     @property
     def detailed_count(self) -> int:
         """About how many intervals must be worked through slot by slot."""
         in_total_outages = int(length(self.shared.total_outages)) // INTERVAL_SECONDS
-        return len(self.requests.slots.starts) + len(self.shared.lost.start) + in_total_outages
+        with_slots = len(self.requests.slots.starts)
+        lost_stretches = len(self.shared.lost.start)  # an array, with the start of each stretch
+        return with_slots + lost_stretches + in_total_outages
 
     def lasting_runs(self, masks: Sequence[Mask]) -> list[Span]:
-        """Return the times that lie in a lasting run in spite of these masks."""
+        """Return the times that lie in a lasting run in spite of these masks.
+
+        A run is *lasting* if it has five failures or more, in five different minutes, hours or days. See "Runs" in
+        docs/reference/downtime.md.
+        """
         requests = self.unexcused(masks)
-        slots = requests.by_slot(requests.detailed_intervals, self.readable)
+        slots = requests.by_slot(requests.detailed_intervals, self.readable)  # those that have slots or many failures
         return failed_slots(slots, requests.worked, subtract(self.readable, self.masked_times(masks))).lasting()
 
     def masked_times(self, masks: Sequence[Mask]) -> list[Span]:
         """Return the slots in which the masks cover all of its requests."""
-        return self._times([mask for mask in masks if mask.part is None], scopes=[{}])  # an empty scope is the whole
+        for_any_part = [mask for mask in masks if mask.part is None]
+        return self._times(for_any_part, scopes=[{}])  # no mask whose scope names a part or a host covers ``{}``
 
     def unexcused(self, masks: Sequence[Mask]) -> Requests:
         """Return the requests, with the failures that the masks cover turned into successes."""

@@ -20,7 +20,7 @@ from fivenines_core.model.spans import Span, clip
 _Table = TypeVar("_Table", IntervalSums, Slots)
 
 
-class Subject(NamedTuple):
+class DowntimeInputs(NamedTuple):
     """The arguments of :func:`downtime_of`."""
 
     requests: Requests
@@ -29,7 +29,7 @@ class Subject(NamedTuple):
     shared: Shared
 
 
-def downtimes_of(subjects: Sequence[Subject]) -> list[Downtime]:
+def downtimes_of(subjects: Sequence[DowntimeInputs]) -> list[Downtime]:
     """Return the downtime of each subject."""
     readable = [span for each in subjects for span in each.readable]
     if len(subjects) == 1 or not readable:
