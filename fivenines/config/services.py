@@ -53,7 +53,16 @@ def _validate_service_name(name: str) -> str:
 
 
 def _expand_service(value: Any) -> Any:
-    """Move a URL, a list, or the keys of a single check into ``checks``."""
+    """Move a URL, a list, or the keys of a single check into ``checks``.
+
+    A service is written as a single check if it has one of ``CHECK_KEYS``, such as ``url`` or ``kind``:
+
+        URL                                  ->  {checks: URL}
+        {url: URL, every: 5s}                ->  unchanged
+        {url: URL, every: 5s, status: 204}   ->  {every: 5s, checks: [{url: URL, status: 204}]}
+        {url: URL, write: true, table: t}    ->  {checks: [{url: URL, write: true, table: t}]}
+        {dynamodb: URL, table: t}            ->  unchanged
+    """
     if not value:
         raise ValueError("a service is a URL, or has checks: {objective: 99.9 %, checks: [URL, …]}, or {dynamodb: URL}")
     if not isinstance(value, dict):
@@ -68,11 +77,11 @@ def _expand_service(value: Any) -> Any:
 
 
 def own_check_keys(keys: Collection[str]) -> list[str]:
-    """Return those ``keys`` of a service that describe its single check, and not the service."""
+    """Return the ``keys`` that describe a service's single check: ``url``, and all that :class:`Service` lacks."""
     check_keys = [key for key in keys if key not in _SERVICE_KEYS or key == "url"]
-    # Both a ``dynamodb`` service and a database check have a key ``table``. It is the check's, unless the service has
-    # ``dynamodb``, or the check has no other key than ``url``.
-    if "table" in keys and "dynamodb" not in keys and check_keys != ["url"]:
+    # ``table`` is a key of both a ``dynamodb`` service and a database check.
+    service_keeps_table = "dynamodb" in keys or check_keys == ["url"]
+    if "table" in keys and not service_keeps_table:
         check_keys.append("table")
     return check_keys
 
@@ -89,16 +98,23 @@ def _validate_endpoint_url(url: str) -> str:
 
 
 _Addresses = Annotated[tuple[Address, ...], ListOf.WORDS, NOT_EMPTY]
+"""One address, or a list of them."""
 _Zones = Annotated[
     dict[str, _Addresses],
     AfterValidator(require_unique_addresses),
     BeforeValidator(as_zone_mapping, json_schema_input_type=_Addresses | dict[str, _Addresses]),
 ]
+"""The addresses by zone. Those that are written without a zone get the zone ""."""
 _CheckInput = Annotated[str | ShortCheck | AnyCheck, NeededBy.PROBES]
+"""What a user may write for a check: a URL, the shorthand or the full form. It is used only for the JSON schema."""
 _Check = Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=_CheckInput)]
+"""A check in any of those forms, expanded to the full one."""
 _Checks = Annotated[
     tuple[_Check, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=_CheckInput | list[_CheckInput])
 ]
+"""One check, or a list of them."""
+_UrlCheck = Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=str), NeededBy.PROBES]
+"""A check that is written as a URL, expanded to the full form."""
 
 
 class Service(Defaults):
@@ -129,7 +145,7 @@ class Service(Defaults):
     zones: Annotated[_Zones, Holds.PUBLIC] = Field(
         {}, description="The service's IP addresses, as a list or as a mapping from each zone to its addresses."
     )
-    url: Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=str), NeededBy.PROBES] | None = Field(
+    url: _UrlCheck | None = Field(
         None, description="The URL to check. This is short for listing the URL first in `checks`."
     )
     needs: Words = Field(
@@ -283,9 +299,9 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
             )
     probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _path_hops(services.values())}
     table_objectives = {
-        table: definition.objective or defaults.objective or GLOBAL_OBJECTIVE
+        table: objective
         for service, definition in services.items()
-        if definition.objective is not None or definition.replicas
+        if (objective := _own_objective(definition, defaults)) is not None
         for table in definition.tables(service)
     }
     latency_objectives = {
@@ -297,9 +313,19 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
     jobs = {name: definition.heartbeat.settings for name, definition in services.items() if definition.heartbeat}
     return {
         "canary": {"zones": [OWN_LOCATION], "hosts_per_zone": 1, **probe_settings},
+        # The Parquet history takes 30 MB more memory, so it is off unless the user enables it.
         "collector": {"history": {"enabled": False}, **_traffic_settings(services)},
         "cfa": {"objectives": {"tables": table_objectives, "slow": latency_objectives}, "jobs": jobs},
     }
+
+
+def _own_objective(service: Service, defaults: Defaults) -> float | None:
+    """Return the objective of a service's tables, or None if ``cfa.objectives.default`` applies to them."""
+    if service.objective is not None:
+        return service.objective
+    if service.replicas:
+        return defaults.objective or GLOBAL_OBJECTIVE
+    return None
 
 
 def inherited_settings(check: AnyCheck, service: Service, defaults: Defaults) -> dict[str, Any]:
@@ -368,8 +394,9 @@ def _traffic_settings(services: Mapping[str, Service]) -> dict[str, Any]:
         # Slow requests can be counted only if ``duration`` names a histogram of their durations.
         source["slow_ms"] = limits.get(source["service"]) if source["duration"] else None
     slow_ms = {source["service"]: limits[source["service"]] for source in pushed if source["service"] in limits}
-    customers = {"service_hosts": hosts, "pushed": pushed, "slow_ms": slow_ms}
-    return {"service_counters": counters, "logs": logs, "customers": customers}
+    # ``collector.customers`` configures the receivers of pushed metrics. It is not about customers with an SLA.
+    pushed_metrics = {"service_hosts": hosts, "pushed": pushed, "slow_ms": slow_ms}
+    return {"service_counters": counters, "logs": logs, "customers": pushed_metrics}
 
 
 def check_name(service: str, check: AnyCheck) -> str:
