@@ -332,6 +332,7 @@ class CfaConfig(Frozen):
         ``counters_feed`` and slow responses run if they are configured.
         """
         has_checks = any(service.checks for service in self.inventory.services.values())
+        # ``part_labels`` has an entry for each configured source of traffic, even for one without parts.
         has_traffic = any(service.part_labels for service in self.inventory.services.values())
         optional = (has_checks, has_traffic, self.counters_feed is not None, bool(self.objectives.slow))
         return self.false_pages_per_year / (2 + sum(optional))
@@ -402,11 +403,11 @@ class CfaConfig(Frozen):
 
         They are copied from a scheduled report that shows everything, without its schedule, title and receivers.
         """
-        unlimited = [report for report in self.all_reports if not report.content]  # not public, and not filtered
-        if not unlimited:
+        complete = [report for report in self.all_reports if report.shows_everything]
+        if not complete:
             return ReportConfig(time_zone=self.time_zone)
-        plain_weekly_or_first = next((report for report in unlimited if report.id == "week"), unlimited[0])
-        return plain_weekly_or_first.model_copy(update={"every": "monday", "title": "", "to": ()})
+        template = next((report for report in complete if report.is_plain_weekly), complete[0])
+        return template.model_copy(update={"every": "monday", "title": "", "to": ()})
 
     @property
     def report_zone(self) -> str:

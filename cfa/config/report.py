@@ -126,6 +126,16 @@ class ReportConfig(Schedule):
         """The name that no other report of the configuration has."""
         return f"{self.unit}-{self.key}".rstrip("-")
 
+    @property
+    def shows_everything(self) -> bool:
+        """True if it is neither public nor limited by ``only``."""
+        return not self.content
+
+    @property
+    def is_plain_weekly(self) -> bool:
+        """True if it is the weekly report that shows everything and has no title."""
+        return self.id == "week"
+
 
 def _digest(*values: object) -> str:
     return hashlib.sha256(json.dumps(values).encode()).hexdigest()[:12]

@@ -6,7 +6,16 @@ from fivenines_core.wire.troubles import TroubleKind
 
 
 class TroubleWording(NamedTuple):
-    """The fixed parts of the message about one kind of trouble."""
+    """The fixed parts of the message about one kind of trouble.
+
+    For ``DISK_NEARLY_FULL``, ``describe_trouble`` makes this of them:
+
+        title:       the disk of fivenines is nearly full
+        first line:  Ongoing since <time>. Nothing is lost yet.       (``consequence``)
+        next step:   delete other files on that disk, or enlarge it   (``remedy``)
+
+    ``subject`` names what is affected, and ``recovery`` is the wording for the trouble's end.
+    """
 
     subject: str
     title: str

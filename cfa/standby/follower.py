@@ -23,6 +23,12 @@ from fivenines_core.io.secret_file import bearer_header
 logger = logging.getLogger("cfa.pair.follower")
 
 WAIT_SECONDS = 1.0
+"""How long the peer may hold a request open while it has no changes."""
+CONNECT_TIMEOUT_SECONDS = 1.0
+RESPONSE_TIMEOUT_SECONDS = 5.0
+"""The time that a request may take on top of that wait."""
+PAUSE_AFTER_ERROR_SECONDS = 0.3
+PAUSE_AFTER_NOTHING_NEWER_SECONDS = 0.2
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 MAX_COPY_BYTES = 1024 * 1024 * 1024
 ESTIMATED_ROW_BYTES = 1024
@@ -61,9 +67,9 @@ class ReplicationClient:
                 self.problem = None
             except (TimeoutError, aiohttp.ClientError, OSError, msgspec.DecodeError, ValueError) as error:
                 if self.problem is None:
-                    logger.warning("the other alarm engine does not answer: %s", error)
+                    logger.warning("cannot copy the other alarm engine's state: %s", error)
                 self.problem = str(error) or type(error).__name__
-                await asyncio.sleep(0.3)
+                await asyncio.sleep(PAUSE_AFTER_ERROR_SECONDS)
 
     async def sync(self) -> None:
         """Fetch and apply the new changes, or a full copy if the peer's database is not the one replicated so far."""
@@ -75,7 +81,8 @@ class ReplicationClient:
         # Both engines may be standbys, as after a start. Within one epoch, only the active one's data is taken.
         is_newer = changes.epoch > position.epoch or (changes.active and changes.epoch == position.epoch)
         if not is_newer:
-            await asyncio.sleep(0.2)  # the peer has nothing newer
+            # This counts as synced too: the peer has nothing that this copy needs before it may lead.
+            await asyncio.sleep(PAUSE_AFTER_NOTHING_NEWER_SECONDS)
         elif changes.store == position.source and position.seq >= changes.pruned:
             # It is the same database, and its log still has every deletion that this copy lacks.
             await self._fetch_and_apply(changes, full_copy=False)
@@ -115,7 +122,7 @@ class ReplicationClient:
     async def _fetch_changes(self, after: int, *, wait: float) -> Changes:
         url = f"{self._pair.peer.rstrip('/')}/v1/changes"
         query = {"after": str(after), "wait": f"{wait:g}", "name": self._pair.name}
-        timeout = aiohttp.ClientTimeout(total=wait + 5.0, connect=1.0)
+        timeout = aiohttp.ClientTimeout(total=wait + RESPONSE_TIMEOUT_SECONDS, connect=CONNECT_TIMEOUT_SECONDS)
         headers = bearer_header(self._pair.token_file)
         async with self._session.get(
             url, params=query, headers=headers, timeout=timeout, allow_redirects=False

@@ -52,6 +52,13 @@ ALL = -1
 """The ``LIMIT`` value that selects every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
 SNAPSHOTS_KEPT = 3
 
+# outbox.notify        the kind of notification: trigger, update, resolve or ticket
+# outbox.n             its number among the destination's notifications of that kind about the incident, from 1
+# outbox.origin        NULL if a routing rule chose the destination. Otherwise it is a *second route*, which was brought
+#                      in by an escalation or as a fallback (``Notification.origin``).
+# snapshots.judgement  the serialised evaluator, compressed
+# snapshots.answered   the cells that have responded to a probe
+# merged               the order in which the feeds of several collectors were merged, so that a replay can repeat it
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS meta (key TEXT PRIMARY KEY, value REAL NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS incidents (
@@ -133,7 +140,8 @@ class Commit:
 class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, SubscriptionRows, CustomerRows, ReplicaRows):
     """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
-    Its methods block; call them as ``await database.run(database.apply, …)``.
+    Its methods block; call them as ``await database.run(database.apply, …)``. The connection is in autocommit
+    mode: outside an explicit ``BEGIN``, each statement is committed by itself.
     """
 
     def __init__(self, path: Path) -> None:

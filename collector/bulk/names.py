@@ -58,8 +58,7 @@ def check(frame: Frame, header: Names) -> SeriesDefinitions:
     for column in frame.columns:
         _check_column(column)
     table = columns.pop("table", None)
-    # A lowest code of 0 means that some row has no table.
-    if table is None or not table.texts or (table.codes is not None and len(numbers) and not int(table.codes.min())):
+    if table is None or not _has_value_in_every_row(table, len(numbers)):
         raise BulkRejectedError(BulkRejectionReason.UNKNOWN_DIMENSION, "column 'table': every series needs a table")
     codes = np.zeros(len(numbers), np.uint32) if table.codes is None else table.codes - np.uint32(1)
     shapes, shape_codes = _extract_shapes(columns, header, len(numbers))
@@ -68,14 +67,22 @@ def check(frame: Frame, header: Names) -> SeriesDefinitions:
     return SeriesDefinitions(table.texts, codes, shapes, shape_codes)
 
 
+def _has_value_in_every_row(column: Texts, row_count: int) -> bool:
+    if not column.texts:
+        return False
+    if column.codes is None or row_count == 0:
+        return True
+    return int(column.codes.min()) != 0  # the code 0 means no value
+
+
 def _check_column(column: Texts) -> None:
     name = column.dimension[:40]
     if name != "table" and name not in DIMENSIONS:
         raise BulkRejectedError(
             BulkRejectionReason.UNKNOWN_DIMENSION, f"column {name!r}: is not one of table, {', '.join(DIMENSIONS)}"
         )
-    longest = max(column.texts, key=len, default="x")
-    if len(longest) > TEXT_LENGTH_MAX or "" in column.texts:
+    longest = max(map(len, column.texts), default=0)
+    if longest > TEXT_LENGTH_MAX or "" in column.texts:
         raise BulkRejectedError(
             BulkRejectionReason.TEXT_LENGTH, f"column {name!r}: texts of 1 to {TEXT_LENGTH_MAX} characters only"
         )
