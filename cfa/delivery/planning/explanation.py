@@ -9,7 +9,7 @@ from cfa.incidents.incident import Incident
 from fivenines_core.model.formatting import duration
 
 
-class Explanation(NamedTuple):
+class WhySent(NamedTuple):
     """The fields of a ``Notification`` that say why it was sent."""
 
     reason: str
@@ -21,12 +21,12 @@ class Explanation(NamedTuple):
 
 def explain(
     context: PlanningContext, steps: Steps, announces: tuple[str, ...], heading: Heading, shown: Incident
-) -> Explanation:
+) -> WhySent:
     """Explain a message about the incident ``shown``. It ``announces`` some services by a page or in place of one."""
     routing = _routing_to_explain(context, steps, announces)
     if routing.origin == "escalation":
         remark = f"Escalated to you: nobody has acknowledged this within {duration(routing.after_seconds)}."
-        return Explanation(f"not acknowledged within {routing.after_seconds:g} s", "escalation", remark)
+        return WhySent(f"not acknowledged within {routing.after_seconds:g} s", "escalation", remark)
 
     # An all-clear has no reason in its heading. It says why the incident has closed, or else why it was open.
     reason_of_incident = shown.closed_reason or shown.reason
@@ -34,13 +34,13 @@ def explain(
     if routing.origin == "fallback":
         failing = routing.failing_destination
         remark = f"Sent to you because {context.inventory.destination_title(failing)} has not accepted it."
-        return Explanation(f"{reason} (second route: {failing} has not taken it)", "fallback", remark)
+        return WhySent(f"{reason} (second route: {failing} has not taken it)", "fallback", remark)
 
     is_chosen_by_route = context.destination in context.tracked.routed
     if is_chosen_by_route:
-        return Explanation(reason)
+        return WhySent(reason)
     # This is a later message to a destination that first heard of the incident by fallback or escalation.
-    return Explanation(reason, "follow")
+    return WhySent(reason, "follow")
 
 
 def _routing_to_explain(context: PlanningContext, steps: Steps, announces: tuple[str, ...]) -> Routing:
