@@ -25,6 +25,7 @@ import msgspec
 from cfa.alerts.checks import from_votes
 from cfa.alerts.checks.late import LateResults
 from cfa.alerts.model.alert import Alert, Signal
+from cfa.config.policy import GRACE_SECONDS
 from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.rates import SPANS, RecentResults
 from cfa.detectors.checks.target import Target, TargetKey, locations_needed
@@ -35,6 +36,8 @@ from fivenines_core.wire.incident import LEARNED_LATE, Span
 from fivenines_core.wire.marks import NEVER
 
 MIN_PARTIAL_RECOVERY_SECONDS = 60.0
+MIN_HANG_SECONDS = 2.0
+"""A probe that fails sooner than this is reported before a later one can show a recovery."""
 
 
 class OutageRule(msgspec.Struct, array_like=True):
@@ -57,10 +60,14 @@ class OutageRule(msgspec.Struct, array_like=True):
         """Apply the votes on a target, which have just been counted."""
         # Failures that an earlier alert has dealt with, such as one that was resolved by hand, do not count again.
         dealt_with_until = votes.history.counted_from
-        is_down = target.is_down and target.down_until > dealt_with_until
+        has_new_downtime = target.down_until > dealt_with_until
+        is_down = target.is_down and has_new_downtime
         # Failures of the past may prolong an alert, but they open none.
         if is_down and (self.alert or votes.is_down_now(key.check, target, now)):
             self._add_downtime(votes, key, target, now)
+        elif has_new_downtime and not target.is_down:
+            # Probes that hung are reported only at their timeout, after the good result that has ended the outage.
+            votes.history.prolong_downtime(target.down_from, target.down_until)
         alert = self.alert
         if alert is None:
             return []
@@ -71,7 +78,7 @@ class OutageRule(msgspec.Struct, array_like=True):
         # Begin, prolong or end this check's downtime, from which the uptime figures are computed.
         alert.downtime.follow(key.check, targets, target, votes.results.timing(key.check), min_seconds)
 
-        # A blip ends with its first good result. An alert that has fired ends in evaluate, as time passes.
+        # A blip can end with its first good result. An alert that has fired ends in evaluate, as time passes.
         if is_down or alert.has_fired:
             return []
         return self._end_if_over(votes, alert, now)
@@ -234,6 +241,8 @@ class OutageRule(msgspec.Struct, array_like=True):
             if unrecovered or _awaits_retry(votes, now):
                 return []
             alert.end(Signal.RECOVERED, up_since, RECOVERED)
+        elif _awaits_timeouts(votes, alert, up_since, now):
+            return []
         else:
             _end_without_page(votes, alert, up_since, now)
         self.alert = None
@@ -269,6 +278,13 @@ def _reason_without_page(votes: ServiceVotes, alert: Alert, now: float) -> str:
 def _awaits_retry(votes: ServiceVotes, now: float) -> bool:
     """Return whether another target of the service has just failed, so that it may be down too."""
     return any(target.is_undecided and not votes.results.is_retired(key, now) for key, target in votes.suspects.items())
+
+
+def _awaits_timeouts(votes: ServiceVotes, alert: Alert, up_since: float, now: float) -> bool:
+    """Return whether probes from before the recovery may still hang. They can show that this was more than a blip."""
+    own_failures = (each for each in votes.recent_failures if each.example.at >= alert.started_at)
+    slowest_seconds = max((each.seconds for each in own_failures), default=0.0)
+    return slowest_seconds >= MIN_HANG_SECONDS and now < up_since + slowest_seconds + GRACE_SECONDS
 
 
 def _put_on_record(votes: ServiceVotes, outage: Alert, now: float) -> None:

@@ -56,6 +56,11 @@ class OutageHistory(msgspec.Struct, array_like=True):
         self.spans = sorted([*apart, (merged_start, merged_end)])
         return merged_start, merged_end
 
+    def prolong_downtime(self, start: float, end: float) -> None:
+        """Add a time in which a check was down, but only if a part of it has been added before."""
+        if any(since <= end and start <= until for since, until in self.spans):
+            self.add_downtime(start, end)
+
     def downtime(self, at: float) -> float:
         """Return the downtime of the last ten minutes. The latest outage counts in full, however long it is."""
         oldest = at - DOWNTIME_WINDOW_SECONDS

@@ -153,6 +153,7 @@ class Target(msgspec.Struct, array_like=True):
             self._count_down(down, needed_down, quorum)
         elif len(up) >= needed_up and (not self.is_down or self._can_end_outage(up.values())):
             self._count_up(up, needed_up)
+            self._count_last_timeouts(quorum)
             # A location confirms its recovery with a second good result, some seconds after the first.
             confirmed = [vote for name, vote in up.items() if vote.is_confirmed_up(timing, at, name, attendance)]
             self.is_confirmed_up = len(confirmed) >= needed_up and self._can_end_outage(confirmed)
@@ -198,6 +199,14 @@ class Target(msgspec.Struct, array_like=True):
         recoveries = [vote.up_since for vote in up.values() if self._saw_outage(vote)]
         self.is_down = False
         self.up_since = max(enough_up_since, min(recoveries, default=NEVER))
+
+    def _count_last_timeouts(self, quorum: int | None) -> None:
+        """Move ``down_until`` on to the failures of the latest outage that were reported after it had ended."""
+        probing = [vote for vote in self.votes.values() if vote.last_at >= self.down_from]
+        failed = [vote for vote in probing if self._saw_outage(vote) and vote.failing_since <= self.down_until]
+        needed = locations_needed(len(probing), quorum)
+        if len(failed) >= needed:
+            self.down_until = max(self.down_until, nth_latest((vote.failed_at for vote in failed), needed))
 
     def _can_end_outage(self, up: Collection[Vote]) -> bool:
         """Return whether one of the ``up`` votes saw the outage, or no location that saw it has a vote any more.

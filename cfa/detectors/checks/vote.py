@@ -124,13 +124,23 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
             return
         # After a time without results a new run begins, because unwatched time is not downtime.
         follows_gap = at - self.failed_at > timing.unknown_seconds
-        if not self.is_down or follows_gap:
+        continues_run = self.is_down or self._was_overtaken_by_recovery(at)
+        if not continues_run or follows_gap:
             self.failing_since = at
         self.failed_at = at
         # A failure interrupts a run of successes that began before it, even if it is reported late. For example, probes
         # succeed at seconds 0 and 20, and then one from second 10 times out. The run now begins at 20, and not at 0.
         if at > self.up_since:
             self.up_since = self.good_at
+
+    def _was_overtaken_by_recovery(self, at: float) -> bool:
+        """Return whether a probe started between the latest run of failures and the success that has ended that run.
+
+        Such a probe hung, and was reported only at its timeout. After a run of a single failure this cannot be told,
+        because that failure may itself have come late and moved ``up_since`` past other successes.
+        """
+        has_failed_repeatedly = self.failing_since < self.failed_at
+        return has_failed_repeatedly and self.is_up and at < self.up_since
 
     def retract(self, until: float) -> None:
         """Forget the failures before ``until``, which were due to the canary's own loss of network.
