@@ -5,15 +5,20 @@ The counts come from the ledger, which keeps them for each series and five-minut
 Failures that were stored with full details keep their own time and details. Results that were only counted (successes,
 and customer and server failures without details) are spread evenly over their interval in two-second steps. The rebuilt
 feed therefore does not show bursts or host silences within an interval, or exactly when a server began to fail.
+
+The feed usually begins within an interval. The ledger's counts of that interval include those that the feed still has,
+so only the rest is rebuilt, and it is spread over the time before the feed begins.
 """
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from math import inf
 from typing import Any
 
+from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 
@@ -28,18 +33,61 @@ def _make_entry(at: float, host: str, zone: str, vantage: Vantage, **fields: Any
     return FeedEntry(cursor=0, received_at=at, host=host, zone=zone, vantage=vantage, **fields)
 
 
+class RetainedFeed:
+    """The oldest entries that the feed still has. What they count is replayed as it is, and must not be rebuilt too."""
+
+    def __init__(self, renames: Renames) -> None:
+        self._renames = renames
+        self.entries: list[FeedEntry] = []
+        self._readings: dict[int, list[Reading]] = defaultdict(list)
+
+    @property
+    def begins_at(self) -> float:
+        """The time at which the oldest entry was received. An empty feed never begins."""
+        return self.entries[0].received_at if self.entries else inf
+
+    def extend(self, entries: Iterable[FeedEntry]) -> None:
+        """Add the feed's next entries."""
+        for entry in entries:
+            self.entries.append(entry)
+            # The feed keeps the names that services had at the time, but the ledger reports their current ones.
+            for reading in self._renames.entry(entry).expanded().readings:
+                self._readings[interval_of(reading.at)].append(reading)
+
+    def readings_in(self, start: int) -> Sequence[Reading]:
+        """Return the readings that the ledger counts in the interval at ``start``."""
+        return self._readings.get(start, ())
+
+
 def rebuild_interval(
-    start: int, rows: Sequence[IntervalRow], failures: Sequence[FailureRow], spans: Iterable[HealthSpan]
+    start: int,
+    rows: Sequence[IntervalRow],
+    failures: Sequence[FailureRow],
+    spans: Iterable[HealthSpan],
+    feed: RetainedFeed,
 ) -> list[FeedEntry]:
-    """Return the entries of the interval at ``start`` in time order, with cursor 0; see :class:`EntrySequencer`."""
+    """Return the entries of the interval at ``start`` that ``feed`` lacks.
+
+    They are in time order, and have cursor 0; see :class:`EntrySequencer`.
+    """
+    end = min(start + INTERVAL_SECONDS, feed.begins_at)
     counts: dict[Series, _Counts] = defaultdict(dict)
     for row in rows:
         for outcome, count in row.counts.items():
             counts[row.series][outcome] = counts[row.series].get(outcome, 0) + count
-    entries = [_failure_entry(failure, counts) for failure in failures]
-    entries += [_health_entry(span) for span in spans if start <= span.since < start + INTERVAL_SECONDS]
-    entries += _spread_counts(start, counts)
+    for reading in feed.readings_in(start):
+        _subtract(reading, counts)
+    entries = [_failure_entry(failure, counts) for failure in failures if failure.received_at < feed.begins_at]
+    entries += [_health_entry(span) for span in spans if start <= span.since < end]
+    entries += _spread_counts(start, end, counts)
     return sorted(entries, key=lambda entry: entry.received_at)
+
+
+def _subtract(reading: Reading, counts: dict[Series, _Counts]) -> None:
+    """Subtract a reading from its series' ``counts``, which may lack the feed's newest readings."""
+    remaining = counts.get(replace(reading.series, software_version=None), {})  # the ledger keeps no versions
+    for outcome, count in remaining.items():
+        remaining[outcome] = max(0, count - reading.counts.get(outcome, 0))
 
 
 def _failure_entry(row: FailureRow, counts: dict[Series, _Counts]) -> FeedEntry:
@@ -84,35 +132,37 @@ def _health_entry(span: HealthSpan) -> FeedEntry:
     return _make_entry(span.since, span.host, span.zone, Vantage.CANARY, health=(health,))
 
 
-def _spread_counts(start: int, counts: dict[Series, _Counts]) -> list[FeedEntry]:
-    """Spread the counts evenly over the interval, as one entry per step and host."""
+def _spread_counts(start: int, end: float, counts: dict[Series, _Counts]) -> list[FeedEntry]:
+    """Spread the counts evenly from ``start`` to ``end``, as one entry per step and host."""
+    steps = max(1, int((end - start) // STEP_SECONDS))
     entries = []
     hosts: dict[tuple[str, str, Vantage], list[tuple[Series, _Counts, int]]] = defaultdict(list)
     for number, (series, remaining) in enumerate(counts.items()):
-        phase = number * _STRIDE % _STEPS  # otherwise all series with low counts would report in the same steps
+        # Without a phase, all series with low counts would report in the same steps.
+        phase = (number * _STRIDE % _STEPS) * steps // _STEPS
         hosts[series.host, series.zone, series.vantage].append((series, remaining, phase))
-    for step in range(_STEPS):
+    for step in range(steps):
         at = start + step * STEP_SECONDS
         for (host, zone, vantage), host_series in hosts.items():
             readings = tuple(
                 Reading(series=series, at=at, counts=step_counts)
                 for series, remaining, phase in host_series
-                if (step_counts := _counts_for_step(remaining, step, phase))
+                if (step_counts := _counts_for_step(remaining, step, steps, phase))
             )
             if readings:
                 entries.append(_make_entry(at + 1.0, host, zone, vantage, readings=readings))
     return entries
 
 
-def _counts_for_step(counts: _Counts, step: int, phase: int) -> _Counts:
+def _counts_for_step(counts: _Counts, step: int, steps: int, phase: int) -> _Counts:
     """Return one step's portion of the counts, rounded so that the portions of all steps add up exactly.
 
     Three results in 150 steps fall into every 50th step. A ``phase`` above 0 moves them to earlier steps.
     """
     portions = {}
     for outcome, count in counts.items():
-        before_step = (count * step + phase) // _STEPS
-        after_step = (count * (step + 1) + phase) // _STEPS
+        before_step = (count * step + phase) // steps
+        after_step = (count * (step + 1) + phase) // steps
         if after_step != before_step:
             portions[outcome] = after_step - before_step
     return portions

@@ -9,8 +9,9 @@ import pytest
 from cfa.backtest import Backtest, BacktestResult
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
-from cfa.feeds.rebuilding import EntrySequencer, rebuild_interval
+from cfa.feeds.rebuilding import EntrySequencer, RetainedFeed, rebuild_interval
 from cfa.incidents.incident import Incident
+from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import FailureRow, IntervalRow
 from fivenines_core.wire.counts import collect, counts_of
 from fivenines_core.wire.incident import BlastRadius
@@ -152,6 +153,7 @@ def test_entries_rebuilt_from_intervals_add_up_and_page_with_the_recorded_delay(
             [row for row in rows if row.start == start],
             [one for one in failures if start <= one.observation.at < start + 300],
             (),
+            RetainedFeed(Renames()),
         )
     ]
     assert [e.cursor for e in again] == list(range(1, len(again) + 1))

@@ -147,9 +147,10 @@ async def _replay(
     zone = ZoneInfo(settings.cfa.time_zone)
     # Rebuilt entries and those of several collectors are renumbered, so that they look like one feed.
     sequencer = EntrySequencer()
+    renames = settings.cfa.inventory.renames
     async with _open_sources(settings, offline=offline) as sources:
         # The replay starts early, so that the alarm engine has learnt its baselines by ``since``.
-        async for source_entry, is_original in merge_entries(sources, since - WARM_SECONDS, until):
+        async for source_entry, is_original in merge_entries(sources, since - WARM_SECONDS, until, renames):
             entry = sequencer.next(source_entry)
             total += 1
             if is_original:

@@ -16,7 +16,7 @@ import msgspec
 from cfa.config import CfaConfig
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap
-from cfa.feeds.rebuilding import rebuild_interval
+from cfa.feeds.rebuilding import RetainedFeed, rebuild_interval
 from cfa.incidents.incident import Incident
 from cfa.incidents.renaming import with_current_names
 from collector.history.reading import History
@@ -26,13 +26,15 @@ from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, decode_feed, decode_intervals
-from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS, intervals_between
 from fivenines_core.wire.series import FeedEntry
 
 READ_ENTRIES = 1000
 INCIDENTS_PER_REQUEST = 1000
 FAILURES_MAX = 10_000
 HTTP_SECONDS = 120.0
+LATE_SECONDS = 300.0
+"""For how long after an interval's end the feed is searched for results of that interval."""
 
 
 class BacktestSource(Protocol):
@@ -124,21 +126,24 @@ class HttpSource:
             return body
 
 
-async def read_entries(source: BacktestSource, since: float, until: float) -> AsyncIterator[tuple[FeedEntry, bool]]:
+async def read_entries(
+    source: BacktestSource, since: float, until: float, renames: Renames
+) -> AsyncIterator[tuple[FeedEntry, bool]]:
     """Yield the entries of ``[since, until)``, each with True if it is an original and False if it was rebuilt.
 
     Entries that the feed no longer retains are rebuilt from the five-minute intervals.
     """
-    retained = await source.feed(0)
-    feed_start = retained[0].received_at if retained else until
-    rebuild_until = min(feed_start, until)
-    for start in range(interval_of(since), interval_of(rebuild_until) + 1, INTERVAL_SECONDS):
-        if start >= rebuild_until:
-            break
+    feed = RetainedFeed(renames)
+    feed.extend(await source.feed(0))
+    rebuild_until = min(feed.begins_at, until)
+    for start in intervals_between(since, rebuild_until):
         rows = await source.intervals(start)
-        for entry in rebuild_interval(start, rows, await source.failures(start), await source.spans(start)):
+        # The feed is read after the counts. Otherwise results that arrive in between would seem to be missing from it.
+        await _read_ahead(source, feed, start + INTERVAL_SECONDS + LATE_SECONDS)
+        for entry in rebuild_interval(start, rows, await source.failures(start), await source.spans(start), feed):
             if since <= entry.received_at < rebuild_until:
                 yield entry, False
+    retained = feed.entries
     while retained:
         for entry in retained:
             if entry.received_at >= until:
@@ -148,11 +153,20 @@ async def read_entries(source: BacktestSource, since: float, until: float) -> As
         retained = await source.feed(retained[-1].cursor)
 
 
+async def _read_ahead(source: BacktestSource, feed: RetainedFeed, until: float) -> None:
+    """Extend ``feed`` until it has all entries that were received before ``until``."""
+    while feed.entries and feed.entries[-1].received_at < until:
+        entries = await source.feed(feed.entries[-1].cursor)
+        if not entries:
+            return
+        feed.extend(entries)
+
+
 async def merge_entries(
-    sources: Sequence[BacktestSource], since: float, until: float
+    sources: Sequence[BacktestSource], since: float, until: float, renames: Renames
 ) -> AsyncIterator[tuple[FeedEntry, bool]]:
     """Yield the entries of several collectors in the order in which they were received."""
-    streams = [read_entries(source, since, until) for source in sources]
+    streams = [read_entries(source, since, until, renames) for source in sources]
     heads = [await anext(stream, None) for stream in streams]
     while True:
         candidates = [(head[0].received_at, index) for index, head in enumerate(heads) if head is not None]

@@ -75,7 +75,7 @@ def test_both_policies_are_shown_side_by_side(stack: Path) -> None:
     (stack / "new.yaml").write_text("false_pages_per_year: 1.0e-250\n")
     status, out = run(stack, *SPAN, "--policy", str(stack / "new.yaml"))
     assert status == 1
-    assert "99% of them kept whole" in out  # what came before the first entry is asked of the intervals
+    assert "100% of them kept whole" in out
     assert "MISSED" in out
     assert "current: 1 pages, 0 missed, 0 false" in out
     assert "new: 0 pages, 1 missed, 0 false" in out
@@ -185,6 +185,11 @@ def test_a_policy_file_changes_only_what_it_says() -> None:
 
 async def test_entries_over_http_are_those_of_the_collector(tmp_path: Path) -> None:
     """Of a running collector: what the feed has comes whole, what lies before it comes out of the intervals, all in order."""
+
+    class PrunedSource(HttpSource):
+        async def feed(self, after: int):
+            return await super().feed(max(after, 1))
+
     now = time.time()
     config = CollectorConfig(port=free_port(), data_dir=tmp_path)
     async with running(config) as client:
@@ -192,13 +197,13 @@ async def test_entries_over_http_are_those_of_the_collector(tmp_path: Path) -> N
         await client.post(make_batch(2, at=now))
         cfa = CfaConfig(collector=client.base)
         reader = CollectorClient(client.base)
-        source = HttpSource(client.base, cfa, client.session, reader)
-        found = [one async for one in merge_entries([source], now - 3600, now + 60)]
+        source = PrunedSource(client.base, cfa, client.session, reader)
+        found = [one async for one in merge_entries([source], now - 3600, now + 60, Renames())]
         await reader.close()
     kept = [entry for entry, is_whole in found if is_whole]
-    assert [entry.readings[0].counts for entry in kept] == [make_batch(n, at=now).readings[0].counts for n in (1, 2)]
+    assert [entry.readings[0].counts for entry in kept] == [make_batch(2, at=now).readings[0].counts]
     made = [
         reading for entry, is_whole in found if not is_whole for reading in entry.readings if reading.at < now - 1100
     ]
-    assert sum(sum(reading.counts.values()) for reading in made) == 2  # its failure came late: the feed has it, whole
+    assert sum(sum(reading.counts.values()) for reading in made) == 3
     assert [entry.received_at for entry, _ in found] == sorted(entry.received_at for entry, _ in found)
