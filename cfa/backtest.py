@@ -16,7 +16,7 @@ from typing import Literal, NamedTuple
 
 import msgspec
 
-from cfa.backtest_failures import OVERLAP_SECONDS, PagedFailure, outages_by_service, paged_failures
+from cfa.backtest_failures import OVERLAP_SECONDS, PagedFailure, first_paged_at, outages_by_service, paged_failures
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS
 from cfa.detectors.counters.describe import is_from_bulk_counters
@@ -52,8 +52,8 @@ class BacktestPage(msgspec.Struct, frozen=True, kw_only=True):
 class IncidentComparison(msgspec.Struct, frozen=True, kw_only=True):
     """The outcome of a policy for one recorded incident.
 
-    Delays are in seconds from the first failure. None means that nobody was, or would have been, paged. An
-    incident of several services is missed if the page of any of them is. ``missed_services`` names those.
+    Delays are in seconds from the first failure to the first page. None means that nobody was, or would have been,
+    paged. An incident of several services is missed if the page of any of them is. ``missed_services`` names those.
     """
 
     incident: str
@@ -237,6 +237,7 @@ class Backtest:
         has_reopened = bool(recorded.earlier)
         earliest_at = began_at if has_reopened else began_at - OVERLAP_SECONDS
         delays = [at - began_at for at in page_times if at >= earliest_at]
+        recorded_page_at = first_paged_at(recorded, recorded)
         return IncidentComparison(
             incident=recorded.id,
             scope=recorded.scope,
@@ -244,7 +245,7 @@ class Backtest:
             severity=recorded.severity,
             verdict=verdict,
             missed_services=tuple(sorted({failure.service for failure in missed} - {WHOLE_INCIDENT})),
-            recorded_delay_seconds=None if recorded.paged_at is None else recorded.paged_at - began_at,
+            recorded_delay_seconds=None if recorded_page_at is None else recorded_page_at - began_at,
             delay_seconds=min(delays, default=None),
             pages=len(page_times),
         )

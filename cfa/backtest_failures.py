@@ -45,6 +45,14 @@ def outages_by_service(incidents: Iterable[Incident]) -> dict[str, list[Outage]]
     return outages
 
 
+def first_paged_at(incident: Incident, episode: Episode | Incident) -> float | None:
+    """Return the time of an episode's first page, or None if it had none. Its ``paged_at`` is that of the latest."""
+    if episode.paged_at is None:
+        return None
+    times = [entry.at for entry in incident.timeline if entry.event == "paged"]
+    return min((at for at in times if episode.opened_at <= at <= episode.paged_at), default=episode.paged_at)
+
+
 def paged_failures(
     incident: Incident, replayed_pages: Sequence[tuple[str, float]], outages: Mapping[str, Sequence[Outage]]
 ) -> list[PagedFailure]:
@@ -55,10 +63,11 @@ def paged_failures(
     """
     failures = []
     for episode in incident.episodes:
-        if episode.paged_at is None:
+        paged_at = first_paged_at(incident, episode)
+        if paged_at is None:
             continue
         if not episode.affected:
-            failure = _failure(WHOLE_INCIDENT, episode.first_failure_at, episode.closed_at, episode.paged_at)
+            failure = _failure(WHOLE_INCIDENT, episode.first_failure_at, episode.closed_at, paged_at)
             failures.append(_with_overlap(failure, incident.outages()))
         for affected in episode.affected:
             # The timeline does not say which service a page was for, and has no page for one that joined later.

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from cfa.backtest import Backtest, BacktestResult, LeftOut
+from cfa.config import CfaConfig
 from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
 from fivenines.commands.reporting.backtest_policy import apply_policy
@@ -121,6 +122,27 @@ def test_the_page_for_one_tenant_does_not_stand_for_an_earlier_one():
     result = story.backtest({"api": 100})
     assert result.pages
     assert missed_services(result) == ["api"]
+
+
+def test_the_recorded_delay_of_an_incident_that_paged_twice_is_that_of_its_first_page():
+    story = RecordedStory({"api": {"counters": COUNTED}})
+    story.play(30)
+    story.play(50, failing(1.0, part="acme"))
+    story.acknowledge()
+    story.play(100, lambda stream: float(stream.part in ("acme", "birch")))
+    (incident,) = story.recorded
+    first_page, _ = [entry.at for entry in incident.timeline if entry.event == "paged"]
+    (compared,) = story.backtest().incidents
+    assert compared.recorded_delay_seconds == compared.delay_seconds == first_page - incident.first_failure_at
+
+
+def test_a_lost_first_page_is_missed_although_the_second_came_after_the_span():
+    (incident,) = story_of({"shop": {}}, 40, shop=[range(20, 40)]).recorded
+    (first_page,) = [entry for entry in incident.timeline if entry.event == "paged"]
+    second_page = replace(first_page, at=START + 200)
+    about_tables = replace(incident, affected=(), paged_at=second_page.at, timeline=(first_page, second_page))
+    without_pages = Backtest("new", CfaConfig(), since=START, until=START + 100)
+    assert [missed.incident for missed in without_pages.result([about_tables]).missed] == [incident.id]
 
 
 def test_a_page_is_false_if_only_another_service_has_an_incident():
