@@ -19,6 +19,13 @@ from fivenines_core.wire.api_monitoring import Mute
 
 def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) -> Iterator[str]:
     """Yield ``file:line: key: text`` for each setting that fits no service. ``cfa`` has the inventory."""
+    for location, name in misfit_references(cfa, public_services):
+        path, node, line = locate(location, tree)
+        yield f"{node.file}:{line}: {'.'.join(map(str, path))}: {unknown_service(name, cfa.inventory)}"
+
+
+def misfit_references(cfa: CfaConfig, public_services: Iterable[str] = ()) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the place of each setting that fits no service, and the service that it names."""
     inventory = cfa.inventory
     if not inventory.services:
         return
@@ -33,8 +40,7 @@ def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) 
         # "*" stands for all services, and "store" for a monitored DynamoDB store as a whole.
         if owner_of(name) in inventory.services or name == "*" or (has_tables and name == "store"):
             continue
-        path, node, line = locate(location, tree)
-        yield f"{node.file}:{line}: {'.'.join(map(str, path))}: {unknown_service(owner_of(name), inventory)}"
+        yield location, owner_of(name)
 
 
 def objectives_of_parts(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
