@@ -59,7 +59,7 @@ def describe_checks(situation: Situation) -> Description:
         subject=situation.names([each.service for each in affected_services]),
         title=_title(situation, failing),
         lead=" ".join(sentences),
-        services=tuple(each.service for each in failing),
+        services=_most_relevant_first(incident, failing),
         rows=tuple(rows) if len(affected_services) > 1 else (),
         where=tuple(lead_facts(situation, failing)),
         facts=(
@@ -93,6 +93,15 @@ def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
         )
         for name in names
     )
+
+
+def _most_relevant_first(incident: Incident, failing: Sequence[AffectedService]) -> tuple[str, ...]:
+    """Return the names of the failing services. A message gives the owner and the runbook of the first."""
+    if incident.cause:  # it is listed first, and the message says to start with it
+        return tuple(each.service for each in failing)
+    # A pending service is only named in another's page. Its owner has not been paged.
+    pending_last = sorted(failing, key=lambda each: each.state == "pending")
+    return tuple(each.service for each in pending_last)
 
 
 def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:

@@ -183,3 +183,25 @@ def test_a_cause_that_has_narrowed_is_no_longer_blamed():
     assert "start with db" in page
     assert "shop is still failing, which db no longer explains." in update
     assert "start with db" not in update
+
+
+def contacts(name: str) -> dict[str, str]:
+    return {"owner": f"{name} team", "runbook": f"https://wiki.example/{name}"}
+
+
+def test_a_shared_page_gives_the_owner_and_runbook_of_the_service_that_has_paged():
+    story = Story({"blog": {"page_after": "1m", **contacts("blog")}, "shop": contacts("shop")})
+    story.run(10, down("blog", "shop"))
+    (page,) = map(story.text, story.to())
+    assert page.startswith("PAGE blog and shop")
+    assert "Owner: shop team" in page
+    assert "Runbook: https://wiki.example/shop" in page
+
+
+def test_a_page_gives_the_owner_and_runbook_of_its_cause_even_if_that_is_pending():
+    story = Story({"db": {"page_after": "1m", **contacts("db")}, "shop": {"needs": "db", **contacts("shop")}})
+    story.run(10, down("db", "shop"))
+    (page,) = map(story.text, story.to())
+    assert "start with db" in page
+    assert "Owner: db team" in page
+    assert "Runbook: https://wiki.example/db" in page
