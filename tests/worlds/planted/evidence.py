@@ -25,7 +25,7 @@ FAULTS = {
     ),
     "a_success_does_not_end_a_run_of_failures": Fault(
         "cfa.detectors.checks.vote:Vote.record_failure",
-        "not self.is_down or ",
+        "not continues_run or ",
         "",
     ),
     "a_planned_probe_earns_no_retries": Fault(
