@@ -42,6 +42,11 @@ def unmute_reason(
     return BROADER
 
 
+def has_one_ended(muted_by: Iterable[str], mutes: Mapping[str, Mute], at: float) -> bool:
+    """Return whether one of the silences and windows that have muted an alert is over."""
+    return any(not mutes[name].is_active(at) for name in muted_by if name in mutes)
+
+
 def _have_left(services: Collection[str], mute: Mute) -> bool:
     """Return whether this is a team's mute that has been revised, and now has none of these services."""
     # An alert that is about no service has "" as its service, which ``any`` skips.

@@ -19,7 +19,7 @@ from dataclasses import dataclass, replace
 from cfa.incidents.alert_status import FIRST_FAILURE, RESTORED, WHOLE_INCIDENT, AlertStatus
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import Incident
-from cfa.incidents.mute_reasons import BROADER, NOT_EXPLAINED, unmute_reason
+from cfa.incidents.mute_reasons import BROADER, NOT_EXPLAINED, has_one_ended, unmute_reason
 from cfa.incidents.needs import Needs
 from cfa.incidents.page_stages import PageStage, in_order
 from cfa.incidents.silence import Mute, active_mutes, ids_covering, ids_covering_affected
@@ -241,8 +241,10 @@ class Review:
         reason = unmute_reason(alert.muted_by, self.mutes, self.at, {service, *self.inventory.dependencies_of(service)})
         unmuted_at = alert.unmuted_at or self.at
         # The service may have recovered just as the mute ended, so the alert stays muted until a later probe fails.
-        # There is no such wait if the failure has spread beyond a mute that is still active (``BROADER``).
-        if reason != BROADER and not self.evidence.is_failing(self.incident, alert.service, unmuted_at):
+        # If two tenants were muted and one's mute has ended, that result also takes the other one out of the page.
+        # There is no such wait if no mute has ended, and the failure has only spread beyond them (``BROADER``).
+        has_only_spread = reason == BROADER and not has_one_ended(alert.muted_by, self.mutes, self.at)
+        if not has_only_spread and not self.evidence.is_failing(self.incident, alert.service, unmuted_at):
             return replace(alert, unmuted_at=unmuted_at)
         # When a database's maintenance overruns, its page must come first, so that it can stand for the shop's.
         if self.needs.awaits_unmuted_cause(self.incident, alert, unmuted_at, self.at):
