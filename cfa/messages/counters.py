@@ -42,7 +42,7 @@ SOURCES = {
 class _SlowCheckOrPart(NamedTuple):
     name: str
     since: float
-    latency: str
+    latency: str | None
 
 
 def describe_counters(situation: Situation) -> Description:
