@@ -57,6 +57,6 @@ async def test_a_failing_replica_pages_and_twins_get_a_ticket(up, tmp_path, monk
             notification = json.dumps(hook.posts[0][1])
             status = " ".join((await asyncio.to_thread(running.command, "status")).stdout.split())
     are_twins = second_start == 900
-    assert ("list each replica's own address" if are_twins else "shop/cart") in notification
+    assert ("replica scraped at its own address" if are_twins else "shop/cart") in notification
     assert f'"severity": "{"ticket" if are_twins else "page"}"' in notification
     assert ("cannot be told apart" in status) == are_twins
