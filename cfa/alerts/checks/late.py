@@ -135,10 +135,10 @@ class LateOutage(NamedTuple):
         for start, end in pairwise(sorted(edges)):
             failed = {each.target for each in self.down if each.since <= start < each.until}
             if failed:
-                yield Stretch(start, end, max(_share(key.check, failed, results) for key in failed))
+                yield Stretch(start, end, max(failed_share(key.check, failed, results) for key in failed))
 
 
-def _share(check: str, failed: set[TargetKey], results: ServiceResults) -> float:
+def failed_share(check: str, failed: set[TargetKey], results: ServiceResults) -> float:
     """Return the share of a check's addresses that are among the ``failed`` targets."""
     failed_addresses = {key.address for key in failed if key.check == check}
     # A failure without an address is a failure of the check's only address, or of the DNS lookup for all.

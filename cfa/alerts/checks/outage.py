@@ -23,21 +23,19 @@ Mutes and :mod:`~cfa.alerts.grouping.groups` then decide who is told.
 import msgspec
 
 from cfa.alerts.checks import from_votes
-from cfa.alerts.checks.late import LateResults
+from cfa.alerts.checks.late import LateResults, failed_share
 from cfa.alerts.model.alert import Alert, Signal
-from cfa.config.policy import GRACE_SECONDS
 from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.rates import SPANS, RecentResults
 from cfa.detectors.checks.target import Target, TargetKey, locations_needed
 from cfa.detectors.checks.votes import ServiceVotes
 from cfa.incidents.recovery_reasons import BLIP, RECOVERED
 from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
+from fivenines_core.model.spans import Stretch, whole_second
 from fivenines_core.wire.incident import LEARNED_LATE, Span
 from fivenines_core.wire.marks import NEVER
 
 MIN_PARTIAL_RECOVERY_SECONDS = 60.0
-MIN_HANG_SECONDS = 2.0
-"""A probe that fails sooner than this is reported before a later one can show a recovery."""
 
 
 class OutageRule(msgspec.Struct, array_like=True):
@@ -68,6 +66,8 @@ class OutageRule(msgspec.Struct, array_like=True):
         elif has_new_downtime and not target.is_down:
             # Probes that hung are reported only at their timeout, after the good result that has ended the outage.
             votes.history.prolong_downtime(target.down_from, target.down_until)
+            if self.alert is None:
+                return _announce_prolonged_blip(votes, key, target, now)
         alert = self.alert
         if alert is None:
             return []
@@ -78,7 +78,7 @@ class OutageRule(msgspec.Struct, array_like=True):
         # Begin, prolong or end this check's downtime, from which the uptime figures are computed.
         alert.downtime.follow(key.check, targets, target, votes.results.timing(key.check), min_seconds)
 
-        # A blip can end with its first good result. An alert that has fired ends in evaluate, as time passes.
+        # A blip ends with its first good result. An alert that has fired ends in evaluate, as time passes.
         if is_down or alert.has_fired:
             return []
         return self._end_if_over(votes, alert, now)
@@ -241,8 +241,6 @@ class OutageRule(msgspec.Struct, array_like=True):
             if unrecovered or _awaits_retry(votes, now):
                 return []
             alert.end(Signal.RECOVERED, up_since, RECOVERED)
-        elif _awaits_timeouts(votes, alert, up_since, now):
-            return []
         else:
             _end_without_page(votes, alert, up_since, now)
         self.alert = None
@@ -280,11 +278,23 @@ def _awaits_retry(votes: ServiceVotes, now: float) -> bool:
     return any(target.is_undecided and not votes.results.is_retired(key, now) for key, target in votes.suspects.items())
 
 
-def _awaits_timeouts(votes: ServiceVotes, alert: Alert, up_since: float, now: float) -> bool:
-    """Return whether probes from before the recovery may still hang. They can show that this was more than a blip."""
-    own_failures = (each for each in votes.recent_failures if each.example.at >= alert.started_at)
-    slowest_seconds = max((each.seconds for each in own_failures), default=0.0)
-    return slowest_seconds >= MIN_HANG_SECONDS and now < up_since + slowest_seconds + GRACE_SECONDS
+def _announce_prolonged_blip(votes: ServiceVotes, key: TargetKey, target: Target, now: float) -> list[Alert]:
+    """Return an ended outage if the target's last timeouts show that a recorded blip was long enough to page."""
+    span = votes.history.span_during(target.down_from, target.down_until)
+    if span is None or target.up_since is None:
+        return []
+    start, end = span
+    if end - start < votes.page_after(now):
+        return []
+    outage = from_votes.new_alert(votes, "outage", start)
+    from_votes.add_target(votes, outage, key)
+    # As for a blip, the time in which no results came is not downtime.
+    up_since = min(target.up_since, target.down_until + votes.results.timing(key.check).overdue_seconds)
+    share = failed_share(key.check, {key}, votes.results)
+    outage.downtime.add(Stretch(whole_second(max(start, target.down_from)), whole_second(up_since), share))
+    outage.close(LEARNED_LATE, max(end, up_since))
+    _put_on_record(votes, outage, now)
+    return [outage]
 
 
 def _put_on_record(votes: ServiceVotes, outage: Alert, now: float) -> None:

@@ -58,8 +58,12 @@ class OutageHistory(msgspec.Struct, array_like=True):
 
     def prolong_downtime(self, start: float, end: float) -> None:
         """Add a time in which a check was down, but only if a part of it has been added before."""
-        if any(since <= end and start <= until for since, until in self.spans):
+        if self.span_during(start, end):
             self.add_downtime(start, end)
+
+    def span_during(self, start: float, end: float) -> Span | None:
+        """Return the first span that overlaps the time from ``start`` to ``end``, if there is one."""
+        return next(((since, until) for since, until in self.spans if since <= end and start <= until), None)
 
     def downtime(self, at: float) -> float:
         """Return the downtime of the last ten minutes. The latest outage counts in full, however long it is."""

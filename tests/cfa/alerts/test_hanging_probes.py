@@ -35,8 +35,9 @@ def test_blips_add_up_with_their_whole_length(locations):
 
 def test_an_outage_is_announced_if_only_its_last_timeouts_show_that_it_was_long_enough():
     story = hanging(120, lambda probe: 10 <= probe.second < 45)
-    assert endings(story) == ["learned_late"]
-    assert len(story.messages()) == 1
+    assert sorted(endings(story)) == ["blip", "learned_late"]
+    [message] = story.sent
+    assert "shop was down for 35 s" in story.text(message)
 
 
 def test_a_hang_shorter_than_page_after_stays_one_blip():
