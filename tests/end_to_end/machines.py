@@ -124,7 +124,9 @@ def machine(folder: Path) -> Iterator[Machine]:
     if shutil.which("unshare") is None:
         pytest.skip("needs Linux namespaces")
     folder.mkdir()
-    can = "ip link set lo up; ip link add name switch type bridge; echo made; exec cat"
+    # A bridge without a hardware address of its own borrows that of a port. Cutting off that port's machine would
+    # change it, and the other machines would lose the world for some seconds too.
+    can = "ip link set lo up; ip link add name switch address 02:00:00:00:00:01 type bridge; echo made; exec cat"
     command = ["unshare", "--net", "--mount", "--uts", "sh", "-ec", OWN_DISK + can]
     environment = os.environ | {"OWN": str(folder)}
     with subprocess.Popen(
