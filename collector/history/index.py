@@ -65,7 +65,7 @@ class HistoryIndex:
     def discard(self) -> None:
         """Delete the index's files, so that it starts empty when it is next opened."""
         for path in self._path.parent.glob(f"{FILE_NAME}*"):
-            path.unlink()
+            path.unlink(missing_ok=True)  # several queries may find the damage at once
 
     # --- manifests --------------------------------------------------------------------------------------------------------
 

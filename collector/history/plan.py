@@ -9,7 +9,7 @@ A *manifest* lists the files of one hour or day, and the versions that they hold
 counts. Daily roll-ups are preferred to hourly ones where they are up to date.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
 from collector.history.layout import DAY_SECONDS, day_of, hour_of
@@ -60,6 +60,14 @@ class ManifestCatalog:
         for sealed in manifest.versions:
             by_start.setdefault(sealed.start, {})[sealed.version] = manifest
             newest[sealed.start] = max(newest.get(sealed.start, 0), sealed.version)
+
+    def without(self, paths: Collection[str]) -> "ManifestCatalog":
+        """Return a new catalog that lacks some manifests. This one stays whole for the queries that are using it."""
+        catalog = ManifestCatalog()
+        for path, manifest in self.manifests.items():
+            if path not in paths:
+                catalog.add(path, manifest)
+        return catalog
 
     def ledgers(self) -> list[str]:
         """Return the names of the ledgers that have files in the history."""

@@ -64,7 +64,7 @@ class History:
         self.storage = storage
         self._index = index
         self.catalog = ManifestCatalog()
-        self._loaded_paths: set[str] = set()
+        """Queries read it without the lock, so it must never lack a manifest that it had and that is still valid."""
         self._lock = threading.Lock()
         self._file_cache: dict[str, pa.Table] = {}
         self._footers = FooterCache() if span is None else FooterCache(0)
@@ -110,7 +110,6 @@ class History:
         with self._lock:
             for path, cached_manifest in cached.items():
                 self.catalog.add(path, cached_manifest)
-            self._loaded_paths |= set(cached)
             self._is_loaded = bool(cached)
 
     def index_next(self, ledger: str) -> bool:
@@ -139,13 +138,14 @@ class History:
 
         An index that fails is discarded, and rebuilt at the next start. The files hold the same data.
         """
-        if self._index is None:
+        index = self._index  # another thread may discard it meanwhile
+        if index is None:
             return None
         try:
-            return work(self._index)
+            return work(index)
         except sqlite3.Error as error:
             logger.error("the history's index is not used until the next start, so queries read the files: %s", error)  # noqa: TRY400
-            self._index.discard()
+            index.discard()
             self._index = None
             return None
 
@@ -170,16 +170,15 @@ class History:
             # When retention deletes the files of ``NAME.json``, it leaves that manifest, and adds ``NAME.removed.json``.
             markers = {path for path in paths if path.endswith(".removed.json")}
             expired = {marker.removesuffix(".removed.json") + ".json" for marker in markers}
-            gone = expired | (self._loaded_paths - paths)
-            # The catalog cannot drop single manifests, so it is built again.
-            if gone & self._loaded_paths:
-                self.catalog, self._loaded_paths = ManifestCatalog(), set()
-            new = sorted(path for path in paths - markers - gone - self._loaded_paths if path.endswith(".json"))
+            loaded = set(self.catalog.manifests)
+            gone = expired | (loaded - paths)
+            new = sorted(path for path in paths - markers - gone - loaded if path.endswith(".json"))
             read_all = map if self.storage.is_local else self._readers.map  # threads only slow small local reads down
             bodies = dict(zip(new, read_all(self.storage.read, new), strict=True))
+            if gone & loaded:
+                self.catalog = self.catalog.without(gone)
             for path, body in bodies.items():
                 self.catalog.add(path, manifest.decode(body))
-            self._loaded_paths |= set(new)
             if new or gone:
                 self._use_index(lambda index: index.update_manifests(bodies, gone))
             self._is_loaded = True
@@ -196,9 +195,8 @@ class History:
         """Add a manifest that this process has just written."""
         path = written.path
         with self._lock:
-            if path not in self._loaded_paths:
+            if path not in self.catalog.manifests:
                 self.catalog.add(path, written)
-                self._loaded_paths.add(path)
                 self._use_index(lambda index: index.update_manifests({path: written.encode()}))
 
     def read_interval(self, ledger: str, start: int, version: int) -> tuple[list[Series], Table]:

@@ -16,9 +16,11 @@ from hypothesis import strategies as st
 from collector.history import arrow, layout, manifest
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
+from collector.history.retention import remove_files
 from collector.history.storage import open_storage
 from collector.ledger import columns
 from collector.ledger.arrow_arrays import split_dictionary_column
+from collector.ledger.file import HistoryUnavailable
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.totals import Totals, merge_totals
 from tests.collector.history.history_samples import DAY, SERIES, GrowingHistory, rows_of_interval, sealed
@@ -192,3 +194,39 @@ def test_many_names_are_stored_once_and_read_back() -> None:
     assert [[*known, None][code] for code in codes] == names
     codes, known = split_dictionary_column(file.read()["table"])
     assert [[*known, None][code] for code in codes] == names
+
+
+def _totals_during_next_read(history: History, monkeypatch: pytest.MonkeyPatch) -> list[Totals]:
+    """Make the history's next read of a manifest fail. The list gets the totals that a query sees at that moment."""
+    seen = []
+
+    def read(path: str) -> bytes:
+        seen.append(history.totals("tables", DAY + 3600, DAY + 7200))
+        raise HistoryUnavailable(f"{path} cannot be read")
+
+    monkeypatch.setattr(history.storage, "read", read)
+    return seen
+
+
+def test_queries_keep_their_figures_while_an_expired_hour_is_forgotten(tmp_path: Path, monkeypatch) -> None:
+    """Other threads query during a refresh, and a bucket may fail in the middle of it."""
+    rng = random.Random(4)
+    written = GrowingHistory(tmp_path)
+    written.hours(range(DAY, DAY + 7200, 300), rng)
+    history = History(open_storage(str(tmp_path)))
+    history.refresh()
+    second_hour = sums_of(history.totals("tables", DAY + 3600, DAY + 7200))
+    assert second_hour
+    remove_files(history, written.manifests[0], at=DAY + 86400)
+    written.hours(range(DAY + 7200, DAY + 10800, 300), rng)
+
+    with monkeypatch.context() as patch:
+        seen = _totals_during_next_read(history, patch)
+        with pytest.raises(HistoryUnavailable):
+            history.refresh()
+    assert [sums_of(totals) for totals in seen] == [second_hour]
+    assert sums_of(history.totals("tables", DAY + 3600, DAY + 7200)) == second_hour
+
+    history.refresh()
+    assert list(history.catalog.manifests.values()) == written.manifests[1:]
+    assert sums_of(history.totals("tables", DAY, DAY + 7200)) == second_hour
