@@ -1,6 +1,17 @@
 """Take over the alerts about traffic that older releases have left open, without waking anybody again (pure).
 
-The snapshot is changed here before it is loaded, while it still consists of plain dictionaries and lists.
+There are two ways, by the snapshot's version:
+
+* From version 14 on, the alerts are converted before the snapshot is loaded, while it still consists of plain
+  dictionaries and lists. Version 14 goes through :func:`upgrade_monitor` first, and then through
+  :func:`name_subjects` like the later ones.
+* Earlier versions' incidents are not converted. While one is open, :func:`without_paged_failures` keeps its failure
+  out of the reports, so that no second alert opens.
+
+A stored *monitor* is one service's :class:`~cfa.alerts.per_service.monitor.MonitorState`, as a list of its fields. Only
+two of them change here: the :class:`~cfa.alerts.traffic.joint.JointRule`, which holds the joint alert and the failures
+of the service's traffic, and the rule for standing errors after it. The joint rule's ``coverage`` says which failures
+people have been paged for (:mod:`cfa.alerts.traffic.coverage`).
 """
 
 from collections.abc import Callable
@@ -17,13 +28,17 @@ from fivenines_core.wire.traffic import UNSPLIT
 
 Stored = dict[str, Any]
 _JOINT = 4
-"""The position of the joint rule in the stored row of a monitor."""
+"""The position of the joint rule in a stored monitor."""
 
 # --- Snapshots of versions 14 to 16, which name a subject by a text such as ``servers/acme`` ---
 
 
 def name_subjects(monitor: list[Any]) -> None:
-    """Give the failures of a stored monitor their subjects, in place."""
+    """Give the failures of a stored monitor their subjects, in place.
+
+    A ``TrafficSubject`` is stored as its source, its part and its kind. For example, the old key ``servers/acme``
+    becomes ``("servers", "acme", "requests")``, and ``lone client/acme`` becomes ``("clients", "acme", "lone client")``.
+    """
     joint = monitor[_JOINT]
     for failure in joint.get("failures", ()):
         if failure.get("is_stop"):
@@ -32,7 +47,7 @@ def name_subjects(monitor: list[Any]) -> None:
             kind = "lone client"
         else:
             kind = "requests"
-        failure["subject"] = (failure["source"], failure["part"], kind)  # the fields of ``TrafficSubject``
+        failure["subject"] = (failure["source"], failure["part"], kind)
         failure["is_due"] = failure["severity"] != "watch"
     # The old key "stop" names no source. It is that of the open stop, or else the servers are assumed.
     stops = [each["subject"] for each in joint.get("failures", ()) if each.get("is_stop")]
@@ -52,6 +67,7 @@ def name_subjects(monitor: list[Any]) -> None:
     coverage["checks_recovered_at"] = coverage.get("recovered_at", {}).pop("checks", NEVER)
     for covered in coverage.get("covered", {}).values():
         covered["known"] = {name: covered[name] for name in ("share", "requests")}
+    # These fields of ``Coverage`` are dictionaries by subject.
     for name in ("covered", "recovered_at", "passed_over_at"):
         coverage[name] = {subject_of(key): value for key, value in coverage.get(name, {}).items()}
 
@@ -71,6 +87,7 @@ def upgrade_monitor(monitor: list[Any], groups: Stored, at: float) -> set[tuple[
     joint["failures"] = [_upgraded_failure(failure) for failure in failures]
     if alert:
         joint["parts"] = sorted({failure["part"] for failure in failures} - {WHOLE})
+        # The time of the page was not stored. With None, the next tick takes all that then fails as paged for.
         joint["coverage"] = {"told_at": None, "further_parts": alert["traffic"]["further_parts"]}
         joint["retrospect"] = {"at_its_worst": joint.get("at_its_worst")}
     # A ticket that involves no checks, and is not about a single client, is now a ticket for standing errors.
@@ -82,7 +99,11 @@ def upgrade_monitor(monitor: list[Any], groups: Stored, at: float) -> set[tuple[
 
 
 def _upgraded_failure(failure: Stored) -> Stored:
-    """Return a failure that keeps its alert open until the next tick reports it anew."""
+    """Return a failure that keeps its alert open until the next tick reports it anew.
+
+    The fields that version 14 lacked are filled from its share and its counts. They need only be plausible, because
+    that next report replaces the whole failure.
+    """
     since, until = failure["last_count"]
     share = failure["share"]
     return failure | {

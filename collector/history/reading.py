@@ -7,6 +7,15 @@ A *manifest* lists the files of one hour or day, and the *catalog* holds all man
 counts are already summed by table, or by zone and endpoint. :mod:`collector.history.plan` chooses the files to read.
 Each of its *reads* names a manifest and the versions of intervals that are wanted from it. A read is ``whole`` if the
 manifest's files hold nothing else.
+
+A ``kind`` of totals says by which dimensions counts are summed; ``layout.SUMMED`` has those, and ``KINDS`` the counts
+that are added up. A manifest's files have kinds too, and each kind of totals is read from one of them:
+
+| Kind of totals                                        | Kind of files                             |
+|-------------------------------------------------------|-------------------------------------------|
+| ``tables``, ``cells`` (the ``ROLLUPS``)               | the same, of a day or of an hour          |
+| ``slots``                                             | the same, of an hour                      |
+| ``checks``, ``latency``, ``locations``, ``hosts``     | ``intervals``, with a row for each series |
 """
 
 import logging
@@ -32,7 +41,7 @@ from collector.history.plan import ManifestCatalog, PlannedRead
 from collector.history.storage import HistoryStorage
 from collector.history.sums import split_by_subject, table_to_totals
 from collector.ledger.arrow_arrays import from_numpy, split_dictionary_column, to_numpy
-from collector.ledger.availability import PartialCounts, choose_rollup, compute_partial_counts
+from collector.ledger.availability import PartialCounts, choose_rollup, sum_partial_counts
 from collector.ledger.columns import Table
 from collector.ledger.file import HistoryUnavailable
 from collector.ledger.total_grouping import failing_traffic
@@ -150,7 +159,10 @@ class History:
             return None
 
     def read_subject_counts(self, source: Manifest) -> dict[str, list[PartialCounts]]:
-        """Read a manifest's roll-ups and return the availability counts of each table, zone and endpoint in them."""
+        """Read a manifest's roll-ups and return the availability counts of each table, zone and endpoint in them.
+
+        The keys are those of the index, which :func:`collector.history.layout.subject_key` makes.
+        """
         counts: dict[str, list[PartialCounts]] = {}
         for kind in ROLLUPS:
             everything = PlannedRead(source, {}, whole=True)
@@ -237,8 +249,8 @@ class History:
     ) -> Totals:
         """Return the sums of the intervals that begin in ``[start, end)``, over all ``ledgers``.
 
-        ``where`` filters by dimensions of the roll-up; ``version`` is the highest version to read. ``leave`` has the
-        starts of intervals to skip, because the caller reads them from the ledger.
+        ``where`` filters by dimensions of the roll-up, and does not apply to slots. ``version`` is the highest version
+        to read. ``leave`` has the starts of intervals to skip, because the caller reads them from the ledger.
         """
         reads = [
             read
@@ -278,7 +290,7 @@ class History:
         if not unindexed:
             return from_index
         totals = self._sum_rollups(choose_rollup(where), unindexed, where)
-        return from_index + compute_partial_counts(totals).get(0, [])  # without a list of subjects, all have number 0
+        return from_index + sum_partial_counts(totals)
 
     def _sum_rollups(self, kind: str, reads: Sequence[PlannedRead], where: Mapping[str, str]) -> Totals:
         jobs = [(file.path, read) for read in reads for file in read.manifest.files_of_kind(kind)]
@@ -313,7 +325,9 @@ class History:
                 return Totals.empty(kind)
             table = arrow.add_place_columns(table, layout.parse_zone(path)) if by_place else table
             totals = merge_totals([table_to_totals(kind, table)])
-            return failing_traffic(totals) if kind == "hosts" else totals
+            if kind == "hosts":  # this kind says where real requests failed, and has no other rows
+                return failing_traffic(totals)
+            return totals
 
         jobs = [(file.path, read) for read in self._by_hour(reads) for file in read.manifest.files_of_kind("intervals")]
         return merge_totals([Totals.empty(kind), *self._readers.map(sum_file, jobs)])

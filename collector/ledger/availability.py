@@ -72,18 +72,23 @@ class PartialCounts(msgspec.Struct, frozen=True, array_like=True, gc=False):
     versions: tuple[tuple[int, int], ...]
 
 
-def compute_partial_counts(totals: Totals, subjects: Sequence[int] | None = None) -> dict[int, list[PartialCounts]]:
+def sum_partial_counts(totals: Totals) -> list[PartialCounts]:
+    """Return the partial counts of all the ``totals`` together, one for each vantage and level."""
+    only_subject = 0
+    by_subject = compute_partial_counts(totals, [only_subject] * len(totals.keys))
+    return by_subject.get(only_subject, [])
+
+
+def compute_partial_counts(totals: Totals, subjects: Sequence[int]) -> dict[int, list[PartialCounts]]:
     """Return the partial counts of each subject (such as a table or a zone), one for each vantage and level.
 
-    ``subjects`` gives the subject number of each key of ``totals`` (-1: none); by default all belong to subject 0.
-    Storage nodes' counts are left out, because they repeat the routers' requests. Each interval must appear in one
-    version only.
+    ``subjects`` gives the subject number of each key of ``totals`` (-1: none). Storage nodes' counts are left out,
+    because they repeat the routers' requests. Each interval must appear in one version only.
     """
     observers = sorted({(key.vantage, key.level) for key in totals.keys})
-    key_subjects = subjects or [0] * len(totals.keys)
     # Each pair of subject and observer is a group, whose number divmod takes apart below.
     group_of_keys = np.full(len(totals.keys), _LEFT_OUT, np.int64)
-    for index, (key, subject) in enumerate(zip(totals.keys, key_subjects, strict=True)):
+    for index, (key, subject) in enumerate(zip(totals.keys, subjects, strict=True)):
         if subject >= 0 and not key.at_node:
             group_of_keys[index] = subject * len(observers) + observers.index((key.vantage, key.level))
     rows = totals.take(group_of_keys[totals.key] != _LEFT_OUT)

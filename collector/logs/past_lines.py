@@ -44,11 +44,15 @@ STEP_SECONDS = 1.0
 class PastLines:
     """The sums of a log's past. Its methods raise :class:`~collector.logs.files.LogFileError`.
 
-    Call :meth:`read_some` until it returns 1, and then ask for the :meth:`counts` of any time.
+    Call :meth:`read_some` until it returns 1, and then ask for the :meth:`counts` of any time. After an error, begin
+    again with a new object.
 
     ``bookmarks`` say where in each file counting began. A pushed log has a ``cut`` instead, the time at which it began,
     and its past is the earlier lines in its ``past_files``. The ``published`` parts, such as tenants, are always
     counted by name. Slots are kept where at least ``kept_share`` of a minute's requests have failed.
+
+    The sums know a part by its *number*. The judge numbers the parts from 0 in the order in which it meets them, which
+    is also the order of its dictionary ``parts``. A part that does not keep its name is stored under that of ``other``.
     """
 
     def __init__(
@@ -101,7 +105,7 @@ class PastLines:
             require_complete(wanted, self._reaching_the_cut, self._cut)
         self._whole.finish(now)
         # Drop the time before the server logged the part, in which every tenant would seem flawless.
-        self._sums.begin_with_named_parts(self._judge.parts.get(OTHER))
+        self._sums.begin_with_named_parts(unnamed=self._judge.parts.get(OTHER))
         lines = self._whole.tally.possible_requests
         if lines and not any(self._requests_by_part.values()):
             part = f" and has a {self._log.part}" if self._log.part else ""
@@ -118,8 +122,8 @@ class PastLines:
     def _read_file(self, seen: SeenFile, file: OpenFile, end: int, now: float) -> Iterator[float]:
         """Count the lines before the offset ``end``, and yield the fraction that is done after each block."""
         reader = StreamReader(self._parser, self._judge)
-        shipped = None if self._cut is None else (self._cut, now + FUTURE_SECONDS)
-        valid = ValidTimes(now, counted_elsewhere=shipped)
+        time_of_pushed_lines = None if self._cut is None else (self._cut, now + FUTURE_SECONDS)
+        valid = ValidTimes(now, counted_elsewhere=time_of_pushed_lines)
         tally = Tally()
         lines = Lines(b"", offset=0, has_more=True)
         while lines.has_more:
@@ -134,7 +138,7 @@ class PastLines:
             yield file.fraction_before(lines.offset)
         unfinished_lines = self._parser.parse(reader.stream.finish())
         self._whole.add(reader.judge(unfinished_lines, valid), file.listed_as)
-        if reader.has_passed_over:
+        if reader.has_line_counted_elsewhere:
             self._reaching_the_cut.add(seen)
         if tally.is_unreadable:
             raise LogFileError(
@@ -158,16 +162,19 @@ class PastLines:
     def counts(self, since: float, until: float) -> PastCounts:
         """Return the counts of a time, once all files have been read."""
         sums = self._sums.between(interval_of(since), until)
+        # The result lists only the series that occur in this time, and each row has an index into that list.
         numbers, indexes = np.unique(self._stored_numbers[sums.part], return_inverse=True)
         series = [self._series[number] for number in numbers]
         rows = np.column_stack([sums.start, indexes, sums.good, sums.failed])
         return PastCounts((since, until), clip(self._watched, since, until), series, rows, self._slots(sums, until))
 
     def _slots(self, sums: Sums, until: float) -> Totals:
+        """Return the slots that are worth keeping. Only an interval that has a failure, or may get one, has such."""
         # The past may end within an interval, whose other lines are counted live.
         shared_start = interval_of(until)
-        hours = self._sums.slots_of(sums.start[(sums.failed > 0) | (sums.start == shared_start)])
-        stored = (hour._replace(part=self._stored_numbers[hour.part]) for hour in hours)
+        may_have_failure = (sums.failed > 0) | (sums.start == shared_start)
+        batches = self._sums.slots_of(sums.start[may_have_failure])
+        stored = (batch._replace(part=self._stored_numbers[batch.part]) for batch in batches)
         return slot_totals(stored, self._series, shared_start, kept_share=self._kept_share)
 
     @cached_property
@@ -200,5 +207,5 @@ class PastLines:
         The published parts keep their names, and so do the ``parts_max`` busiest of the rest.
         """
         places = PartPlaces(self._log.parts_max, self._published)
-        places.admit(self._requests_by_part, now=0)
+        places.admit(self._requests_by_part, now=0)  # all parts are admitted at once, so the time does not matter
         return np.array([self._numbers[places.counted_as(part)] for part in self._judge.parts], np.int64)

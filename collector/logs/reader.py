@@ -58,7 +58,7 @@ class StreamReader:
         self._times = LocalTimes(zone)
         self._ranks = Ranks()
         self._repeats = Repeats()
-        self.has_passed_over = False
+        self.has_line_counted_elsewhere = False
         """True once a line was in the time that is counted elsewhere."""
 
     def read(self, text: str, valid: ValidTimes) -> Iterator[JudgedBlock]:
@@ -94,7 +94,7 @@ class StreamReader:
                     uncounted = self._judge.judge(lines.where(is_for_alerts), ended_at[is_for_alerts], valid.now)
                     only_for_alerts.append(uncounted)
                 if is_elsewhere.any():
-                    self.has_passed_over = True
+                    self.has_line_counted_elsewhere = True
                     tally.by_verdict[Verdict.OTHER_SERVICE] += int(is_elsewhere.sum())
                     lines = lines.where(~is_elsewhere)
                     ended_at = ended_at[~is_elsewhere]

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 
-from collector.ledger.availability import Availability, choose_rollup, combine_partial_counts, compute_partial_counts
+from collector.ledger.availability import Availability, choose_rollup, combine_partial_counts, sum_partial_counts
 from collector.ledger.exclusion import Exclusion, select_in_force
 from collector.ledger.file import (
     database_path,
@@ -159,8 +159,7 @@ class LedgerReader:
         ledger, local_starts, local = await self._query_thread.run(
             lambda db: self._local.read(db, kind, first, end, max_version=version, where=where)
         )
-        # The function can group counts by subject. It is given no subjects here, so all counts are under the key 0.
-        partial_counts = compute_partial_counts(local).get(0, [])
+        partial_counts = sum_partial_counts(local)
         if self._history is not None:
             read = partial(self._history.read_partial_counts, ledger, first, end, version=version, leave=local_starts)
             partial_counts += [

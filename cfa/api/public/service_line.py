@@ -54,30 +54,21 @@ class Line(NamedTuple):
 def service_line(
     situation: StatusSituation, windows: PageWindows, name: str, counts: CountsByDay, target: float | None
 ) -> Line:
-    """Return the line of a service that is on the board. It is judged by the ``target``, or else by its objective."""
-    row = situation.board.row(situation.numbers[name])
-    objective = row.objective if target is None else target
-    timeline = situation.book.timeline(name)
-    # Maintenance or an exclusion for one tenant changes the uptime, but other customers must not learn of it.
-    # ``common`` is the timeline without those, or None if there are none.
-    common = situation.book.common_timeline(name) if row.has_uptime else None
-    jobs = situation.evaluator.jobs.jobs
-    limited = _incidents_of_parts(situation, name)
-    impacts = {}
-    for incident in situation.incidents_of[name]:
-        impact = impact_of(
-            incident,
-            timeline,
-            windows.started[WholeService(name)],
-            situation.evaluator.triage.expand_scope,
-            situation.at,
-            recovered_at=recovered_at(incident, jobs),
-            followed=windows.follow(incident, WholeService(name)),
-            known_failures=_failures_beside_stop(situation, incident, timeline),
-        )
-        impacts[incident.id] = replace(impact, is_limited_to_parts=incident.id in limited)
+    """Return the line of a service that is on the board.
 
-    job = jobs.get(name) if row.job_only else None
+    ``target`` is set on the page of a customer with a contract, and then takes the place of the service's objective.
+    """
+    row = situation.board.row(situation.numbers[name])
+    has_contract = target is not None
+    objective = row.objective if target is None else target
+    # The figures come from the ``timeline``. Maintenance or an exclusion for one tenant changes them, but other
+    # customers must not learn of it. So what the page says about excuses comes from the timeline ``of_everybody``.
+    timeline = situation.book.timeline(name)
+    common = situation.book.common_timeline(name) if row.has_uptime else None  # None if no tenant has its own excuses
+    of_everybody = common or timeline
+    impacts = _impacts(situation, windows, timeline)
+
+    job = situation.evaluator.jobs.jobs.get(name) if row.job_only else None
     days = service_days(
         situation.calendar,
         counts,
@@ -88,9 +79,9 @@ def service_line(
         common=common,
         healthy=job.healthy_spans(situation.at) if job else (),
     )
-    of_everybody = common or timeline
     end = ceil(situation.at)
-    excused = Uptime() if row.uptime is None else of_everybody.uptime(end - BUDGET_SECONDS, end, objective)
+    # A service that can have an uptime has none until it was first watched.
+    common_uptime = Uptime() if row.uptime is None else of_everybody.uptime(end - BUDGET_SECONDS, end, objective)
     state = _state(situation, row, impacts.values())
     limited_to = _limited_to(situation, name, impacts) if state == "disrupted" else None
     service = public.Service(
@@ -105,38 +96,65 @@ def service_line(
         has_only_failures=row.has_only_failures,
         uptime_meets_objective=None if row.uptime is None else row.uptime >= objective,
         downtime_seconds=row.downtime_seconds,
-        planned_downtime_seconds=excused.planned_downtime_seconds,
-        excluded_downtime_seconds=excused.excluded_downtime_seconds,
-        exclusions=exclusion_entries(of_everybody, situation.at) if excused.excluded_downtime_seconds else (),
+        planned_downtime_seconds=common_uptime.planned_downtime_seconds,
+        excluded_downtime_seconds=common_uptime.excluded_downtime_seconds,
+        exclusions=exclusion_entries(of_everybody, situation.at) if common_uptime.excluded_downtime_seconds else (),
         recorded_downtime=recorded_on(situation.calendar, of_everybody) if row.has_uptime else (),
         availability=row.availability,
         meets_objective=None if row.availability is None else row.availability >= objective,
         watched_since=_watched_since(row, days, situation.config.inventory.time_zone),
         days=days,
-        outages=outages_on(situation.calendar, timeline) if row.has_uptime and target is not None else UNSET,
+        outages=outages_on(situation.calendar, timeline) if row.has_uptime and has_contract else UNSET,
     )
     return Line(service, impacts)
 
 
-def _has_stopped(situation: StatusSituation, name: str) -> bool:
+def _impacts(situation: StatusSituation, windows: PageWindows, timeline: Timeline) -> dict[str, Impact]:
+    """Return the effect of each of its incidents on the timeline's service, by the incident's id."""
+    name = timeline.service
+    limited = _incidents_of_parts(situation, name)
+    impacts = {}
+    for incident in situation.incidents_of[name]:
+        # A stop opens an incident although no request has failed, so its time must not be shown as an outage.
+        has_stop = _has_stop(situation, incident, name)
+        impact = impact_of(
+            incident,
+            timeline,
+            windows.started[WholeService(name)],
+            situation.evaluator.triage.expand_scope,
+            situation.at,
+            recovered_at=recovered_at(incident, situation.evaluator.jobs.jobs),
+            followed=windows.follow(incident, WholeService(name)),
+            known_failures=_real_failures(situation, incident, timeline) if has_stop else None,
+        )
+        impacts[incident.id] = replace(impact, is_limited_to_parts=incident.id in limited)
+    return impacts
+
+
+def _is_stopped_now(situation: StatusSituation, name: str) -> bool:
     return situation.board.facts_of(situation.numbers[name]).stopped_since is not None
 
 
-def _failures_beside_stop(situation: StatusSituation, incident: Incident, timeline: Timeline) -> list[Span] | None:
-    """Return when checks or requests really failed in an incident, or None if requests never stopped during it."""
-    name = timeline.service
-    began_at = incident.episodes[0].first_failure_at
+def _has_stop(situation: StatusSituation, incident: Incident, name: str) -> bool:
+    """Return whether a service's requests stopped at any time during an incident."""
     affected = incident.affected_service(name)
     if affected is None:
-        return None
-    is_stop = affected.traffic is not None and affected.traffic.has_stopped
+        return False
+    if affected.traffic is not None and affected.traffic.has_stopped:
+        return True
     stops = stopped_times(situation.book, name)
-    if not is_stop and not clip(stops, began_at, incident.closed_at or inf):
-        return None
+    return bool(clip(stops, incident.episodes[0].first_failure_at, incident.closed_at or inf))
+
+
+def _real_failures(situation: StatusSituation, incident: Incident, timeline: Timeline) -> list[Span]:
+    """Return when checks or requests really failed in an incident with a stop. That may be never."""
+    name = timeline.service
+    began_at = incident.episodes[0].first_failure_at
     evidence = situation.book.evidence(name, ALL_SOURCES)
     failures: list[RecordedOutage | FailingTime] = [*evidence.outages, *evidence.failing_times]
-    # Only good requests end a failure, so one from before the stop is still open.
-    may_go_on = not _has_stopped(situation, name)
+    # Only good requests end a failure, so the record still calls one from before the stop ongoing. Nobody knows that
+    # while no requests come, so it is then shown only as far as it was seen.
+    may_go_on = not _is_stopped_now(situation, name)
     times = [
         (each.started_at, inf if each.is_ongoing and may_go_on else each.ended_at)
         for each in failures
@@ -159,7 +177,7 @@ def _state(situation: StatusSituation, row: Service, impacts: Collection[Impact]
         return state if any(impact.is_ongoing and impact.is_outage for impact in impacts) else "degraded"
     if any(impact.is_planned for impact in impacts):
         return "maintenance"
-    return "no_data" if _has_stopped(situation, row.name) else state
+    return "no_data" if _is_stopped_now(situation, row.name) else state
 
 
 def _limited_to(situation: StatusSituation, name: str, impacts: Mapping[str, Impact]) -> public.LimitedTo | None:
@@ -186,7 +204,11 @@ def _incidents_of_parts(situation: StatusSituation, name: str) -> set[str | None
 
 
 def _watched_since(row: Service, days: Sequence[public.Day], time_zone: str) -> date | None:
-    """Return the first day with data if it is recent. If the board lacks it, the daily counts give it."""
+    """Return the first day with data if it is recent.
+
+    If the service has an uptime, that is the first day with one. Otherwise it is the day of the first probe on the
+    board or, if the board lacks that, the first day with counts.
+    """
     if row.uptime is not None:  # a log's past reaches further back than the first probe
         return first_day_if_recent(days, [day for day in days if day.uptime is not None])
     if row.watched_since is not None:

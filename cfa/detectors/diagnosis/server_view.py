@@ -168,8 +168,8 @@ class ServersView:
     def _current_targets(self) -> list[ScrapeState]:
         """Return the latest state of each scrape target.
 
-        A target's state is sent only when it changes. If request counts from the target arrived after its last state,
-        the target is therefore taken to be up.
+        A target's state is sent when it changes, and otherwise only every ten seconds. If request counts from the target
+        arrived after its last state, the target is therefore taken to be up.
         """
         states = []
         for name, state in sorted(self.targets.items()):

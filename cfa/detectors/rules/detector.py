@@ -21,7 +21,9 @@ Rule = StalledArchiveDetector | EndpointTicketDetector[Any]
 
 class _StoredArchive(TypedDict):
     said: list[ArchiveReport]
+    """Each storage node's latest report on its archive."""
     well_since: Timestamp | None
+    """Since when no archive has been stalled."""
 
 
 class _StoredWarnings(TypedDict):
@@ -36,6 +38,7 @@ class _StoredRules(TypedDict):
     """The parts of the state that hold times or names."""
 
     others: StoredIncidents
+    """The tickets of all the rules. Released snapshots have them under this key."""
     durability: _StoredArchive
     refused: _StoredWarnings
     expiring: _StoredCertificates
@@ -48,7 +51,7 @@ class RuleDetector:
     stored_type = _StoredRules
 
     def __init__(self, config: CfaConfig, faults: FaultBarrier) -> None:
-        self._run = faults.run
+        self._faults = faults
         self.tickets = OpenIncidents()
         self._archive = StalledArchiveDetector(config.region, config.durability)
         self._refused = RejectedCanariesDetector(config.region, config.inventory)
@@ -64,16 +67,24 @@ class RuleDetector:
         """The rules by their key in a snapshot."""
 
     def ingest(self, entry: FeedEntry, *, is_trusted: bool) -> None:
-        """Pass an entry to the rules that it concerns."""
+        """Pass an entry to the rules that it concerns.
+
+        ``is_trusted`` is false if the canary host that sent it seems to be broken (:mod:`cfa.statistics.observers`).
+        """
         if entry.vantage is Vantage.SERVER:
-            self._run(self._archive.key, self._archive.ingest, entry)
+            self._faults.run(self._archive.key, self._archive.ingest, entry)
         elif entry.vantage is Vantage.CANARY:
-            for rule in self.endpoint_rules if is_trusted else (self._refused, self.certificates):
-                self._run(rule.key, rule.ingest, entry)
+            # A refusal or a certificate is the server's own answer, so it counts even from an untrusted host.
+            rules = self.endpoint_rules if is_trusted else (self._refused, self.certificates)
+            for rule in rules:
+                self._faults.run(rule.key, rule.ingest, entry)
 
     def evaluate(self, at: float) -> list[IncidentEvent]:
         """Return the events of the tickets that open, change or close."""
-        return [event for rule in self._rules.values() for event in self._run(rule.key, self._evaluate, rule, at)]
+        events: list[IncidentEvent] = []
+        for rule in self._rules.values():
+            events += self._faults.run(rule.key, self._evaluate, rule, at)  # a rule that raises gives no events
+        return events
 
     def _evaluate(self, rule: Rule, at: float) -> list[IncidentEvent]:
         if isinstance(rule, EndpointTicketDetector):
@@ -86,6 +97,7 @@ class RuleDetector:
         """Close a ticket on request, and let its rule dismiss what it was about."""
         for key, ticket in self.tickets.open.items():
             if ticket.id == incident_id:
+                # A ticket's key is that of its rule, followed by the owner's name if each owner gets a ticket.
                 for rule in self._rules.values():
                     if key.startswith(rule.key):
                         rule.mark_resolved(ticket)

@@ -42,10 +42,10 @@ T = TypeVar("T", bound=EndpointWarning)
 class EndpointTicketDetector(Generic[T]):
     """A detector that opens, updates and closes tickets from the current warnings of all endpoints.
 
-    A subclass fills ``warnings`` (by endpoint, then by location), implements :meth:`_details` and sets the class attributes. ``key`` identifies the
-    detector. ``reason`` and ``over`` are the reason codes for opening and for closing the ticket, and ``kind`` is the
-    warning's class. A warning counts once it has lasted ``settle_seconds``, and expires after ``forget_seconds``
-    without an update, or after three intervals of its check if that is longer.
+    A subclass fills ``warnings`` (by endpoint, then by location), implements :meth:`_details` and sets the class
+    attributes. ``key`` identifies the detector. ``reason`` and ``over`` are the reason codes for opening and for
+    closing the ticket, and ``kind`` is the warning's class. A warning counts once it has lasted ``settle_seconds``, and
+    expires after ``forget_seconds`` without an update, or after three intervals of its check if that is longer.
     """
 
     key: ClassVar[str]

@@ -7,7 +7,7 @@ import sqlite3
 from collections import Counter
 
 from collector.ledger import columns
-from collector.ledger.availability import Availability, combine_partial_counts, compute_partial_counts
+from collector.ledger.availability import Availability, combine_partial_counts, sum_partial_counts
 from collector.ledger.file import database_path
 from fivenines_core.wire.counts import counts_of
 from fivenines_core.wire.observation import Outcome
@@ -26,7 +26,7 @@ def success(sequence, at=None, **changes):
 
 def compute_availability(totals: Totals, start: float, end: float) -> list[Availability]:
     """Return the availability in ``totals`` for each vantage and level."""
-    return combine_partial_counts(compute_partial_counts(totals).get(0, ()), start, end)
+    return combine_partial_counts(sum_partial_counts(totals), start, end)
 
 
 def kill(ledger):
