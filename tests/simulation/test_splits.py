@@ -185,6 +185,7 @@ async def test_a_large_partition_is_halved_by_bytes_up_to_the_cap(s):
     assert decisions(s) == {("size", "split"), ("size", "partition_limit")}
 
 
+@pytest.mark.slow
 @simulated_test
 async def test_a_refused_split_leaves_the_old_format(s):
     """Nothing is split, and a downgrade stays possible, beside an older zone, without a zone, and with splits turned off."""

@@ -243,6 +243,7 @@ def test_the_python_example_passes_and_fails():
     assert probe_check(check).verdict.detail == "501 orders are waiting"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "expected"),
     [("return False", "check_failed"), ("raise SystemExit(1)", "check_raised"), ("return 0", "ok")],

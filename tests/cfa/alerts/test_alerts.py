@@ -45,6 +45,7 @@ def test_blips_within_ten_minutes_add_up():
     assert story.messages() == [("trigger", 231)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("timeout", [10, 25])
 def test_blips_add_up_although_one_check_reports_them_only_at_its_timeout(timeout):
     checks = ["http://shop.example/fails", {"url": "http://shop.example/hangs", "within": "30s"}]

@@ -25,6 +25,7 @@ def endings(story):
     return [incident.closed_reason for incident in story.evaluator.incidents()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("locations", [("az1",), ("az1", "az2", "az3")])
 def test_blips_add_up_with_their_whole_length(locations):
     story = hanging(240, lambda probe: 10 <= probe.second % 80 < 26, locations)
@@ -46,6 +47,7 @@ def test_a_hang_shorter_than_page_after_stays_one_blip():
     assert story.messages() == []
 
 
+@pytest.mark.slow
 def test_the_timeouts_of_one_location_do_not_prolong_an_outage_of_three():
     def hangs(probe):
         return 10 <= probe.second < (48 if probe.location == "az1" else 35)

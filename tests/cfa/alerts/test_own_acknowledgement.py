@@ -65,6 +65,7 @@ def test_the_timeline_names_the_services_unless_they_are_all(services, shown):
     assert story.evaluator.incidents()[0].timeline[-1].services == shown
 
 
+@pytest.mark.slow
 def test_a_link_has_services_only_while_the_incident_has_others():
     story, _ = two_teams()
     story.run(300, down("shop"), step=5)

@@ -113,6 +113,7 @@ async def test_an_address_that_takes_no_mail_ends_as_refused(rig, code):
     assert (version.delivered, version.waiting) == ((BOB,), ())
 
 
+@pytest.mark.slow
 async def test_a_week_over_the_quota_loses_no_report(rig):
     rig.mailbox.refuses = "550 5.4.5 Daily user sending quota exceeded"
     for _ in range(7):

@@ -189,6 +189,7 @@ def test_a_return_an_acknowledgement_and_a_mute_are_restored_for_each_alert():
     ]
 
 
+@pytest.mark.slow
 def test_an_open_outage_of_traffic_keeps_its_page_and_its_cost():
     """Until version 15 the detector recorded it. The tenant birch, with 30 % of the requests, has been down for 200 s."""
     stored = msgspec.msgpack.decode(zlib.decompress((SNAPSHOTS / "failing_tenant.15").read_bytes()))

@@ -52,6 +52,7 @@ def counted(table, at, good, failed=0):
     return Reading(series=series, at=at, counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: failed})
 
 
+@pytest.mark.slow
 async def test_a_failing_part_has_its_successes_from_every_collector(collector_with):
     later = START + 300
     first = await collector_with(counted("api/acme", START, 1, 2), counted("api/both", START, 1, 1))

@@ -38,6 +38,7 @@ async def test_nights_weekends_and_a_change_of_clocks_are_no_gaps():
     assert await gaps_in(office_log(DEAD)) == [DEAD]
 
 
+@pytest.mark.slow
 async def test_the_weekend_of_a_change_of_clocks_is_no_gap_in_a_zone_that_has_none():
     assert await gaps_in(office_log(DEAD, days=range(1, 58)), zone="UTC") == [DEAD]
 
@@ -49,6 +50,7 @@ async def test_a_silence_that_still_lasts_hides_no_earlier_gap():
     assert await gaps_in(log, period=(local(26), local(31))) == [DEAD]
 
 
+@pytest.mark.slow
 async def test_a_week_has_the_gaps_that_its_month_has():
     log = office_log(DEAD)
     assert await gaps_in(log, (local(26), local(33))) == [DEAD]

@@ -120,6 +120,7 @@ def test_or_joins_conditions_but_never_key_conditions(table, key):
     assert query(table, key, when("EQ", 1), QueryFilter=half, ConditionalOperator="OR")["Count"] == 0
 
 
+@pytest.mark.slow
 def test_key_conditions_select_a_range(table, key):
     """They take only operators that describe a range, and QueryFilter takes no keys."""
     for number in (1, 2):

@@ -189,6 +189,7 @@ def test_all_large_bodies_together_are_limited(world):
     assert ask(world, signed(world, b" " * 15_000_000, operation="BatchWriteItem"))[0] == 400
 
 
+@pytest.mark.slow
 def test_a_10_mb_item_is_refused_to_a_real_client(world):
     """boto3 gets an error instead of a closed connection."""
     before = world.refused("too_large")

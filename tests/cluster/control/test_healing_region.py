@@ -156,6 +156,7 @@ async def test_a_node_with_a_new_disk_does_not_vote_and_is_rebuilt(region: Regio
         assert await region.get(f"k{n}") == f"v{n}"
 
 
+@pytest.mark.slow
 async def test_a_planned_stop_costs_no_lease(make_region: MakeRegion) -> None:
     """Leadership is handed over before a node stops: writes go on within a fraction of a lease."""
     region = make_region()

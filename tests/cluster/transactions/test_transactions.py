@@ -105,6 +105,7 @@ def test_a_cancelled_request_may_be_repeated_with_its_token(client):
     assert (get(client, a), get(client, b)["n"]) == (a, ONE)
 
 
+@pytest.mark.slow
 def test_a_hundred_actions_cost_double_units(client):
     """Each item is rounded up by itself, and each table has its own report."""
     large, *small = keys(100)

@@ -35,6 +35,7 @@ def admin(region, path, zone=0):
     return f"http://{region.topology.zones[zone].admin}{path}"
 
 
+@pytest.mark.slow
 async def test_the_admin_api_needs_the_token(guarded, http):
     for headers in ({}, {"Authorization": "Bearer wrong"}):
         for path in ("/state", "/faults"):

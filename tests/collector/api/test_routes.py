@@ -116,6 +116,7 @@ async def test_rejections_are_typed_and_counted(client: Client) -> None:
     assert await client.rows() == []
 
 
+@pytest.mark.slow
 async def test_ten_megabytes_are_refused_without_being_read(client: Client) -> None:
     """The 413 comes at the declared length, or as soon as a stream passes the limit. The next batch is accepted."""
     status, answer = await client.post(b" " * 10_000_000)

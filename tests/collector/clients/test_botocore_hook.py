@@ -85,6 +85,7 @@ def test_a_program_without_a_collector_notices_nothing() -> None:
     assert not recorder._thread.is_alive()
 
 
+@pytest.mark.slow
 def test_the_backlog_is_bounded_and_the_overflow_is_reported_as_unobserved() -> None:
     recorder = Recorder("hoarder", "http://127.0.0.1:1", seconds=3600)
     for second in range(BUFFER_ENTRIES_MAX + 7):

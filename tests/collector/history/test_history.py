@@ -208,6 +208,7 @@ def _totals_during_next_read(history: History, monkeypatch: pytest.MonkeyPatch) 
     return seen
 
 
+@pytest.mark.slow
 def test_queries_keep_their_figures_while_an_expired_hour_is_forgotten(tmp_path: Path, monkeypatch) -> None:
     """Other threads query during a refresh, and a bucket may fail in the middle of it."""
     rng = random.Random(4)

@@ -21,6 +21,7 @@ def test_ranges_hold_exactly_what_was_added(arrivals: list[int]) -> None:
     assert {n for n in range(45) if sequence.contains(ranges, n)} == set(arrivals)
 
 
+@pytest.mark.slow
 @given(numbers)
 def test_ranges_are_sorted_and_never_touch(arrivals: list[int]) -> None:
     """Between two ranges there is always a hole, so that a sender without losses costs one pair."""

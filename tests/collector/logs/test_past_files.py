@@ -89,6 +89,7 @@ def test_a_pattern_without_a_file_is_no_empty_past(copies):
             past_in(*patterns)
 
 
+@pytest.mark.slow
 def test_a_shippers_old_lines_are_neither_late_nor_unreadable_but_a_clock_in_1970_is_wrong():
     log = StoredLog()
     pushed = PushedLines(log.config, {}, (), LATE_SECONDS, CUT)

@@ -162,6 +162,7 @@ def test_a_new_pod_that_may_be_over_ten_minutes_old_is_counted_from_its_first_sc
     assert cluster.counted() == cluster.served
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("pods")
 def test_new_pods_take_the_numbers_of_former_ones(cluster):
     for number in range(4, 10):

@@ -65,6 +65,7 @@ async def test_excluding_from_a_whole_service_is_said_to_affect_everybody():
     assert not missing(page, "affects every customer", "Time Length Downtime")
 
 
+@pytest.mark.slow
 async def test_a_report_that_was_sent_without_rows_leads_to_the_outages():
     answers = sample_traffic.few_services() | {"customer_report": {"time_zone": "UTC", "accounting": []}}
     (page,) = await pages(answers, DOWNTIME_PAGE)

@@ -37,6 +37,7 @@ async def test_the_page_of_locations_gives_states_problems_and_remedies() -> Non
     )
 
 
+@pytest.mark.slow
 async def test_a_silent_location_is_on_the_first_screen_and_is_never_all_healthy() -> None:
     fleet = Fleet(at=NOW, locations=(healthy("<b>az1", NOW, state="silent"), healthy("az2", NOW)))
     quiet, bad = [

@@ -39,6 +39,7 @@ def test_the_terminal_shows_the_countdown_the_rule_and_the_blips() -> None:
     assert [fact for fact in (*FACTS, *DETAILS) if fact not in text] == []
 
 
+@pytest.mark.slow
 async def test_the_console_shows_the_same() -> None:
     async with console(state("well") | {"services": [PENDING]}) as running, aiohttp.ClientSession() as session:
         home, detail = [

@@ -37,6 +37,7 @@ def test_graphs_have_a_gap_where_requests_stopped(silent):
     assert _gaps(of_tenant.uptime) == (stop if "servers" in silent else [])
 
 
+@pytest.mark.slow
 def test_the_gap_ends_when_a_stop_is_resolved_by_hand():
     story = ShownStop().stop(200)
     story.act("resolve", story.incident_id)
@@ -57,6 +58,7 @@ def test_a_reports_graph_has_the_gap_and_no_downtime():
     assert (servers.downtime_seconds, len(_gaps(servers.steps)) * servers.step_seconds) == (0, 300)
 
 
+@pytest.mark.slow
 def test_a_stop_of_a_day_says_why_it_is_closed():
     story = ShownStop().stop(200)
     story.second += 86_400

@@ -50,6 +50,7 @@ async def test_only_teams_with_services_have_a_report(tmp_path):
             assert (await company.engine("GET", f"/v1/report/this-week?team={team}")).status == 400
 
 
+@pytest.mark.slow
 async def test_pages_go_out_while_a_report_is_computed_and_its_failure_is_explained(tmp_path, monkeypatch):
     has_begun, may_end = asyncio.Event(), asyncio.Event()
 

@@ -281,6 +281,7 @@ def test_an_empty_list_of_incidents_does_not_deny_the_downtime_of_a_logs_past():
     assert no_incidents_text(with_past) == "The days above include downtime for which no incident is listed."
 
 
+@pytest.mark.slow
 async def test_recorded_downtime_is_a_row_whose_reason_stays_text(story):
     story.record("shop", -3 * 86_400, seconds=2 * 86_400, public_reason="<b>Proxy</b> down")
     async with status_page(story, public_services=["shop", "vault"]) as site:

@@ -87,6 +87,7 @@ def test_a_second_import_adds_only_what_is_new():
     assert len(load(None).cfa.destinations) == 1
 
 
+@pytest.mark.slow
 def test_renamed_edited_and_included_services_are_recognised():
     imported(gatus(endpoint("a"), endpoint("b", interval="2m"), endpoint("c")))
     text = Path("fivenines.yaml").read_text().replace("  a:", "  mine:").replace("2m", "3m")

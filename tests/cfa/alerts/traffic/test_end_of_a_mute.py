@@ -1,5 +1,7 @@
 """When one of two failing tenants is no longer muted, the page is about that tenant alone."""
 
+import pytest
+
 from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory
 
 TENANTS = ("birch", "cedar")
@@ -20,6 +22,7 @@ def muted_until_birchs_window_ends():
     return story
 
 
+@pytest.mark.slow
 def test_the_tenant_that_is_still_muted_is_neither_named_nor_paged():
     story = muted_until_birchs_window_ends()
     story.play(30, lambda request: request.part in TENANTS)

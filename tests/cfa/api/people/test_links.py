@@ -231,6 +231,7 @@ async def test_a_page_that_was_held_up_until_after_a_return_covers_it(company, o
     assert company.acknowledged() == dict.fromkeys(("db", *others), OPS)
 
 
+@pytest.mark.slow
 async def test_a_fire_drill_has_a_working_link(company):
     await company.reload(fire_drill=FireDrill(scopes=({"service": "db"},)))
     assert (await company.engine("POST", "/v1/fire-drills", body={"by": "ann"})).status == 201

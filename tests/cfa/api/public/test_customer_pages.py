@@ -167,6 +167,7 @@ def test_the_outage_of_the_dominant_tenants_is_not_that_of_an_idle_one(story):
     assert (story.page("acme").state, are_limited) == ("operational", {True})
 
 
+@pytest.mark.slow
 def test_a_tiny_tenant_is_not_operational_while_its_requests_fail(story):
     story.per_second["acme"] = 0.2
     story.play(20)

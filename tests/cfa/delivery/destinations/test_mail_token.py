@@ -72,6 +72,7 @@ async def failures_of_all(settings, folder):
     return [str(error) for error in errors if error] + ([of_statement.problem] if of_statement else [])
 
 
+@pytest.mark.slow
 async def test_pages_reports_and_statements_share_one_token(tenant, tmp_path):
     assert await failures_of_all(tenant.settings, tmp_path) == []
     assert tenant.logins == tenant.issued * 3
@@ -79,6 +80,7 @@ async def test_pages_reports_and_statements_share_one_token(tenant, tmp_path):
     assert {mail["From"] for mail in tenant.mails} == {MAILBOX}
 
 
+@pytest.mark.slow
 async def test_a_token_is_renewed_early_and_outlasts_a_failed_renewal(tenant, monkeypatch):
     monkeypatch.setattr(oauth2, "RENEWAL_RATIO", 0.0)
     await page(tenant.settings)
@@ -129,6 +131,7 @@ async def test_a_token_that_expires_in_a_kept_session_delays_no_statement(tenant
     assert (len(tenant.mails), len(tenant.logins)) == (2, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_session", [False, True])
 async def test_a_token_that_was_revoked_before_its_time_delays_no_statement(tenant, has_session):
     connection = MailConnection(customers_server(tenant.settings))

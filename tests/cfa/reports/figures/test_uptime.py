@@ -216,6 +216,7 @@ def test_a_long_cause_stays_out_of_the_summary_and_cuts_no_name():
     assert "word" not in mail(replace(report, downtime=rows)).partition("What happened")[0]
 
 
+@pytest.mark.slow
 def test_a_source_that_began_late_names_its_own_time():
     checks = SourceHistory(
         service="shop",

@@ -132,6 +132,7 @@ async def test_figures_keep_their_places_in_the_json(world: World, tmp_path: Pat
     assert table == endpoint == ["customer", "requests", "sla"]
 
 
+@pytest.mark.slow
 async def test_times_are_readable_beside_their_seconds(world: World, tmp_path: Path) -> None:
     """In ISO 8601 and UTC."""
     await world.ingest(check("shop", 0, UP, 1))

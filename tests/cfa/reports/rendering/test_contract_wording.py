@@ -67,6 +67,7 @@ async def test_unread_time_is_stated_and_is_up():
     assert "The figures cover" not in text
 
 
+@pytest.mark.slow
 async def test_only_the_contracts_sources_are_named():
     of_requests = sla(replace(BY_MINUTES, uptime_from=("servers",)))
     assert "tests" not in await text_under(of_requests, names=("shop/acme", "shop/idle"))

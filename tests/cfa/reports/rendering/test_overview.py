@@ -20,6 +20,7 @@ def answers_of(report):
     return {answer.heading: dict(answer.lines) for answer in build_overview(report).answers}
 
 
+@pytest.mark.slow
 async def test_a_flawless_week_says_so_three_times():
     assert answers_of(await report_of(silences=())) == {
         "What was missed": {"": "Nothing."},
@@ -28,6 +29,7 @@ async def test_a_flawless_week_says_so_three_times():
     }
 
 
+@pytest.mark.slow
 async def test_a_week_with_a_gap_is_no_all_clear():
     answers = answers_of(await report_of())
     assert answers["What was missed"] == {"": "Nothing, as far as is known."}
@@ -41,6 +43,7 @@ async def test_seconds_without_data_are_named_only_if_they_could_change_the_verd
     assert ("Not watched" in answers_of(replace(report, uptime=(line,)))["What is unknown"]) == is_named
 
 
+@pytest.mark.slow
 async def test_one_customers_downtime_is_named_although_the_service_had_none():
     answers = answers_of(await report_of(silences=(), recorded=[downtime_of("api/oak", MONDAY_MORNING)]))
     assert answers["What was missed"]["Orders API"] == "its objective was missed only for Oak Ltd (down 2 h)."

@@ -122,6 +122,7 @@ async def test_a_customers_workbook(compare, counting):
     compare(lambda: workbook_bytes(report))
 
 
+@pytest.mark.slow
 async def test_tables_that_continue_on_further_sheets(compare, tmp_path, monkeypatch):
     monkeypatch.setattr(sheets, "SHEET_ROWS", 4)
     report = await report_under(sla(), down_in((600, 1200)))

@@ -48,6 +48,7 @@ async def test_nothing_is_replayed_from_before_the_collector_started(tmp_path: P
     assert [entry for entry, is_original in await replay(tmp_path) if not is_original] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failing", [range(20, 100), range(150, 230)], ids=["pruned outage", "retained outage"])
 @pytest.mark.parametrize("pruned_before", [120, 300])
 async def test_each_result_is_replayed_once_where_the_feed_was_pruned(

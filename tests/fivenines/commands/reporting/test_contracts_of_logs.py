@@ -71,6 +71,7 @@ def test_an_sla_without_its_own_rule_has_the_usual_figure():
     assert table("parts", "part", "downtime_seconds", "uptime") == usual
 
 
+@pytest.mark.slow
 def test_outages_across_the_edges_of_the_contracts_local_month_are_long_enough():
     edges = minutes(-120 - 3, 5, failed=20) + minutes(30 * DAY - 120 - 1, 5, failed=20)
     terms = "down_at: 5 %, min_outage: 5m, time_zone: Europe/Berlin"

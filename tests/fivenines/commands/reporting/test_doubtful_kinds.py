@@ -34,6 +34,7 @@ def notes_in(messages):
     return re.findall(r"The result for (.*?) rests on (.*?): .*? --excluded ('.*?') leaves them out, but", messages)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [DAY, ("--sla", "gold", *DAY)])
 @pytest.mark.parametrize(
     ("values", "kind"),
@@ -52,6 +53,7 @@ def test_a_missed_verdict_names_the_kind_that_it_rests_on(values, kind, options)
     assert not any(part["downtime_seconds"] for part in without["parts"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "division", [[], ["--part", "host"], ["--part", "host", "--part-pattern", "^(acme|birch)$"]], ids=str
 )
@@ -73,6 +75,7 @@ def test_a_verdict_that_is_not_missed_gets_no_note():
     assert not notes_in(messages)
 
 
+@pytest.mark.slow
 def test_only_the_failures_of_the_period_decide():
     day_before = requests(range(-86_400, -80_000, 5), status=499)
     _, messages = report(day_before + HEALTHY + requests(OUTAGE, status=503), *DAY)
@@ -100,6 +103,7 @@ def test_a_result_that_rests_on_recorded_downtime_blames_no_request():
     assert not notes_in(report(lines, "--downtime", "2024-03-04 11:00 to 11:30")[1])
 
 
+@pytest.mark.slow
 def test_the_last_line_explains_a_verdict_that_seems_to_contradict_its_uptime():
     lines = requests(range(-36_000, 45_000, 60)) + requests(range(1000, 1140), status=503)
     _, messages = report(lines, "--objective", "99.84 %", *DAY)

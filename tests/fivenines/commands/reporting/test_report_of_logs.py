@@ -131,6 +131,7 @@ def test_the_period_is_the_chosen_one_or_the_days_with_requests_within_a_year(op
     assert sum(map(int, re.findall(r"(?:left out|does not cover): (\d+)\.", messages))) == 180 - requests
 
 
+@pytest.mark.slow
 def test_each_reason_to_leave_out_requests_has_its_own_note():
     tomorrow = f"{datetime.now(UTC) + timedelta(hours=12):%d/%b/%Y:%H:%M:%S %z}"
     lines = [line(time="01/Jan/1970:00:00:41 +0000"), *five_minutes(0), *five_minutes(DAY_MINUTES, total=7)]
@@ -146,6 +147,7 @@ def test_a_given_format_names_the_tenant():
     assert [(part["part"], part["failed_requests"]) for part in document["parts"]] == [("blue", 1)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", ["host", "path"])
 def test_it_writes_only_the_report_and_no_address_or_query_string(part, caplog):
     private = {"client": "203.0.113.99", "path": "/cart?who=marker"}

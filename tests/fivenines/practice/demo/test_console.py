@@ -119,6 +119,7 @@ async def test_the_stack_repairs_the_shop_by_itself(tmp_path, fault):
         await faults.close()
 
 
+@pytest.mark.slow
 async def test_other_sites_proxies_and_viewers_can_neither_press_nor_act(tmp_path):
     async with demo_in(tmp_path) as (demo, control, _):
         for headers in (

@@ -122,6 +122,7 @@ def test_a_failure_is_muted_by_its_own_time_although_it_arrives_later():
     assert "PAGE" not in story.play(10).play(80, first_fails).play(180).headings()
 
 
+@pytest.mark.slow
 def test_an_incident_has_the_times_under_which_the_ledger_keeps_its_requests():
     story = WritersStory(Server(behind=120)).play(30)
     began_at = story.evaluator.at
