@@ -187,10 +187,12 @@ class History:
             new = sorted(path for path in paths - markers - gone - loaded if path.endswith(".json"))
             read_all = map if self.storage.is_local else self._readers.map  # threads only slow small local reads down
             bodies = dict(zip(new, read_all(self.storage.read, new), strict=True))
+            # A damaged manifest must raise before the catalog changes. The index only gets those that are still new.
+            decoded = {path: manifest.decode(body) for path, body in bodies.items()}
             if gone & loaded:
                 self.catalog = self.catalog.without(gone)
-            for path, body in bodies.items():
-                self.catalog.add(path, manifest.decode(body))
+            for path, new_manifest in decoded.items():
+                self.catalog.add(path, new_manifest)
             if new or gone:
                 self._use_index(lambda index: index.update_manifests(bodies, gone))
             self._is_loaded = True

@@ -2,6 +2,7 @@
 
 import random
 from collections import Counter
+from contextlib import closing
 from pathlib import Path
 
 import duckdb
@@ -14,6 +15,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from collector.history import arrow, layout, manifest
+from collector.history.index import HistoryIndex
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
 from collector.history.retention import remove_files
@@ -231,3 +233,20 @@ def test_queries_keep_their_figures_while_an_expired_hour_is_forgotten(tmp_path:
     history.refresh()
     assert list(history.catalog.manifests.values()) == written.manifests[1:]
     assert sums_of(history.totals("tables", DAY, DAY + 7200)) == second_hour
+
+
+def test_the_index_gets_every_manifest_once_a_damaged_one_is_repaired(tmp_path: Path) -> None:
+    """The next start trusts the index, so a manifest that it lacks would be missing from the first figures."""
+    written = GrowingHistory(tmp_path / "history")
+    written.hours([DAY, DAY + 3600], random.Random(5))
+    last = written.manifests[-1]
+    written.storage.write(last.path, b"damaged")
+    with closing(History(written.storage, HistoryIndex(tmp_path))) as history:
+        with pytest.raises(ManifestError):
+            history.refresh()
+        written.storage.write(last.path, last.encode())
+        history.refresh()
+
+    with closing(History(written.storage, HistoryIndex(tmp_path))) as restarted:
+        restarted.load_from_index()
+        assert set(restarted.catalog.manifests) == {each.path for each in written.manifests}
