@@ -104,6 +104,8 @@ class Sla:
     counting: Counting = Counting()
     time_zone: str | None = None
     """None means that of the reports."""
+    combined: bool = False
+    """True if all of a customer's services have one uptime, one verdict and one credit together."""
 
     def credit(self, downtime_seconds: float, period_seconds: float) -> float:
         """Return the credit for some downtime. Exactly the time that a tier allows does not earn its credit."""
@@ -114,7 +116,7 @@ class Sla:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Customer:
-    """A customer, whose contract counts from the start of the day ``since``.
+    """A customer, whose contract counts from the start of the day ``since`` to the end of the day ``until``.
 
     ``page`` names an entry of ``status_pages``. Without it, the alarm engine generates a page.
     """
@@ -126,6 +128,7 @@ class Customer:
     to: tuple[str, ...] = ()
     since: dt.date | None = None
     page: str | None = None
+    until: dt.date | None = None
 
     @property
     def covered(self) -> list[ServiceOrPart]:
