@@ -10,4 +10,7 @@
 
 ``figure`` chooses between the two. Both give a ``proof``, and ``method`` words the rule for the customer. To list the
 outages of a contract by intervals, ``failing_times`` dates them, and ``interval_outages`` charges them.
+
+A contract may combine several services or parts. Each gets its figure as above, ``combined_costs`` lets the worst count
+at each moment, and ``combined_figure`` adds that up.
 """

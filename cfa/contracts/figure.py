@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.interval_figure import IntervalFigure
-from cfa.contracts.limits import within_limits
+from cfa.contracts.limits import Limits, within_limits
 from cfa.contracts.own_figure import OwnFigure
 from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
@@ -16,10 +16,16 @@ Figure = OwnFigure | IntervalFigure
 
 
 def figure_of(
-    evidence: UptimeEvidence, counting: Counting, time: CountedTime, volumes: Mapping[int, IntervalVolume], now: float
+    evidence: UptimeEvidence,
+    counting: Counting,
+    time: CountedTime,
+    *,
+    limits: Limits,
+    volumes: Mapping[int, IntervalVolume],
+    now: float,
 ) -> Figure:
     """Return the figure of one period. The ``evidence`` must be that of the sources which the contract counts."""
-    evidence = within_limits(evidence, counting, time)
+    evidence = within_limits(evidence, limits)
     if counting.interval is None:
         return OwnFigure(evidence, time)
     # What hits everybody counts as the checks do. A contract about the customer's own requests has neither.

@@ -39,6 +39,8 @@ class Costs(NamedTuple):
     """The seconds of the outages that hit every customer."""
     failed_seconds: Array
     """The failed share by the worst of all sources, as seconds."""
+    measured_seconds: Array
+    """The same, by recorded outages and exact counts alone."""
     seconds: Array
     """The downtime under the contract. It is 0 outside the counted time."""
     estimated: Array
@@ -73,6 +75,8 @@ class IntervalCosts:
         self._time = time
         self._volumes = volumes
         self._pieces = pieces_of(evidence)
+        self._known: dict[tuple[int, ...], Costs] = {}
+        """By the identities of the excuses, which are not hashable. A combined figure asks for the same costs again."""
         self.elapsed_seconds = length(clip(time.spans, time.start, now))
         requests = [source.unexcused(evidence.masks_of([])) for source in evidence.requests]
         down = downtime_for_everybody(evidence, self._pieces, [])
@@ -88,6 +92,12 @@ class IntervalCosts:
 
     def with_excuses(self, excuses: Sequence[Excuse]) -> Costs:
         """Return the costs if only these of the excuses apply."""
+        key = tuple(map(id, excuses))
+        if key not in self._known:
+            self._known[key] = self._costs(excuses)
+        return self._known[key]
+
+    def _costs(self, excuses: Sequence[Excuse]) -> Costs:
         grid = self.grid
         sources = self._sources(excuses)
         worst = self._worst_of([each.seconds for each in sources], ties=[each.counts.failed for each in sources])
@@ -105,6 +115,7 @@ class IntervalCosts:
             unexcused=np.choose(worst, [each.unexcused for each in sources]),
             everybody_seconds=everybody_seconds,
             failed_seconds=failed,
+            measured_seconds=measured,
             seconds=seconds,
             estimated=(seconds - downtime_seconds(grid, measured, self._counting)).clip(0),
             period_requests=sources[worst.max(initial=0)].period_requests,  # a period has one worst source in all rows

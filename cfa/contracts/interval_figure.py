@@ -8,20 +8,19 @@ takes off the exclusions too. The last is the downtime that counts.
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-import numpy as np
-
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.failing_times import failures_in
 from cfa.contracts.interval_costs import IntervalCosts
+from cfa.contracts.interval_exclusions import exclusion_rows
 from cfa.contracts.interval_outages import IntervalOutages
-from cfa.contracts.intervals import Grid
+from cfa.contracts.intervals import FailedSeconds, Grid
 from cfa.contracts.proof import Proof, column, excuses_in, recorded_in, requests_column
 from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
-from cfa.uptime.masks import masks_of
-from cfa.uptime.requests.downtime import Array, overlap_seconds
+from cfa.uptime.excuses import Excuse
 from cfa.uptime.rows import Seconds
 from cfa.uptime.service_gaps import unexplained
+from cfa.uptime.source_requests import SourceRequests
 from cfa.uptime.stages import stages_of
 from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_of
 from cfa.uptime.whole_outages import WholeOutage
@@ -44,12 +43,12 @@ class IntervalFigure:
     ) -> None:
         self.time = time
         self.planned = intersect(evidence.planned_time, time.spans)
-        self._evidence = evidence
+        self.evidence = evidence
         self._counting = counting
         # Idle time is up, so it is enough that a source could be read.
         self.watched = intersect(union([*evidence.watched_time, *evidence.read_time]), time.spans)
         self._costs = IntervalCosts(evidence, counting, time, volumes, now)
-        self._grid = self._costs.grid
+        self.grid = self._costs.grid
         self._stages = stages_of(evidence, self._costs.with_excuses)
 
     def uptime(self, start: float, end: float, target: float) -> Uptime:
@@ -59,7 +58,7 @@ class IntervalFigure:
         allowed = allowed_seconds(target, counted)
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
-        rows = slice(*self._grid.start.searchsorted([start, end]))
+        rows = slice(*self.grid.start.searchsorted([start, end]))
         by_stage = [float(stage.seconds[rows].sum()) for stage in self._stages]
         down, planned_down, excluded_down = Seconds.of(by_stage, digits=3)
         estimated = round(float(self._stages.unexcused.estimated[rows].sum()), 3)
@@ -73,7 +72,7 @@ class IntervalFigure:
             planned_seconds=length(clip(self.planned, start, end)),
             planned_downtime_seconds=planned_down,
             excluded_downtime_seconds=excluded_down,
-            uptime_estimated=bool(estimated or clip(self._evidence.estimated.watched, start, end)),
+            uptime_estimated=bool(estimated or clip(self.evidence.estimated.watched, start, end)),
             estimated_downtime_seconds=estimated,
             failed_requests=self._failed_in(rows),
         )
@@ -92,74 +91,65 @@ class IntervalFigure:
         """Return the pieces of some gaps that are neither downtime nor excused, and are long enough to count."""
         if not gaps:
             return []
-        is_down = self._stages.everything.seconds >= self._grid.seconds
-        down = zip(self._grid.start[is_down].tolist(), self._grid.end[is_down].tolist(), strict=True)
-        pieces = unexplained(gaps, self._evidence, down)
+        is_down = self._stages.everything.seconds >= self.grid.seconds
+        down = zip(self.grid.start[is_down].tolist(), self.grid.end[is_down].tolist(), strict=True)
+        pieces = unexplained(gaps, self.evidence, down)
         return [piece for piece in pieces if length([piece]) >= self._counting.min_outage_seconds]
+
+    def lasting_runs(self) -> Iterator[tuple[SourceRequests, list[Span]]]:
+        """Yield each source with its lasting runs of failures in the period."""
+        masks = self.evidence.masks_of(self.evidence.excuses)
+        for source in self.evidence.requests:
+            yield source, clip(source.lasting_runs(masks), self.time.start, self.time.end)
 
     def longest_run(self, allowed_seconds: float) -> LongRun | None:
         """Return the longest lasting run of failures in the period, if all of them together exceed the allowance."""
-        masks = self._evidence.masks_of(self._evidence.excuses)
-        for source in self._evidence.requests:
-            runs = clip(source.lasting_runs(masks), self.time.start, self.time.end)
+        for source, runs in self.lasting_runs():
             if length(intersect(runs, self.time.spans)) > allowed_seconds:
                 start, end = max(runs, key=lambda run: length(clip(self.time.spans, *run)))
                 _, failed = source.requests.counted_in(start, end)
                 return LongRun(start, end, round(failed))
         return None
 
+    def failed_in(self, grid: Grid, excuses: Sequence[Excuse]) -> FailedSeconds:
+        """Return the failed time in the rows of another grid, if only these excuses apply."""
+        costs = self._costs.with_excuses(excuses)
+        return FailedSeconds(
+            self.grid.spread(costs.failed_seconds, grid), self.grid.spread(costs.measured_seconds, grid)
+        )
+
     def outages(self) -> list[WholeOutage]:
         """Return the outages that count, in order."""
         if not self._stages.unexcused.seconds.any():
             return []
-        outages = IntervalOutages(self._evidence, self._grid, self._stages.unexcused, self._costs.is_counted)
-        return outages.among(failures_in(self._evidence, self._counting, self.time))
+        outages = IntervalOutages(self.evidence, self.grid, self._stages.unexcused, self._costs.is_counted)
+        return outages.listed(outages.notable(failures_in(self.evidence, self._counting, self.time)))
 
     def exclusions(self) -> list[ExclusionRow]:
-        """Return the exclusions that take downtime out of the period. One for a part is listed only for that part."""
-        return sorted(self._exclusions(), key=lambda row: row.began_at)
-
-    def _exclusions(self) -> Iterator[ExclusionRow]:
-        evidence = self._evidence
-        applied = evidence.planned_work  # a new list, to which each exclusion is added in turn
-        after = self._stages.unplanned
-        for excuse in evidence.excuses:
-            masked = union(
-                (mask.start, mask.end) for mask in masks_of(excuse, evidence.outages, evidence.failing_times)
-            )
-            if excuse.is_planned_work or excuse.names_parts or not overlap_seconds(masked, *self._grid).any():
-                continue
-            # The exclusions are applied one after another, and each is worth the difference that it makes.
-            applied.append(excuse)
-            before = after
-            after = self._costs.with_excuses(applied)
-            saved = before.seconds - after.seconds
-            if (seconds := round(float(saved.sum()), 3)) > 0:
-                # The rest of an outage may now be shorter than ``min_outage``, and cost nothing either. Those seconds
-                # are credited to the exclusion, but its listed times stay within those that it covers.
-                changed = (float(self._grid.start[saved > 0][0]), float(self._grid.end[saved > 0][-1]))
-                yield ExclusionRow.of(evidence.service, excuse, clip(masked, *changed) or masked, seconds)
+        """Return the exclusions that take downtime out of the period."""
+        rows = (row for _, row in exclusion_rows(self.evidence, self.grid, self._costs.with_excuses))
+        return sorted(rows, key=lambda row: row.began_at)
 
     def proof(self, about: ServiceOrPart) -> Proof:
         """Return the intervals with a failure, for the service or part that the figure is about."""
         costs = self._stages.unexcused
-        excuses = excuses_in(self._grid, self._evidence)
+        excuses = excuses_in(self.grid, self.evidence)
         # The counts of a whole service would tell one customer how busy the others are.
-        has_counts = isinstance(about, Part) and bool(self._evidence.requests)
+        has_counts = isinstance(about, Part) and bool(self.evidence.requests)
         has_excused_failure = (self._stages.everything.failed_seconds > 0) & (excuses != "")
         has_failure = (costs.failed_seconds > 0) | has_excused_failure
         if has_counts:
             has_failure |= (costs.failed > 0) | (costs.everybody_seconds > 0)
-        rows = has_failure & self._may_matter()
+        rows = has_failure & self.grid.may_matter(self.time, self._counting)
         # A proof without counts shows all failures as seconds, in the column of the checks.
         checks_seconds = costs.everybody_seconds if has_counts else costs.failed_seconds
         proof = Proof(
             service=str(about),
-            start=self._grid.start[rows].astype(int).tolist(),
-            seconds=self._grid.seconds[rows].astype(int).tolist(),
+            start=self.grid.start[rows].astype(int).tolist(),
+            seconds=self.grid.seconds[rows].astype(int).tolist(),
             checks_seconds=column(checks_seconds[rows]),
             excuse=excuses[rows].tolist(),
-            recorded=recorded_in(Grid(self._grid.start[rows], self._grid.end[rows]), self._evidence),
+            recorded=recorded_in(Grid(self.grid.start[rows], self.grid.end[rows]), self.evidence),
             is_counted=self._costs.is_counted[rows].tolist(),
             downtime_seconds=column(costs.seconds[rows]),
         )
@@ -173,8 +163,3 @@ class IntervalFigure:
             period_requests=self.period_requests,
             elapsed_seconds=None if self.period_requests is None else self._costs.elapsed_seconds,
         )
-
-    def _may_matter(self) -> Array:
-        """Mark the rows of the period, and those around it that may make an outage long enough."""
-        margin = self._counting.min_outage_seconds if self._counting.down_at else 0
-        return np.asarray((self.time.start - margin < self._grid.end) & (self._grid.start < self.time.end + margin))

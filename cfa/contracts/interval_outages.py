@@ -1,6 +1,6 @@
 """List the outages under a contract that counts by intervals, each with the cost of its intervals (pure)."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from cfa.contracts.failing_times import Failures
@@ -12,7 +12,7 @@ from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.requests.downtime import Array
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.whole_outages import WholeOutage, with_reasons
-from fivenines_core.model.spans import clip, union
+from fivenines_core.model.spans import Span, clip, union
 
 MAX_OUTAGES = 50
 """Only the costliest are listed. The workbook has every interval."""
@@ -40,21 +40,8 @@ class IntervalOutages:
         self._with_incident = sorted((each for each in recorded if each.incident), key=lambda each: each.started_at)
         self._incident_times = union((each.started_at, each.ended_at) for each in self._with_incident)
 
-    def among(self, failures: Sequence[Failures]) -> list[WholeOutage]:
-        """Return the costliest outages among some failures, in order of time."""
-        outages: list[_Charged] = []
-        for outage in self._notable(failures):
-            # An interval is charged once, so outages within the same hour of an hourly contract share a row.
-            if outages and outage.rows.start < outages[-1].rows.stop:
-                earlier = outages.pop()
-                outages.append(_Charged(earlier.start, outage.end, slice(earlier.rows.start, outage.rows.stop)))
-            else:
-                outages.append(outage)
-        costliest = sorted(outages, key=lambda outage: -self._seconds(outage.rows))[:MAX_OUTAGES]
-        return [self._described(outage) for outage in sorted(costliest, key=lambda outage: outage.start)]
-
-    def _notable(self, failures: Sequence[Failures]) -> Iterator[_Charged]:
-        """Yield the failures that cost downtime, and deserve to be listed as outages.
+    def notable(self, failures: Sequence[Failures]) -> Iterator[Span]:
+        """Yield the times of the failures that cost downtime, and deserve to be listed as outages.
 
         Those that hit everybody or overlap an incident always do. Others need ``MIN_FAILURES`` failed requests, or at
         least two that cost more than ``NOTABLE_SECONDS``.
@@ -63,10 +50,26 @@ class IntervalOutages:
             is_known = has_hit_everybody or bool(clip(self._incident_times, start, end))
             if not is_known and round(failed_requests) <= 1:
                 continue
-            rows = slice(int(self._grid.end.searchsorted(start, "right")), int(self._grid.start.searchsorted(end)))
-            seconds = self._seconds(rows)
+            seconds = self._seconds(self._rows(start, end))
             if seconds and (is_known or round(failed_requests) >= MIN_FAILURES or seconds > NOTABLE_SECONDS):
-                yield _Charged(start, end, rows)
+                yield start, end
+
+    def listed(self, times: Iterable[Span]) -> list[WholeOutage]:
+        """Return the costliest of the outages at these times, in order of time."""
+        outages: list[_Charged] = []
+        for start, end in times:
+            rows = self._rows(start, end)
+            # An interval is charged once, so outages within the same hour of an hourly contract share a row.
+            if outages and rows.start < outages[-1].rows.stop:
+                earlier = outages.pop()
+                outages.append(_Charged(earlier.start, end, slice(earlier.rows.start, rows.stop)))
+            else:
+                outages.append(_Charged(start, end, rows))
+        costliest = sorted(outages, key=lambda outage: -self._seconds(outage.rows))[:MAX_OUTAGES]
+        return [self._described(outage) for outage in sorted(costliest, key=lambda outage: outage.start)]
+
+    def _rows(self, start: float, end: float) -> slice:
+        return slice(int(self._grid.end.searchsorted(start, "right")), int(self._grid.start.searchsorted(end)))
 
     def _seconds(self, rows: slice) -> float:
         return round(float(self._costs.seconds[rows].sum()), 6)

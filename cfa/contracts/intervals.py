@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
@@ -18,6 +19,7 @@ from cfa.uptime.pieces import Piece
 from cfa.uptime.requests.counts import Requests, are_among, rows_of
 from cfa.uptime.requests.downtime import Array, Downtime, merged, slot_times
 from cfa.uptime.requests.rules import intervals_of
+from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import Span, Stretch, added_up, subtract
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
@@ -40,12 +42,28 @@ class Grid(NamedTuple):
         is_inside = rows < self.start.searchsorted(times, "right")
         return np.bincount(rows[is_inside], amounts[is_inside], len(self.start)).astype(float)
 
+    def may_matter(self, time: CountedTime, counting: Counting) -> Array:
+        """Mark the rows of a period, and those around it that may make an outage long enough."""
+        margin = counting.min_outage_seconds if counting.down_at else 0
+        return np.asarray((time.start - margin < self.end) & (self.start < time.end + margin))
+
+    def spread(self, seconds: Array, other: "Grid") -> Array:
+        """Return the seconds in each row of another grid, if those of each row here are spread evenly over it."""
+        return Downtime(self.start, self.end, seconds, np.zeros(len(seconds))).seconds_in(*other)
+
 
 class RowCounts(NamedTuple):
     """One source's requests in each row."""
 
     requests: Array
     failed: Array
+
+
+class FailedSeconds(NamedTuple):
+    """The seconds that have failed in each row, and those of them that are no estimate."""
+
+    total: Array
+    measured: Array
 
 
 class ForEverybody(NamedTuple):
@@ -90,15 +108,32 @@ def grid_of(sources: Sequence[Requests], down: Sequence[Downtime], seconds: int,
     of_downtime = intervals_of(span for downtime in down for span in downtime.spans())
     failing = merged(of_downtime, *(each.intervals for each in sources))
     if seconds >= INTERVAL_SECONDS:
-        starts = merged(failing - (failing - midnight) % seconds)
-        return Grid(starts, starts + seconds)
-
+        return _long_rows(failing, seconds, midnight)
     # A contract by minutes: five minutes are divided if they have slots or downtime, and otherwise stay whole.
-    divided = merged(of_downtime, *(each.slots.starts for each in sources))
-    whole = failing[~are_among(failing, divided)]
-    minutes = (divided[:, None] + np.arange(0, INTERVAL_SECONDS, seconds)).ravel()
-    starts = np.concatenate([whole, minutes])
-    ends = np.concatenate([whole + INTERVAL_SECONDS, minutes + seconds])
+    return short_rows(failing, merged(of_downtime, *(each.slots.starts for each in sources)), seconds)
+
+
+def joint_grid(grids: Sequence[Grid], seconds: int, midnight: int) -> Grid:
+    """Return rows of so many ``seconds`` that cover those of all ``grids``. Five minutes stay whole if none divides them."""
+    starts = np.concatenate([grid.start for grid in grids])
+    if seconds >= INTERVAL_SECONDS:
+        return _long_rows(starts, seconds, midnight)
+    intervals = starts - starts % INTERVAL_SECONDS
+    is_divided = np.concatenate([grid.seconds for grid in grids]) < INTERVAL_SECONDS
+    return short_rows(merged(intervals), merged(intervals[is_divided]), seconds)
+
+
+def _long_rows(times: Array, seconds: int, midnight: int) -> Grid:
+    starts = merged(times - (times - midnight) % seconds)
+    return Grid(starts, starts + seconds)
+
+
+def short_rows(intervals: Array, divided: Array, seconds: int) -> Grid:
+    """Return a row for each of some five-minute ``intervals``, and rows of so many ``seconds`` for the ``divided`` ones."""
+    whole = intervals[~are_among(intervals, divided)]
+    short = (divided[:, None] + np.arange(0, INTERVAL_SECONDS, seconds)).ravel()
+    starts = np.concatenate([whole, short])
+    ends = np.concatenate([whole + INTERVAL_SECONDS, short + seconds])
     return Grid(np.sort(starts), np.sort(ends))
 
 

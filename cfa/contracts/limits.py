@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from math import inf
+from typing import NamedTuple
 
 from msgspec import structs
 
@@ -13,17 +14,38 @@ from cfa.uptime.ledger.interval_shares import START, IntervalShares, are_inside
 from cfa.uptime.pieces import pieces_of
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.contracts import Counting
-from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
+from fivenines_core.model.spans import Span, Stretch, intersect, seconds_between, subtract, union, united
 from fivenines_core.wire.interval import whole_intervals
 
 
-def within_limits(evidence: UptimeEvidence, counting: Counting, time: CountedTime) -> UptimeEvidence:
-    """Return the evidence with ``max_maintenance`` applied, and ``min_outage`` unless that is about down intervals."""
+class Limits(NamedTuple):
+    """Where a contract's limits apply in one period."""
+
+    overrun: Span | None
+    """The rest of the period once ``max_maintenance`` is used up. Planned work is no excuse in it."""
+    short_outages: tuple[Span, ...]
+    """The outages of checks that are shorter than ``min_outage``."""
+
+
+def limits_of(together: Sequence[UptimeEvidence], counting: Counting, time: CountedTime) -> Limits:
+    """Return the limits of some services or parts that are judged together, or of one alone."""
+    overrun = None
     if counting.max_maintenance_seconds is not None:
-        used_up_at = _used_up_at(counting.max_maintenance_seconds, evidence.excuses, time)
-        evidence = replace(evidence, excuses=list(_without_work_in((used_up_at, time.end), evidence.excuses)))
+        excuses = [excuse for evidence in together for excuse in evidence.excuses]
+        overrun = _overrun(counting.max_maintenance_seconds, excuses, time)
+    short_outages: list[Span] = []
+    # With ``down_at``, the shortest outage is about down intervals, and is applied to their costs.
     if counting.min_outage_seconds and counting.down_at is None:
-        evidence = _without_short_outages(evidence, counting.min_outage_seconds)
+        short_outages = _short_outages(together, counting.min_outage_seconds)
+    return Limits(overrun, tuple(short_outages))
+
+
+def within_limits(evidence: UptimeEvidence, limits: Limits) -> UptimeEvidence:
+    """Return the evidence without the planned work and the outages that the contract does not accept."""
+    if limits.overrun:
+        evidence = replace(evidence, excuses=list(_without_work_in(limits.overrun, evidence.excuses)))
+    if limits.short_outages:
+        evidence = _without_outages(evidence, limits.short_outages)
     return evidence
 
 
@@ -32,43 +54,48 @@ def _uses_allowance(excuse: Excuse) -> bool:
     return excuse.is_planned_work and not excuse.names_parts
 
 
-def _used_up_at(allowed_seconds: float, excuses: Sequence[Excuse], time: CountedTime) -> float:
-    """Return when planned work in the counted time has used up its allowance, or the period's end if it never does."""
+def _overrun(allowed_seconds: float, excuses: Sequence[Excuse], time: CountedTime) -> Span | None:
+    """Return the time after planned work in the counted time has used up its allowance, if it ever does."""
     planned = union((work.start, work.end) for work in excuses if _uses_allowance(work))
     seconds_left = allowed_seconds
     for start, end in intersect(planned, time.spans):
         if end - start > seconds_left:
-            return start + seconds_left
+            return start + seconds_left, time.end
         seconds_left -= end - start
-    return time.end
+    return None
 
 
 def _without_work_in(span: Span, excuses: Sequence[Excuse]) -> Iterator[Excuse]:
     for excuse in excuses:
         if _uses_allowance(excuse):
-            for start, end in subtract([(excuse.start, excuse.end)], union([span])):
+            for start, end in subtract([(excuse.start, excuse.end)], [span]):
                 yield structs.replace(excuse, start=start, end=end)
         else:
             yield excuse
 
 
-def _without_short_outages(evidence: UptimeEvidence, least_seconds: float) -> UptimeEvidence:
-    """Drop each unbroken time in which checks failed without an excuse, if it is shorter than ``least_seconds``.
+def _short_outages(together: Sequence[UptimeEvidence], least_seconds: float) -> list[Span]:
+    """Return each unbroken time in which checks failed without an excuse, if it is shorter than ``least_seconds``.
 
-    An outage that crosses the edge of the period is judged by its whole length. The checks' downtime has two forms, and
-    a short outage is taken out of both: the recorded outages, and the estimate for the times without a record.
+    An outage that crosses the edge of the period is judged by its whole length.
     """
-    recorded = [piece.stretch.span for piece in pieces_of(evidence) if not piece.is_excused]
+    stretches = []
+    unwatched = []
+    for evidence in together:
+        # A recorded outage adds all its time to the length, and an estimate from probes only its failed share.
+        stretches += [Stretch(*piece.stretch.span) for piece in pieces_of(evidence) if not piece.is_excused]
+        stretches += evidence.estimated.stretches([(-inf, inf)])
+        # A restart in the middle of an outage adds nothing to its length, but must not cut it in two.
+        outages = union((outage.started_at, outage.ended_at) for outage in evidence.outages if not outage.by_operator)
+        unwatched += subtract(outages, evidence.checked_time)
+    failing = united(stretches)
+    unbroken = union([*unwatched, *(stretch.span for stretch in failing)])
+    return [span for span in unbroken if round(seconds_between(failing, *span), 3) < least_seconds]
+
+
+def _without_outages(evidence: UptimeEvidence, short: Sequence[Span]) -> UptimeEvidence:
+    """Take some times out of the recorded outages of checks, and out of the estimate for the times without a record."""
     estimated = evidence.estimated
-    # A restart in the middle of an outage adds nothing to its length, but must not cut it in two.
-    whole_outages = union((outage.started_at, outage.ended_at) for outage in evidence.outages if not outage.by_operator)
-    unwatched = subtract(whole_outages, evidence.checked_time)
-    failing = union([*recorded, *unwatched, *(stretch.span for stretch in estimated.stretches([(-inf, inf)]))])
-
-    def seconds_of(span: Span) -> float:
-        return length(clip(recorded, *span)) + estimated.seconds_in([span])
-
-    short = [span for span in failing if round(seconds_of(span), 3) < least_seconds]
     outages = (_without_times(outage, short) for outage in evidence.outages)
     # The estimate has a column for each failed five minutes, so it can lose only whole intervals.
     short_intervals = union(whole_intervals(*span) for span in intersect(short, estimated.watched))

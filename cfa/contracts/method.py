@@ -13,6 +13,7 @@ BY_CHECKS = (
 )
 RECORDED = "An outage that we have entered by hand counts as a time in which everything failed."
 NOT_COUNTED = "Whatever failed during planned maintenance or in excluded time counts as having worked."
+COMBINED = "Your services are judged together: at each moment, the one that did worst counts."
 _NOUNS: dict[Interval | None, str] = {"1m": "minute", "5m": "five-minute interval", "1h": "hour", "period": "period"}
 
 
@@ -78,6 +79,24 @@ def _threshold(counting: Counting) -> str:
     if threshold.share == 1:
         return "all"
     return f"{'more than' if threshold.must_exceed else 'at least'} {threshold.share * 100:.10g} %"
+
+
+def combined_rule(counting: Counting) -> Iterator[str]:
+    """Yield the sentences on how the figures of several services become one."""
+    yield f"{COMBINED} Their requests are not added up, and maintenance of one excuses no other."
+    if counting.interval:
+        yield (
+            "Each interval has the highest failed share of any of them. Outages that our own tests have found, or that "
+            "we have entered by hand, first become one: two in different halves of an interval cover all of it."
+        )
+    else:
+        yield (
+            "Each service's downtime is worked out by itself, and the highest then counts in each slot of ten seconds. "
+            "Downtime that is known only for five minutes is spread evenly over them."
+        )
+    if counting.min_outage_seconds:
+        yield "An outage lasts for as long as any of the services is down."
+    yield "Time is monitored if any service is, but the target is met only if each was monitored for long enough."
 
 
 def limits(counting: Counting, seconds: float, holidays: Sequence[dt.date], zone: str) -> Iterator[str]:

@@ -1,16 +1,26 @@
 """Sum and list fivenines' own figure within the time that a contract counts (pure)."""
 
 from collections.abc import Sequence
+from dataclasses import replace
+from functools import cached_property
 
 from cfa.contracts.counted_time import CountedTime
+from cfa.contracts.intervals import FailedSeconds, ForEverybody, Grid, downtime_for_everybody, short_rows
 from cfa.contracts.own_proof import own_proof
 from cfa.contracts.proof import Proof
+from cfa.uptime.charges import charge
 from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.excuses import Excuse
+from cfa.uptime.pieces import pieces_of
+from cfa.uptime.requests.downtime import Downtime, merged
+from cfa.uptime.requests.rules import intervals_of
 from cfa.uptime.service_gaps import unexplained_in
+from cfa.uptime.stages import stages_of
 from cfa.uptime.timeline import ExclusionRow, Timeline, Uptime
 from cfa.uptime.whole_outages import WholeOutage, latest_outages
 from fivenines_core.model.spans import Span, clip, intersect
 from fivenines_core.wire.part import ServiceOrPart
+from fivenines_core.wire.slots import SLOT_SECONDS
 
 
 class OwnFigure:
@@ -21,7 +31,7 @@ class OwnFigure:
     def __init__(self, evidence: UptimeEvidence, time: CountedTime) -> None:
         self.time = time
         self.planned = intersect(evidence.planned_time, time.spans)
-        self._evidence = evidence
+        self.evidence = evidence
         self._timeline = Timeline(evidence)
         self.watched = intersect(self._timeline.watched, time.spans)
 
@@ -33,9 +43,39 @@ class OwnFigure:
         """Return the pieces of some gaps that are neither downtime nor excused."""
         return unexplained_in(self._timeline, gaps)
 
+    def open_runs(self, now: float) -> list[Span]:
+        """Return the counted times of the runs that no success has ended yet."""
+        return intersect(self.time.spans, self._timeline.open_runs(now))
+
     def open_run_seconds(self, now: float) -> float:
         """Return how much more downtime the period would have if the runs that are still open went on."""
         return self._timeline.open_run_seconds(self.time.spans, now)
+
+    @cached_property
+    def grid(self) -> Grid:
+        """A row for each five minutes with downtime, excused or not, or for each slot if that is not spread evenly."""
+        downtimes = []
+        for everybody, of_requests in stages_of(self.evidence, self._downtime):
+            downtimes += [everybody.of_checks, of_requests]
+        intervals = intervals_of(span for downtime in downtimes for span in downtime.spans())
+        uneven = merged(*(downtime.uneven_intervals() for downtime in downtimes))
+        return short_rows(intervals, uneven, SLOT_SECONDS)
+
+    def failed_in(self, grid: Grid, excuses: Sequence[Excuse]) -> FailedSeconds:
+        """Return the downtime in the rows of any grid, if only these excuses apply."""
+        everybody, of_requests = self._downtime(excuses)
+        measured = replace(of_requests, seconds=of_requests.seconds - of_requests.estimated)
+        return FailedSeconds(
+            total=everybody.of_checks.seconds_in(*grid) + of_requests.seconds_in(*grid),
+            measured=everybody.recorded.seconds_in(*grid) + measured.seconds_in(*grid),
+        )
+
+    def _downtime(self, excuses: Sequence[Excuse]) -> tuple[ForEverybody, Downtime]:
+        """Return the downtime of the checks, and what the worst source of requests adds to it."""
+        pieces = pieces_of(self.evidence)
+        return downtime_for_everybody(self.evidence, pieces, excuses), charge(
+            self.evidence, pieces, excuses
+        ).of_requests
 
     def outages(self) -> list[WholeOutage]:
         """Return the outages that count, in order."""
@@ -48,4 +88,4 @@ class OwnFigure:
 
     def proof(self, about: ServiceOrPart) -> Proof:
         """Return the five minutes with a failure, for the service or part of this name."""
-        return own_proof(about, self._evidence, self._timeline.stages, self.time)
+        return own_proof(about, self.evidence, self._timeline.stages, self.time)

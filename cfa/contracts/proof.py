@@ -4,8 +4,8 @@ A month may have thousands, so they are stored as columns. Only a part, such as 
 service would tell one customer how busy the others are, so its failures appear as seconds.
 """
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, fields
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, fields
 from itertools import zip_longest
 
 import numpy as np
@@ -77,10 +77,14 @@ class Proof:
     period_requests: int | None = None
     elapsed_seconds: float | None = None
     """With ``interval: period``, all requests of the counted time, and how much of that time has passed."""
+    seconds_by_line: Mapping[str, Sequence[float]] = field(default_factory=dict)
+    """For several lines that are combined, the failed time of each. ``checks_seconds`` has the highest of all."""
+    united_seconds: Sequence[float] = ()
+    """If they are combined by intervals, the time in which any line's checks failed or its downtime was recorded."""
 
     def rows(self) -> Iterator[ProofRow]:
         """Yield the rows one by one."""
-        names = [field.name for field in fields(ProofRow) if field.name != "service"]
+        names = [each.name for each in fields(ProofRow) if each.name != "service"]
         for values in zip_longest(*(getattr(self, name) for name in names)):
             yield ProofRow(service=self.service, **dict(zip(names, values, strict=True)))
 

@@ -65,4 +65,5 @@ def _record(row: CustomerRow, line: CustomerLine) -> dict[str, Any]:
         "end_utc": dt.datetime.fromtimestamp(row.end, dt.UTC),
         "to": ", ".join(row.to),
         "gap_seconds": length(line.gaps),
+        "lacks_requests": any(each.lacks_requests for each in line.single_lines),
     }

@@ -79,8 +79,9 @@ def next_document(draft: Draft) -> bytes:
 
 def needs_review(row: CustomerRow) -> bool:
     """Return whether a report stays a draft even under ``send: automatically``, because a figure is uncertain."""
-    if any(line.lacks_requests or line.has_only_failures or line.estimated_downtime_seconds for line in row.lines):
+    singles = row.single_lines
+    if any(line.lacks_requests or line.has_only_failures or line.estimated_downtime_seconds for line in singles):
         return True
-    if any(line.gaps or line.uncounted_run or line.has_open_run for line in row.lines):
+    if any(line.gaps or line.uncounted_run or line.has_open_run for line in singles):
         return True
     return any(line.credit_is_minimum or line.uptime_verdict == "not_enough_watched" for line in row.lines)

@@ -45,7 +45,7 @@ class CustomersApi:
         except TimeoutError:
             return json_response({"period": period.name, "computing": True}, 202)
         rows = tuple(draft.row for draft in computed.drafts)
-        services = {line.about.service for row in rows for line in row.lines}
+        services = {line.about.service for row in rows for line in row.single_lines}
         customers = CustomerList(
             period=period.name,
             time_zone=period.zone,

@@ -1,32 +1,37 @@
 """Compare the figures with and without an exclusion or recorded downtime (pure)."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
-from cfa.reports.contracts.judging import judge_line
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.contracts.verdicts import judge_line, judge_together
 from cfa.reports.model.period import Period
+from cfa.reports.model.report import ServiceUptime
 from cfa.uptime.timeline import Uptime
 from fivenines_core.wire.api_exclusions import Change, Figures
 from fivenines_core.wire.part import ServiceOrPart
 
 
 def changes_of_customer(
-    contract: ContractPeriod, names: Iterable[ServiceOrPart], before: Lines, after: Lines
+    contract: ContractPeriod, names: Sequence[ServiceOrPart], before: Lines, after: Lines
 ) -> Iterator[Change]:
-    """Yield the changes of a customer's lines, judged by the contract."""
-    for name in names:
-        old = judge_line(name, before.figure(name, contract), contract, before)
-        new = judge_line(name, after.figure(name, contract), contract, after)
+    """Yield the changes of some of a customer's lines, or of the one that combines all, judged by the contract."""
+    for old, new in zip(_judged(contract, names, before), _judged(contract, names, after), strict=True):
         if old.downtime_seconds != new.downtime_seconds:
             yield Change(
-                service=str(name),
+                service=old.service,
                 period=contract.period.name,
                 before=_figures(old, old.credit_percent, old.credit_days),
                 after=_figures(new, new.credit_percent, new.credit_days),
                 customer=contract.customer.name,
                 customer_title=contract.customer.title,
             )
+
+
+def _judged(contract: ContractPeriod, names: Sequence[ServiceOrPart], lines: Lines) -> list[ServiceUptime]:
+    if contract.customer.is_combined:
+        return [judge_together(lines.combined_figures(contract), contract, lines)]
+    return [judge_line(name, lines.figures(name, contract), contract, lines) for name in names]
 
 
 def changes_of_services(

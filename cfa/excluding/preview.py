@@ -76,7 +76,7 @@ class _Comparison:
         self._now = now
         self._history = TermsHistory(record.terms, config.inventory.renames)
         self._services = proposal.services.intersection(config.inventory.services)
-        self._ledger = SelectedLedger(ledger, config.inventory, self._services)
+        self._ledger = ledger
         self._compared: set[Period | ContractPeriod] = set()
         self.changes: list[Change] = []
         self.runs: list[Span] = []
@@ -99,19 +99,23 @@ class _Comparison:
                 self.changes += changes_of_customer(contract, names, before, after)
             if period in months:
                 other_parts = {*before.parts(), *after.parts()} - parts_of_customers
-                others: list[ServiceOrPart] = [*map(WholeService, self._services), *other_parts]
+                others: list[ServiceOrPart] = list(map(WholeService, self._services))
+                others += [part for part in other_parts if part.service in self._services]
                 self.changes += changes_of_services(period, others, before, after)
             self.runs += [run for run in self._runs_in(before) if clip([run], self._proposal.start, self._proposal.end)]
 
     async def _read(self, period: Period, contracts: Sequence[ContractPeriod]) -> tuple[Lines, Lines]:
         """Return a period's lines as they are, and as they would be."""
         proposal = self._proposal
-        ledger = self._ledger
+        # A combined contract also needs those of its services that the proposal leaves as they are.
+        combined = [each.customer for each in contracts if each.customer.is_combined]
+        services = self._services.union(name.service for customer in combined for name in customer.covered)
+        ledger = SelectedLedger(self._ledger, self._config.inventory, services)
         inventory = self._history.config_at(self._config, period.end).inventory
         book = UptimeBook(inventory, self._record, self._now, await ledger.excluded_times())
         counted_until = min(period.end, ceil(self._now))
         await read_shares(book, ledger, period.start, counted_until)
-        divided = self._services.intersection(divided_services(inventory))
+        divided = services.intersection(divided_services(inventory))
         counts = await read_part_counts(ledger, book, divided, period.start, counted_until)
         volumes = await read_volumes(book, ledger, period, contracts)
 

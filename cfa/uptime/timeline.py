@@ -82,6 +82,8 @@ class ExclusionRow:
     incident: str | None = None
     by: str = ""
     reason: str = ""
+    services: tuple[str, ...] = ()
+    """If ``service`` combines several services or parts, those that it applies to."""
 
     @classmethod
     def of(cls, service: str, exclusion: Excuse, times: Sequence[Span], seconds: float) -> "ExclusionRow":
@@ -186,16 +188,20 @@ class Timeline:
         of_requests = charges.of_requests.between(start, end)
         return charges.of_probes.seconds_in([(start, end)]) + of_requests.estimated_seconds
 
+    def open_runs(self, now: float) -> list[Span]:
+        """Return the times of the runs that no success has ended yet."""
+        runs = []
+        for source, charged in zip(self.evidence.requests, self.stages.unexcused.by_source, strict=True):
+            if run := charged.open_run(source.readable, now):
+                runs.append(run)
+        return union(runs)
+
     def open_run_seconds(self, spans: Sequence[Span], now: float) -> float:
         """Return how much more downtime ``spans`` would have if the runs that no success has ended yet went on.
 
         The whole time of such a run would be downtime, so this is its length less the downtime that it has already.
         """
-        runs = []
-        for source, charged in zip(self.evidence.requests, self.stages.unexcused.by_source, strict=True):
-            if run := charged.open_run(source.readable, now):
-                runs.append(run)
-        times = intersect(spans, union(runs))
+        times = intersect(spans, self.open_runs(now))
         down_by_checks = sum(stretch.seconds for span in times for stretch in self._check_stretches(*span))
         down_by_requests = self.stages.unexcused.of_requests.within(times).total_seconds
         return round(length(times) - down_by_checks - down_by_requests, 3)

@@ -35,6 +35,10 @@ class Row(NamedTuple):
     downtime_seconds: float
     recorded: str | None = None
     """What the customer reads about downtime that an operator has recorded."""
+    has_all_requests: bool = True
+    """False if it spans intervals without a failure. Those have no row, so their requests are not known."""
+    services: Sequence[str] = ()
+    """For an outage of a line that combines several services or parts, those that it hit."""
 
     @property
     def end(self) -> int:
@@ -58,8 +62,8 @@ class ProofColumns(msgspec.Struct, frozen=True):
 
     def rows(self) -> list[Row]:
         """Return the rows in order of time."""
-        # The columns are named like the fields of a row. An empty column gives None in every row.
-        columns = [getattr(self, name) for name in Row._fields]
+        # The columns are in the order of the fields of a row. An empty column gives None in every row.
+        columns = [getattr(self, name) for name in self.__struct_fields__ if name != "service"]
         return list(starmap(Row, zip_longest(*columns)))
 
 
@@ -71,6 +75,7 @@ class ListedDowntime(msgspec.Struct, frozen=True):
     began_at: float
     ended_at: float
     downtime_seconds: float
+    services: list[str] = []
 
 
 class ReportProof(msgspec.Struct, frozen=True):
@@ -111,6 +116,7 @@ def _as_outage(rows: Sequence[Row], outage: ListedDowntime) -> Row:
         downtime_seconds=outage.downtime_seconds,
         is_counted=True,
         excuse="",
+        services=outage.services,
         recorded="; ".join(dict.fromkeys(row.recorded for row in rows if row.recorded)) or None,
     )
 
@@ -145,11 +151,10 @@ def _kind(row: Row) -> tuple[bool, str, str | None, bool, bool]:
 def _joined(rows: Sequence[Row]) -> Row:
     has_counts = rows[0].failed_requests is not None
     seconds = rows[-1].end - rows[0].start
-    # Intervals without a failure have no row, so the requests of a time with such intervals are not known.
-    has_all_requests = has_counts and sum(row.seconds for row in rows) == seconds
     return rows[0]._replace(
         seconds=seconds,
-        requests=sum(row.requests or 0 for row in rows) if has_all_requests else None,
+        requests=sum(row.requests or 0 for row in rows) if has_counts else None,
+        has_all_requests=sum(row.seconds for row in rows if row.requests) == seconds,
         failed_requests=sum(row.failed_requests or 0 for row in rows) if has_counts else None,
         checks_seconds=sum(row.checks_seconds for row in rows),
         downtime_seconds=sum(row.downtime_seconds for row in rows),

@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 from dashboards.console import gaps, wording
 from fivenines_core.model import customer_wording
 from fivenines_core.model.formatting import join_first_names
-from fivenines_core.wire.api_customers import SENDABLE, CustomerLine, CustomerRow, ReportState
+from fivenines_core.wire.api_customers import SENDABLE, CustomerLine, CustomerRow, MeasuredLine, ReportState
 from fivenines_core.wire.api_exclusions import Change
 
 MONTHS_OFFERED = 13
@@ -50,7 +50,7 @@ def search_customers(rows: Sequence[CustomerRow], search: str) -> list[CustomerR
     found = []
     for row in rows:
         texts = (row.name, row.title, row.sla, customer_wording.state(row), *row.to)
-        has_line = any(line.service == search for line in row.lines)
+        has_line = any(line.service == search for line in (*row.lines, *row.single_lines))
         if has_line or any(search.casefold() in text.casefold() for text in texts):
             found.append(row)
     return found
@@ -88,7 +88,9 @@ def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
     addresses = sum(len(row.recipients) for row in going)
     counts = {
         "With a credit": sum(map(customer_wording.is_owed_credit, going)),
-        "With a tenant that had no requests": sum(any(line.lacks_requests for line in row.lines) for row in going),
+        "With a tenant that had no requests": sum(
+            any(line.lacks_requests for line in row.single_lines) for row in going
+        ),
         "Not watched enough for a verdict": sum(map(customer_wording.is_unjudged, going)),
         "Corrections": sum(row.to_correct is not None for row in going),
         "Refused before, and tried again": sum(row.state == "refused" for row in going),
@@ -109,11 +111,11 @@ def sending_warnings(rows: Sequence[CustomerRow], zone: str, reading_past: Colle
     return [*inexact, *gaps.sentences(rows, zone, reading_past), *runs, *silence_lines(rows, reading_past)]
 
 
-def run_sentences(row: CustomerRow, lines: Sequence[CustomerLine]) -> list[str]:
+def run_sentences(row: CustomerRow, lines: Sequence[MeasuredLine]) -> list[str]:
     """Describe the runs of failures in some of a customer's lines that are uncounted or still open."""
     texts = []
-    for line in lines:
-        texts += [customer_wording.uncounted_run(row, line), customer_wording.open_run(line)]
+    for single in (each for line in lines for each in line.single_lines):
+        texts += [customer_wording.uncounted_run(row, single), customer_wording.open_run(single)]
     return [text for text in texts if text]
 
 

@@ -11,7 +11,7 @@ from dashboards.console.excluding import line_choices
 from dashboards.console.pages import offset_param, text_param, times_param
 from dashboards.console.rendering import Renderer, View
 from fivenines_core.model.spans import clip
-from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow
+from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, MeasuredLine
 from fivenines_core.wire.api_outages import Outages
 
 PAGE_SIZE = 60
@@ -31,11 +31,11 @@ class DowntimePage:
     async def _view(self, request: web.Request) -> View:
         query = urlencode({"period": text_param(request, "period")})
         listed = await self._engine.read_computed(f"/v1/customers?{query}", CustomerList)
-        customer, line = _find_line(listed, request.query.get("customer", ""), request.query.get("service", ""))
+        customer, judged, line = _find_line(listed, request.query.get("customer", ""), request.query.get("service", ""))
         times = times_param(request)
         shown_time = times or {"since": customer.start, "until": customer.end}
         report, outages = await asyncio.gather(
-            self._report(customer.name, listed.period), self._outages(line.service, shown_time)
+            self._report(customer.name, listed.period), self._outages(line, shown_time)
         )
         # The gaps of both figures are shown. A contract that counts by intervals may have a gap at a time that
         # fivenines' own figure counts as downtime.
@@ -53,6 +53,7 @@ class DowntimePage:
         values = {
             "period": listed.period,
             "customer": customer,
+            "judged": judged,
             "line": line,
             "zone": report.time_zone,
             "accounting": report.accounting,
@@ -73,20 +74,25 @@ class DowntimePage:
         query = urlencode({"customer": customer, "period": period, "format": "json"})
         return await self._engine.read_computed(f"/v1/customers/report?{query}", ReportProof)
 
-    async def _outages(self, name: str, times: dict[str, int]) -> Outages | None:
+    async def _outages(self, line: MeasuredLine, times: dict[str, int]) -> Outages | None:
         """Return fivenines' own account of the time, for what a customer's report lacks.
 
         It has the gaps, and the ids and internal reasons of the exclusions and of the recorded times.
         """
+        if len(line.single_lines) > 1:  # each member has its own page
+            return None
+        query = urlencode({"service": line.service, **times})
         try:
-            return await self._engine.read_computed(f"/v1/outages?{urlencode({'service': name, **times})}", Outages)
+            return await self._engine.read_computed(f"/v1/outages?{query}", Outages)
         except NotFound:  # the service has left the configuration
             return None
 
 
-def _find_line(listed: CustomerList, name: str, service: str) -> tuple[CustomerRow, CustomerLine]:
+def _find_line(listed: CustomerList, name: str, service: str) -> tuple[CustomerRow, CustomerLine, MeasuredLine]:
+    """Return the customer, the line that has the verdict, and the named one, which is that line or one of its members."""
     for customer in listed.customers:
-        for line in customer.lines:
-            if customer.name == name and line.service == service:
-                return customer, line
+        for judged in customer.lines:
+            for line in (judged, *judged.members):
+                if customer.name == name and line.service == service:
+                    return customer, judged, line
     raise NotFound(f"No customer {name!r} has a contract for {service!r} in {listed.period}")

@@ -59,9 +59,9 @@ def _by_service(rows: Iterable[CustomerRow], reading_past: Collection[str]) -> d
     """Return for each service the gaps of each customer who has any."""
     found: dict[str, list[list[Span]]] = {}
     for row in rows:
-        services_with_gaps = {line.about.service for line in row.lines if line.gaps}
+        services_with_gaps = {line.about.service for line in row.single_lines if line.gaps}
         for service in sorted(services_with_gaps.difference(reading_past)):
-            own = union(gap for line in row.lines if line.about.service == service for gap in line.gaps)
+            own = union(gap for line in row.single_lines if line.about.service == service for gap in line.gaps)
             found.setdefault(service, []).append(own)
     return found
 

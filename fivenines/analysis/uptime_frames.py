@@ -141,7 +141,7 @@ def part_frame(by_start: dict[float, list[PartUptime]], zone: str) -> pd.DataFra
 
 
 def customer_frame(customers: list[CustomerRow], zone: str) -> pd.DataFrame:
-    """Return a row for each service or part of each customer."""
+    """Return a row for each service or part of each customer, or one for all under a combined contract."""
     rows = []
     for customer in customers:
         contract = [getattr(customer, name) for name in CONTRACT_COLUMNS]
@@ -149,8 +149,8 @@ def customer_frame(customers: list[CustomerRow], zone: str) -> pd.DataFrame:
         silent_seconds = silence.end - silence.start if silence else None
         for line in customer.lines:
             figures = [getattr(line, name) for name in LINE_COLUMNS]
-            run = line.uncounted_run
-            doubts = [length(line.gaps), run.end - run.start if run else None, line.has_open_run]
+            runs = [run.end - run.start for each in line.single_lines if (run := each.uncounted_run)]
+            doubts = [length(line.gaps), max(runs, default=None), any(each.has_open_run for each in line.single_lines)]
             rows.append([customer.name, *contract, *figures, customer.time_zone, silent_seconds, *doubts])
     columns = {"customer": "string"} | CONTRACT_COLUMNS | LINE_COLUMNS
     columns |= {"time_zone": "string", "longest_silence_seconds": "float64"}

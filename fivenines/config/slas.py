@@ -27,6 +27,9 @@ class SlaSettings(CountingSettings):
         None, description="The time zone of the hours and the periods. Defaults to that of the reports."
     )
     every: SlaUnit = Field("month", description="The period over which the uptime is measured.")
+    combined: bool = Field(
+        False, description="Whether all of a customer's services have one uptime, one verdict and one credit together."
+    )
     send: Sending = Field("manually", description="Whether a finished period's reports wait for an operator.")
 
     @field_validator("credits")
@@ -39,6 +42,9 @@ class SlaSettings(CountingSettings):
     def _refuse_contradictions(self) -> Self:
         tiers = parse_tiers(self.credits, self.target)
         problems = [*counting_problems(self.counting()), *credit_problems(self.target, tiers, self._most_credit())]
+        if self.combined and self.interval == "period" and self.counting().uptime_from != ("checks",):
+            remedy = "set interval to 1m, 5m or 1h, or watch the shared log as one service"
+            problems.append(("combined", f"with interval: period, no service is the worst at any moment; {remedy}"))
         if problems:
             # Unlike a ValueError, this leads to the line of each key.
             raise ValidationError.from_exception_data(
@@ -65,6 +71,7 @@ class SlaSettings(CountingSettings):
             send=self.send,
             counting=self.counting(),
             time_zone=self.time_zone,
+            combined=self.combined,
         )
 
 

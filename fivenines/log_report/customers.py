@@ -45,11 +45,15 @@ def contracts_of_customers(
         own_zone = sla.time_zone or zone
         period = chosen.in_zone(own_zone) if chosen else usual_period(sla.every, own_zone, now)
         lines = tuple(name for name in customer.services if name in lines_in(period))
-        contract = contract_for(
-            replace(customer, sla=sla, services=lines), period, earns_credit=period.unit == sla.every
-        )
+        earns_credit = period.unit == sla.every and not _combines_several_logs(customer)
+        contract = contract_for(replace(customer, sla=sla, services=lines), period, earns_credit=earns_credit)
         if lines and counts_requests(sla) and contract.has_begun:
             yield contract
+
+
+def _combines_several_logs(customer: Customer) -> bool:
+    """Return whether the customer's one credit depends on several services. The logs are those of only one."""
+    return customer.is_combined and len({name.service for name in customer.covered}) > 1
 
 
 def notes_on(statements: Sequence[Statement], customers: Sequence[Customer]) -> Iterator[str]:
@@ -65,6 +69,11 @@ def notes_on(statements: Sequence[Statement], customers: Sequence[Customer]) -> 
         left_out += [f"{name} of {customer.name}" for name in customer.services if name not in report.services]
         if customer.sla.credits and report.span.unit != customer.sla.every:
             yield wording.no_credit(customer.sla, report.span)
+        if customer.sla.credits and _combines_several_logs(customer):
+            yield (
+                f"The SLA “{customer.sla.name}” combines several services, and these logs are those of one, so they give "
+                "no credit. Load the logs of all with past, and run: fivenines customers"
+            )
         if row.longest_silence and not has_gaps:
             yield customer_wording.silence(row)
     if more := left_out[MAX_NAMED:]:

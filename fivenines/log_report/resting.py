@@ -49,9 +49,8 @@ def what_results_rest_on(
 
 def _missed_in(report: Report, log: CountedLog) -> Iterator[str]:
     """Yield the service and the tenants whose failed requests have made them miss their target or earn a credit."""
-    missed = {
-        each.about: each.downtime_seconds for each in report.uptime if each.uptime_verdict == "missed" or each.credit
-    }
+    lines = [line for line in report.uptime if line.uptime_verdict == "missed" or line.credit]
+    missed = {each.about: each.downtime_seconds for line in lines for each in line.single_lines}
     for part in report.parts:
         if part.uptime_verdict == "missed":
             missed[Part(part.service, part.part)] = part.downtime_seconds

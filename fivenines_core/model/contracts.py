@@ -135,6 +135,11 @@ class Customer:
         """The services and parts that the contract covers."""
         return list(map(parse_name, self.services))
 
+    @property
+    def is_combined(self) -> bool:
+        """True if several services or parts have one verdict and one credit. A single one needs no combining."""
+        return self.sla.combined and len(self.services) > 1
+
 
 def are_in_days(tiers: Iterable[CreditTier]) -> bool:
     """Return whether credits are days of service, and not percentages of the fee."""

@@ -10,7 +10,7 @@ from collections.abc import Collection, Sequence
 from fivenines_core.model.formatting import duration, join_first_names, join_names, local_time
 from fivenines_core.model.gap_wording import time_range
 from fivenines_core.model.uptime_wording import still_reading
-from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, ReportState
+from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, MeasuredLine, ReportState
 
 NOTHING = "–"
 NO_REQUESTS = "no requests counted; check the name"
@@ -66,9 +66,9 @@ def lacks_data(row: CustomerRow, line: CustomerLine) -> bool:
     return line.uptime_verdict == "not_enough_watched"
 
 
-def is_incomplete(line: CustomerLine, reading_past: Collection[str]) -> bool:
+def is_incomplete(line: MeasuredLine, reading_past: Collection[str]) -> bool:
     """Return whether a line's past is still being read. What is unread looks like a gap, or like a misspelt name."""
-    return line.about.service in reading_past
+    return any(each.about.service in reading_past for each in line.single_lines)
 
 
 def verdict(row: CustomerRow, line: CustomerLine) -> str:
@@ -106,7 +106,7 @@ def credit(line: CustomerLine) -> str:
     return f"at least {text}" if line.credit else "none so far"
 
 
-def estimated(line: CustomerLine) -> str:
+def estimated(line: MeasuredLine) -> str:
     """Mark a line whose figure is not exact: ``2 min estimated``, or just ``estimated``."""
     seconds = line.estimated_downtime_seconds
     return f"{duration(seconds)} estimated" if seconds >= 1 else "estimated"
@@ -114,7 +114,7 @@ def estimated(line: CustomerLine) -> str:
 
 def inexact_figures(rows: Sequence[CustomerRow], reading_past: Collection[str]) -> list[str]:
     """Return the sentences on the figures of these rows that are incomplete or estimated."""
-    lines = [line for row in rows for line in row.lines]
+    lines = [line for row in rows for line in row.single_lines]
     unread = sorted({line.about.service for line in lines if is_incomplete(line, reading_past)})
     estimates = [line for line in lines if line.uptime_estimated or line.estimated_downtime_seconds]
     estimates.sort(key=lambda line: -line.estimated_downtime_seconds)
@@ -130,7 +130,7 @@ def inexact_figures(rows: Sequence[CustomerRow], reading_past: Collection[str]) 
     return sentences
 
 
-def _named_estimate(line: CustomerLine) -> str:
+def _named_estimate(line: MeasuredLine) -> str:
     seconds = line.estimated_downtime_seconds
     return f"{line.service} ({duration(seconds)})" if seconds >= 1 else line.service
 
@@ -149,7 +149,7 @@ def silence(row: CustomerRow) -> str:
     )
 
 
-def uncounted_run(row: CustomerRow, line: CustomerLine) -> str:
+def uncounted_run(row: CustomerRow, line: MeasuredLine) -> str:
     """Describe a line's long run of failures that its contract does not count, or return "" if it has none."""
     run = line.uncounted_run
     if run is None:
@@ -161,7 +161,7 @@ def uncounted_run(row: CustomerRow, line: CustomerLine) -> str:
     )
 
 
-def open_run(line: CustomerLine) -> str:
+def open_run(line: MeasuredLine) -> str:
     """Say that a line's run of failures is still open, or return "" if none matters."""
     if not line.has_open_run:
         return ""

@@ -135,3 +135,8 @@ def worst_of(stretches: Sequence[Stretch]) -> Iterator[tuple[int, Stretch]]:
                 yield worst, Stretch(start, end, stretches[worst].share)
                 break
             heappop(begun)
+
+
+def united(stretches: Sequence[Stretch]) -> list[Stretch]:
+    """Return stretches in order that have the highest share of each moment among some that may overlap."""
+    return [stretch for _, stretch in worst_of(stretches)]

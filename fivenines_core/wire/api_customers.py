@@ -27,35 +27,22 @@ class LongRun(msgspec.Struct, frozen=True):
     failed_requests: int | None
 
 
-class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
-    """The figures of one of a customer's services or parts. Those that need data are None without any.
-
-    ``time_left_seconds`` is negative once the target is missed. ``credit_percent`` is None if the contract has no
-    credits. ``credit_is_minimum`` means that the period is not over, that too little of it was watched, or that
-    the line ``has_only_failures``.
-    """
+class MeasuredLine(msgspec.Struct, frozen=True, kw_only=True):
+    """The figures of one of a customer's services or parts. Those that need data are None without any."""
 
     service: str
     uptime: float | None
-    uptime_verdict: Literal["met", "missed", "not_enough_watched"]
     uptime_estimated: bool
     watched_seconds: float
     downtime_seconds: float | None
-    downtime_allowed_seconds: float
-    time_left_seconds: float | None
     planned_downtime_seconds: float
     excluded_downtime_seconds: float
-    credit_percent: float | None
-    credit_is_minimum: bool
-    credit_rests_on_estimate: bool
     lacks_requests: bool = False
     """True for a part of which no request was counted. Its name may be misspelt, and any figure is that of the checks."""
     estimated_downtime_seconds: float = 0.0
     failed_requests: int | None = None
     """None for a whole service, whose requests are those of all customers."""
     has_only_failures: bool = False
-    credit_days: float | None = None
-    """The credit of a contract that pays in days of service. ``credit_percent`` is then None."""
     requests: int | None = None
     """A part's requests in the period."""
     gaps: tuple[tuple[float, float], ...] = ()
@@ -73,8 +60,38 @@ class CustomerLine(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def about(self) -> ServiceOrPart:
-        """The service or part that it is about."""
+        """The service or part that one of a row's ``single_lines`` is about."""
         return parse_name(self.service)
+
+    @property
+    def single_lines(self) -> tuple["MeasuredLine", ...]:
+        """The figures of each service or part that it stands for."""
+        return (self,)
+
+
+class CustomerLine(MeasuredLine, frozen=True, kw_only=True):
+    """A line of a contract, with its verdict and its credit. Under a combined contract, the customer has only one.
+
+    ``time_left_seconds`` is negative once the target is missed. ``credit_percent`` is None if the contract has no
+    credits. ``credit_is_minimum`` means that the period is not over, that too little of it was watched, or that
+    the line ``has_only_failures``.
+    """
+
+    uptime_verdict: Literal["met", "missed", "not_enough_watched"]
+    downtime_allowed_seconds: float
+    time_left_seconds: float | None
+    credit_percent: float | None
+    credit_is_minimum: bool
+    credit_rests_on_estimate: bool
+    credit_days: float | None = None
+    """The credit of a contract that pays in days of service. ``credit_percent`` is then None."""
+    members: tuple[MeasuredLine, ...] = ()
+    """The services and parts that the line combines. Its ``service`` is then their names, joined by `` + ``."""
+
+    @property
+    def single_lines(self) -> tuple[MeasuredLine, ...]:
+        """Its ``members``, or else the line itself."""
+        return self.members or (self,)
 
     @property
     def credit(self) -> float | None:
@@ -148,6 +165,11 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     """
     withdrawn: tuple[SentVersion, ...] = ()
     """The versions that were cancelled before they reached anybody. They keep their numbers, and are not in ``sent``."""
+
+    @property
+    def single_lines(self) -> list[MeasuredLine]:
+        """The figures of each service or part, whether the contract combines them or not."""
+        return [each for line in self.lines for each in line.single_lines]
 
     @property
     def can_be_cancelled(self) -> bool:

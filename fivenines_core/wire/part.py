@@ -64,3 +64,8 @@ def parse_name(text: str) -> ServiceOrPart:
 def parts_among(names: Iterable[ServiceOrPart]) -> list[Part]:
     """Leave out the whole services."""
     return [name for name in names if isinstance(name, Part)]
+
+
+def combined_name(names: Iterable[ServiceOrPart]) -> str:
+    """Return the name of a contract's line that combines several. It is only shown and compared, and never parsed."""
+    return " + ".join(map(str, names))

@@ -12,9 +12,9 @@ from cfa.api.public.impact import was_down
 from cfa.api.public.recorded_downtime import recorded_entries
 from cfa.contracts import method
 from cfa.contracts.figure import Figure
-from cfa.reports.contracts.judging import judge_line
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.contracts.verdicts import judge_line
 from cfa.reports.model.report import ServiceUptime
 from cfa.uptime.rows import DowntimeRow
 from fivenines_core.model.spans import clip
@@ -52,13 +52,13 @@ def period_figures(contract: ContractPeriod, lines: Lines) -> PeriodFigures:
 
 
 def _line(name: ServiceOrPart, contract: ContractPeriod, lines: Lines) -> LineFigures:
-    figure = lines.figure(name, contract)
+    figures = lines.figures(name, contract)
     # A customer must not learn of the planned work on another tenant.
-    of_everybody = lines.common_figure(name, contract)
+    figure, of_everybody = figures
     outages = figure.outages()
     rows = [outage.row for outage in outages]
     return LineFigures(
-        total=judge_line(name, figure, contract, lines),
+        total=judge_line(name, figures, contract, lines),
         days=list(_days(figure, of_everybody, rows, contract, lines.book.at)),
         exclusions=[exclusion_entry(row) for row in figure.exclusions()],
         recorded_downtime=recorded_entries(rows),

@@ -4,13 +4,15 @@ from dataclasses import replace
 
 from msgspec import structs
 
+from cfa.contracts.combined_figure import CombinedFigure
 from cfa.contracts.figure import Figure
+from cfa.contracts.interval_figure import IntervalFigure
 from cfa.contracts.own_figure import OwnFigure
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import ServiceUptime
 from cfa.uptime.service_gaps import could_miss
-from fivenines_core.model.spans import length
+from fivenines_core.model.spans import Span, intersect, length, union
 from fivenines_core.wire.part import WholeService
 
 
@@ -34,7 +36,44 @@ def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, l
 
     if line.uptime_verdict == "missed":
         return line
-    run = figure.longest_run(line.downtime_allowed_seconds or 0.0)
+    return _with_uncounted_run(line, figure, line.downtime_allowed_seconds or 0.0)
+
+
+def with_combined_doubts(
+    line: ServiceUptime, figure: CombinedFigure, contract: ContractPeriod, lines: Lines
+) -> ServiceUptime:
+    """Return a combined line whose members have their doubts, if those of one kind together could change its result."""
+    members = {each.about: each for each in line.members}
+    gaps = {name: own.unexplained(lines.gaps(name, contract)) for name, own in figure.members.items()}
+    all_gaps = union(gap for own in gaps.values() for gap in own)
+    if _could_change(line, figure.seconds_up_in(all_gaps), contract):
+        members = {name: replace(member, gaps=tuple(gaps[name])) for name, member in members.items()}
+        line = replace(line, gaps=tuple(all_gaps))
+
+    now = lines.book.at
+    runs = {name: _doubtful_runs(own, now) for name, own in figure.members.items()}
+    if _could_change(line, figure.seconds_up_in(union(run for own in runs.values() for run in own)), contract):
+        for name, own in figure.members.items():
+            if figure.seconds_up_in(runs[name]) > 0:
+                members[name] = _with_run(members[name], own)
+    return replace(line, members=tuple(members.values()))
+
+
+def _doubtful_runs(figure: Figure, now: float) -> list[Span]:
+    """Return the counted times of the runs of failures that are open after the period, or that intervals leave out."""
+    if isinstance(figure, OwnFigure):
+        return figure.open_runs(now) if figure.time.end < now else []
+    return intersect(union(run for _, runs in figure.lasting_runs() for run in runs), figure.time.spans)
+
+
+def _with_run(member: ServiceUptime, figure: Figure) -> ServiceUptime:
+    if isinstance(figure, OwnFigure):
+        return replace(member, has_open_run=True)
+    return _with_uncounted_run(member, figure, allowed_seconds=0.0)
+
+
+def _with_uncounted_run(line: ServiceUptime, figure: IntervalFigure, allowed_seconds: float) -> ServiceUptime:
+    run = figure.longest_run(allowed_seconds)
     if run and isinstance(line.about, WholeService):  # the number would tell a customer how busy the others are
         run = structs.replace(run, failed_requests=None)
     return replace(line, uncounted_run=run)

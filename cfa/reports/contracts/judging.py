@@ -1,12 +1,16 @@
 """Judge a customer's lines by their contract, and put the result into a report (pure)."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, replace
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
 
+from cfa.contracts.combined_figure import CombinedFigure
 from cfa.contracts.figure import Figure
-from cfa.reports.contracts.doubts import with_doubts
+from cfa.contracts.proof import Proof
+from cfa.reports.contracts.doubts import with_combined_doubts, with_doubts
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.contracts.verdicts import judge_line, judge_together
 from cfa.reports.figures.named_parts import line_title, own_row
 from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
@@ -15,14 +19,20 @@ from cfa.reports.model.public_fields import PLACEHOLDERS
 from cfa.reports.model.report import ContractTerms, Report, ReportedDowntime, ServiceUptime, TotalLine
 from cfa.reports.model.sla import verdict_from_counts
 from cfa.uptime.rows import DowntimeRow
-from cfa.uptime.timeline import MIN_WATCHED, ExclusionRow
-from fivenines_core.model.contracts import are_in_days
+from cfa.uptime.whole_outages import WholeOutage
+from fivenines_core.model.formatting import join_names
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.spans import subtract
-from fivenines_core.wire.part import Part, ServiceOrPart, parts_among
+from fivenines_core.wire.part import ServiceOrPart, parts_among
 
 ROUNDING_SECONDS = 0.001
 """A downtime is rounded to this, so rows can miss their total by as much each."""
+MAX_NAMED_MEMBERS = 4
+
+
+class _Judged(NamedTuple):
+    line: ServiceUptime
+    figure: Figure | CombinedFigure
+    proofs: Sequence[Proof]
 
 
 def empty_report(contract: ContractPeriod, now: float) -> Report:
@@ -56,19 +66,12 @@ def judged_by_contract(
     customer = contract.customer
     inventory = lines.book.inventory
     counted_period = replace(contract.period, start=contract.start)
-    uptime = []
-    downtime = []
-    proof = []
-    exclusions: list[ExclusionRow] = []
-    titles = dict(report.titles)
-    for name in names:
-        figure = lines.figure(name, contract)
-        line = with_doubts(judge_line(name, figure, contract, lines), figure, contract, lines)
-        uptime.append(line)
-        downtime += _downtime_rows(line, figure, contract, incidents, lines.book.at)
-        exclusions += [replace(row, service=str(name)) for row in figure.exclusions()]
-        proof.append(figure.proof(name))
-        titles[str(name)] = line_title(name, report, inventory)
+    judged = _judged_lines(names, contract, lines)
+    uptime = [each.line for each in judged]
+    titles = report.titles | {str(name): line_title(name, report, inventory) for name in names}
+    titles |= {line.service: _title_of_members(line, titles) for line in uptime if line.members}
+    downtime = [row for each in judged for row in _downtime_rows(each, contract, incidents, lines.book.at)]
+    exclusions = [replace(row, service=each.line.service) for each in judged for row in each.figure.exclusions()]
 
     missing = (
         *missing_records(lines.book, {name.service for name in names}, counted_period),
@@ -82,7 +85,7 @@ def judged_by_contract(
         counted_seconds=contract.time.seconds,
         counting=customer.sla.counting,
         max_credit=customer.sla.max_credit,
-        failure_rules=_failure_rules(uptime, inventory),
+        failure_rules=_failure_rules([each for line in uptime for each in line.single_lines], inventory),
     )
     return replace(
         report,
@@ -93,12 +96,36 @@ def judged_by_contract(
         uptime=tuple(uptime),
         downtime=tuple(downtime),
         exclusions=tuple(exclusions),
-        proof=tuple(proof),
+        proof=tuple(proof for each in judged for proof in each.proofs),
         totals=tuple(_against(terms.target, total) for total in report.totals),
         missing=missing,
         sample_until=inventory.sample_until,
         provisional=lines.book.at < report.end + SEALED_SECONDS,
     )
+
+
+def _judged_lines(names: Sequence[ServiceOrPart], contract: ContractPeriod, lines: Lines) -> list[_Judged]:
+    """Return a line for each name. Under a combined contract, the customer's lines are one if all of them are named."""
+    customer = contract.customer
+    judged = []
+    if customer.is_combined and set(customer.covered) <= set(names):
+        combined = lines.combined_figures(contract)
+        figure = combined.figure
+        line = with_combined_doubts(judge_together(combined, contract, lines), figure, contract, lines)
+        proofs = [figure.proof(), *(member.proof(name) for name, member in figure.members.items())]
+        judged.append(_Judged(line, figure, proofs))
+        names = [name for name in names if name not in figure.members]
+    for name in names:
+        single = lines.figures(name, contract)
+        line = with_doubts(judge_line(name, single, contract, lines), single.figure, contract, lines)
+        judged.append(_Judged(line, single.figure, [single.figure.proof(name)]))
+    return judged
+
+
+def _title_of_members(line: ServiceUptime, titles: Mapping[str, str]) -> str:
+    if len(line.members) > MAX_NAMED_MEMBERS:
+        return f"{len(line.members):,} services together"
+    return f"{join_names([titles[member.service] for member in line.members])} together"
 
 
 def _failure_rules(lines: Sequence[ServiceUptime], inventory: Inventory) -> tuple[str, ...]:
@@ -121,69 +148,17 @@ def _failure_rules(lines: Sequence[ServiceUptime], inventory: Inventory) -> tupl
     return tuple(f"{where}: {rule}" for where, rule in rules.items() if rule)
 
 
-def judge_line(name: ServiceOrPart, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
-    """Return the verdict and the credit of one service or part."""
-    sla = contract.customer.sla
-    start = contract.start
-    end = contract.period.end
-    figures = figure.uptime(start, end, sla.target)
-    # A customer must not learn of the planned work or the exclusions of another tenant.
-    if common := lines.common_figure(name, contract):
-        of_everybody = common.uptime(start, end, sla.target)
-        figures = replace(
-            figures,
-            planned_downtime_seconds=of_everybody.planned_downtime_seconds,
-            excluded_downtime_seconds=of_everybody.excluded_downtime_seconds,
-        )
-    requests = None
-    if isinstance(name, Part):
-        requests = figure.period_requests or lines.requests(name, sla.counting)
-    line = ServiceUptime(
-        **asdict(figures),
-        service=str(name),
-        objective=sla.target,
-        planned=tuple(figure.planned),
-        has_requests=None if sla.counting.uptime_from == ("checks",) else lines.has_requests(name),
-        requests=requests,
-        uptime_from=tuple(lines.sources(name, sla.counting)),
-        unwatched=tuple(subtract(contract.time.spans, figure.watched)),
-    )
-    # Later successes lower the failed share of a whole period, so no credit is certain before its end.
-    may_improve = sla.counting.interval == "period" and line.uptime_from != ("checks",) and lines.book.at < end
-    # A report may also name services that the contract does not cover. They get a verdict, but no credit.
-    if may_improve or not sla.credits or name not in contract.customer.covered:
-        return line
-
-    downtime_seconds = figures.downtime_seconds or 0.0
-    counted_seconds = contract.time.seconds
-    credit = sla.credit(downtime_seconds, counted_seconds)
-    measured_credit = sla.credit(downtime_seconds - figures.estimated_downtime_seconds, counted_seconds)
-    is_incomplete = lines.book.at < end or figures.watched_seconds < MIN_WATCHED * counted_seconds
-    return replace(
-        line,
-        credit_percent=None if are_in_days(sla.credits) else credit,
-        credit_days=credit if are_in_days(sla.credits) else None,
-        # Without any success, nothing shows that the service worked between the failures.
-        credit_is_minimum=is_incomplete or figures.has_only_failures,
-        credit_rests_on_estimate=measured_credit < credit,
-    )
-
-
 def _downtime_rows(
-    line: ServiceUptime,
-    figure: Figure,
-    contract: ContractPeriod,
-    incidents: Mapping[str, ReportedIncident],
-    now: float,
+    judged: _Judged, contract: ContractPeriod, incidents: Mapping[str, ReportedIncident], now: float
 ) -> list[ReportedDowntime]:
     """Return the outages that count, and then one row for all scattered failures. They add up to the line's downtime."""
+    line, figure, _ = judged
     outages = figure.outages()
-    with_updates = [incident for incident in incidents.values() if incident.updates_for(line.about)]
-    rows = []
-    for row, own_incidents, _records in outages:
-        # An incident may not list a quiet tenant, although the operator has addressed its updates to them too.
-        at_that_time = [each.id for each in with_updates if _is_during(each, row, line.about.service)]
-        rows.append(own_row(line.about, row, [*own_incidents, *at_that_time], incidents))
+    if isinstance(figure, CombinedFigure):
+        rows = [_row_of_members(figure, outage, incidents) for outage in outages]
+    else:
+        with_updates = _with_updates(line.about, incidents)
+        rows = [_row_of(line.about, outage, with_updates, incidents) for outage in outages]
     scattered_seconds = (line.downtime_seconds or 0.0) - sum(row.downtime_seconds for row in rows)
     if scattered_seconds >= ROUNDING_SECONDS * max(1, len(rows)):
         estimated_seconds = line.estimated_downtime_seconds - sum(row.estimated_downtime_seconds for row in rows)
@@ -201,6 +176,31 @@ def _downtime_rows(
             )
         )
     return rows
+
+
+def _row_of(
+    name: ServiceOrPart,
+    outage: WholeOutage,
+    candidates: Iterable[ReportedIncident],
+    incidents: Mapping[str, ReportedIncident],
+) -> ReportedDowntime:
+    # An incident may not list a quiet tenant, although the operator has addressed its updates to them too.
+    at_that_time = [each.id for each in candidates if _is_during(each, outage.row, name.service)]
+    return own_row(name, outage.row, [*outage.incidents, *at_that_time], incidents)
+
+
+def _row_of_members(
+    figure: CombinedFigure, outage: WholeOutage, incidents: Mapping[str, ReportedIncident]
+) -> ReportedDowntime:
+    """Return the row of an outage, with the members that it hit, and the updates that were addressed to any of those."""
+    names = figure.members_hit(outage.row.began_at, outage.row.ended_at)
+    rows = [_row_of(name, outage, _with_updates(name, incidents), incidents) for name in names]
+    updates = dict.fromkeys(update for row in rows for update in row.updates)
+    return replace(rows[0], service=figure.name, services=tuple(map(str, names)), updates=tuple(updates))
+
+
+def _with_updates(name: ServiceOrPart, incidents: Mapping[str, ReportedIncident]) -> list[ReportedIncident]:
+    return [incident for incident in incidents.values() if incident.updates_for(name)]
 
 
 def _is_during(incident: ReportedIncident, row: DowntimeRow, service: str) -> bool:

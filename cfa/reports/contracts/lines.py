@@ -2,9 +2,12 @@
 
 from collections.abc import Sequence
 from functools import cache, partial
+from typing import Generic, NamedTuple, TypeVar
 
+from cfa.contracts.combined_figure import CombinedFigure
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.figure import Figure, figure_of
+from cfa.contracts.limits import Limits, limits_of
 from cfa.contracts.volumes import Volumes
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.period import Period
@@ -19,6 +22,19 @@ from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import Span, clip, intersect, length, subtract, union
 from fivenines_core.wire.part import Part, ServiceOrPart, WholeService
 from fivenines_core.wire.traffic import EvidenceSource
+
+AnyFigure = TypeVar("AnyFigure", Figure, CombinedFigure)
+
+
+class Figures(NamedTuple, Generic[AnyFigure]):
+    """The ``figure`` that counts.
+
+    A whole service may have excuses for single parts, which other customers must not see. ``common`` is then the figure
+    without those, from which they are told what was planned or excluded.
+    """
+
+    figure: AnyFigure
+    common: AnyFigure | None
 
 
 class Lines:
@@ -36,6 +52,7 @@ class Lines:
         self._span = (period.start, period.end)
         # These are cached, because a thousand customers may share a service.
         self._parts = cache(self._part_book)
+        self._service_evidence = cache(book.evidence)
         self._of_service = cache(self._service_figures)
         self._silence = cache(self._longest_silence)
         self._gaps = cache(partial(gaps_of, book, period=self._span, zone=period.zone))
@@ -48,23 +65,19 @@ class Lines:
         """Return the timeline of fivenines' own figure."""
         return Timeline(self._evidence(line, None))
 
-    def figure(self, line: ServiceOrPart, contract: ContractPeriod) -> Figure:
-        """Return the figure under a contract."""
+    def figures(self, line: ServiceOrPart, contract: ContractPeriod) -> Figures[Figure]:
+        """Return the figures of one line alone under a contract."""
+        return self._figures([line], contract)[line]
+
+    def combined_figures(self, contract: ContractPeriod) -> Figures[CombinedFigure]:
+        """Return the figures of all the customer's lines together."""
         counting = contract.customer.sla.counting
-        if isinstance(line, Part):
-            return self._figure(line, self._evidence(line, counting.uptime_from), counting, contract.time)
-        figure, _ = self._of_service(line, counting, contract.time)
-        return figure
-
-    def common_figure(self, line: ServiceOrPart, contract: ContractPeriod) -> Figure | None:
-        """Return a whole service's figure without the excuses of single parts, which other customers must not see.
-
-        Return None for a part, and for a service that has no such excuses.
-        """
-        if isinstance(line, Part):
-            return None
-        _, common = self._of_service(line, contract.customer.sla.counting, contract.time)
-        return common
+        members = self._figures(contract.customer.covered, contract)
+        figure = CombinedFigure({name: each.figure for name, each in members.items()}, counting, contract.time)
+        if not any(each.common for each in members.values()):
+            return Figures(figure, None)
+        common = {name: each.common or each.figure for name, each in members.items()}
+        return Figures(figure, CombinedFigure(common, counting, contract.time))
 
     def sources(self, line: ServiceOrPart, counting: Counting) -> Sequence[EvidenceSource]:
         """Return the sources that a contract counts for a service or part."""
@@ -109,20 +122,37 @@ class Lines:
 
     def _evidence(self, line: ServiceOrPart, sources: tuple[EvidenceSource, ...] | None) -> UptimeEvidence:
         if isinstance(line, WholeService):
-            return self.book.evidence(line.service, sources or self.book.sources_of(line.service))
+            return self._service_evidence(line.service, sources or tuple(self.book.sources_of(line.service)))
         if line.service not in self.counts.services:  # its service has left the configuration
             return UptimeEvidence(service=str(line))
         return self._parts(line.service, sources).evidence(line.name)
 
-    def _service_figures(
-        self, service: WholeService, counting: Counting, time: CountedTime
-    ) -> tuple[Figure, Figure | None]:
-        """Return a service's :meth:`figure` and its :meth:`common_figure`."""
-        evidence = self._evidence(service, counting.uptime_from)
-        figure = self._figure(service, evidence, counting, time)
-        common = evidence.common()
-        return figure, self._figure(service, common, counting, time) if common else None
+    def _figures(
+        self, together: Sequence[ServiceOrPart], contract: ContractPeriod
+    ) -> dict[ServiceOrPart, Figures[Figure]]:
+        """Return the figures of some lines that share the contract's limits."""
+        counting = contract.customer.sla.counting
+        time = contract.time
+        evidence = {line: self._evidence(line, counting.uptime_from) for line in together}
+        limits = limits_of(list(evidence.values()), counting, time)
+        figures: dict[ServiceOrPart, Figures[Figure]] = {}
+        for line in together:
+            if isinstance(line, WholeService):
+                figures[line] = self._of_service(line, counting, time, limits)
+            else:
+                figures[line] = Figures(self._figure(line, evidence[line], counting, time, limits), None)
+        return figures
 
-    def _figure(self, line: ServiceOrPart, evidence: UptimeEvidence, counting: Counting, time: CountedTime) -> Figure:
+    def _service_figures(
+        self, service: WholeService, counting: Counting, time: CountedTime, limits: Limits
+    ) -> Figures[Figure]:
+        evidence = self._evidence(service, counting.uptime_from)
+        figure = self._figure(service, evidence, counting, time, limits)
+        common = evidence.common()
+        return Figures(figure, self._figure(service, common, counting, time, limits) if common else None)
+
+    def _figure(
+        self, line: ServiceOrPart, evidence: UptimeEvidence, counting: Counting, time: CountedTime, limits: Limits
+    ) -> Figure:
         volumes = self._volumes.of(line) if counting.needs_healthy_counts else {}
-        return figure_of(evidence, counting, time, volumes, self.book.at)
+        return figure_of(evidence, counting, time, limits=limits, volumes=volumes, now=self.book.at)

@@ -2,10 +2,12 @@
 
 from math import inf
 
+from msgspec import structs
+
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import Report, ServiceUptime
-from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, Silence
+from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, MeasuredLine, Silence
 
 AT_RISK = 0.75
 """The weekly report names a customer who has used this fraction of the allowed downtime."""
@@ -38,24 +40,31 @@ def _longest_silence(contract: ContractPeriod, lines: Lines) -> Silence | None:
 def _line(line: ServiceUptime) -> CustomerLine:
     allowed_seconds = line.downtime_allowed_seconds or 0.0
     return CustomerLine(
-        service=line.service,
-        uptime=line.uptime,
+        **structs.asdict(_measured(line)),
         uptime_verdict=line.uptime_verdict or "not_enough_watched",
-        uptime_estimated=line.uptime_estimated,
-        watched_seconds=line.watched_seconds,
-        downtime_seconds=line.downtime_seconds,
         downtime_allowed_seconds=allowed_seconds,
         time_left_seconds=None if line.downtime_seconds is None else round(allowed_seconds - line.downtime_seconds, 3),
-        planned_downtime_seconds=line.planned_downtime_seconds,
-        excluded_downtime_seconds=line.excluded_downtime_seconds,
         credit_percent=line.credit_percent,
         credit_is_minimum=line.credit_is_minimum,
         credit_rests_on_estimate=line.credit_rests_on_estimate,
-        lacks_requests=line.has_requests is False,
+        credit_days=line.credit_days,
+        members=tuple(map(_measured, line.members)),
+    )
+
+
+def _measured(line: ServiceUptime) -> MeasuredLine:
+    return MeasuredLine(
+        service=line.service,
+        uptime=line.uptime,
+        uptime_estimated=line.uptime_estimated,
+        watched_seconds=line.watched_seconds,
+        downtime_seconds=line.downtime_seconds,
+        planned_downtime_seconds=line.planned_downtime_seconds,
+        excluded_downtime_seconds=line.excluded_downtime_seconds,
+        lacks_requests=all(each.has_requests is False for each in line.single_lines),
         estimated_downtime_seconds=line.estimated_downtime_seconds,
         failed_requests=line.failed_requests,
         has_only_failures=line.has_only_failures,
-        credit_days=line.credit_days,
         requests=line.requests,
         gaps=line.gaps,
         uncounted_run=line.uncounted_run,
@@ -65,7 +74,7 @@ def _line(line: ServiceUptime) -> CustomerLine:
 
 def used_fraction(line: CustomerLine) -> float:
     """Return how much of the allowed downtime is used."""
-    if line.has_only_failures:
+    if any(each.has_only_failures for each in line.single_lines):
         return inf
     if not line.downtime_allowed_seconds:  # the target is 100 %
         return inf if line.downtime_seconds else 0.0
@@ -79,8 +88,8 @@ def is_at_risk(row: CustomerRow) -> bool:
 
 def worst_first(row: CustomerRow) -> tuple[bool, float, bool, bool, float, str]:
     """Return a key that puts first: no success at all, a high credit, a missed target, no data, and much time used."""
-    has_only_failures = any(line.has_only_failures for line in row.lines)
+    has_only_failures = any(line.has_only_failures for line in row.single_lines)
     credit = max(line.credit or 0.0 for line in row.lines)
     has_missed = any(line.uptime_verdict == "missed" for line in row.lines)
-    has_data = all(line.uptime is not None and not line.lacks_requests for line in row.lines)
+    has_data = all(line.uptime is not None and not line.lacks_requests for line in row.single_lines)
     return not has_only_failures, -credit, not has_missed, has_data, -max(map(used_fraction, row.lines)), row.name

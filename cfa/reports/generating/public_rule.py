@@ -29,6 +29,8 @@ def brief_rule(report: Report) -> Iterator[str]:
     # The rule for requests in intervals has said how recorded downtime counts.
     if _has_recorded_downtime(report) and (not counting.interval or counting.uptime_from == ("checks",)):
         yield method.RECORDED
+    if _is_combined(report):
+        yield method.COMBINED
     yield from _limits(report, counting)
 
 
@@ -44,6 +46,8 @@ def exact_rule(report: Report) -> Iterator[str]:
         yield method.NOT_COUNTED
     else:
         yield from _own_rule(counting)
+    if _is_combined(report):
+        yield from method.combined_rule(counting)
     yield from _limits(report, counting)
     goal = "target" if report.contract else "objective"
     yield (
@@ -52,6 +56,10 @@ def exact_rule(report: Report) -> Iterator[str]:
     )
     if not counting.interval and counting.uptime_from != ("checks",):
         yield ONLY_FAILURES_NOTE
+
+
+def _is_combined(report: Report) -> bool:
+    return any(line.members for line in report.uptime)
 
 
 def _interval_rule(report: Report, counting: Counting) -> Iterator[str]:

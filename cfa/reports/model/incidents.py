@@ -60,6 +60,7 @@ class Outage:
     * ``title``: set if it is one of the service's several faults in the episode. Each then has its own cost.
     * ``downtime_kind``: set only in the rows that a report adds for downtime outside any incident's outage.
     * ``summary``, ``public_reason``: those of such a row. Of recorded downtime, the first says who recorded it and why.
+    * ``services``: if ``service`` is a contract's line that combines several, those that the outage hit.
     """
 
     incident: str
@@ -86,6 +87,7 @@ class Outage:
     title: str = ""
     summary: str = ""
     public_reason: str = ""
+    services: tuple[str, ...] = ()
 
     @property
     def has_uptime(self) -> bool:

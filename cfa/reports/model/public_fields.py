@@ -26,9 +26,10 @@ _OF_EACH_OUTAGE = (
     "excluded_downtime_seconds",
     "estimated_downtime_seconds",
     "failed_requests",
+    "services",
 )
 DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "kind", "is_ongoing", "updates", "public_reason")
-EXCLUSION_FIELDS = ("service", "began_at", "ended_at", "downtime_seconds", "public_reason")
+EXCLUSION_FIELDS = ("service", "began_at", "ended_at", "downtime_seconds", "public_reason", "services")
 PRIVATE_UPTIME_FIELDS = ("uncounted_run", "has_open_run")
 """They tell the operator to review a statement. The list of customers is made from them, so they stay in memory."""
 PUBLIC_COLUMNS = {"outages": (*_OF_EACH_OUTAGE, "downtime_kind", "public_reason"), "exclusions": EXCLUSION_FIELDS}
@@ -54,7 +55,7 @@ def to_document(report: Report) -> dict[str, Any]:
     document: dict[str, Any] = msgspec.to_builtins(report)
     if not report.public:
         return document
-    document["uptime"] = [_without(PRIVATE_UPTIME_FIELDS, line) for line in document["uptime"]]
+    document["uptime"] = list(map(_public_line, document["uptime"]))
     document["downtime"] = [_only(DOWNTIME_FIELDS, row) for row in document["downtime"]]
     document["exclusions"] = [_only(EXCLUSION_FIELDS, row) for row in document["exclusions"]]
     return _only(REPORT_FIELDS, document)
@@ -71,5 +72,6 @@ def _only(names: Collection[str], values: dict[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in values.items() if name in names}
 
 
-def _without(names: Collection[str], values: dict[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in values.items() if name not in names}
+def _public_line(line: dict[str, Any]) -> dict[str, Any]:
+    public = {name: value for name, value in line.items() if name not in PRIVATE_UPTIME_FIELDS}
+    return public | {"members": list(map(_public_line, line["members"]))}

@@ -300,11 +300,18 @@ class ServiceUptime(Uptime):
     """This and ``uncounted_run`` are set only under a contract. ``CustomerLine`` explains both."""
     unwatched: tuple[tuple[float, float], ...] | None = None
     """Under a contract, the counted times that were not watched. The reports of releases up to 0.5.0 lack it."""
+    members: tuple["ServiceUptime", ...] = ()
+    """Under a combined contract, its services and parts. Each has its own figures, but no verdict and no credit."""
 
     @property
     def about(self) -> ServiceOrPart:
-        """The service or part that it is about."""
+        """The service or part that one of the :attr:`single_lines` is about."""
         return parse_name(self.service)
+
+    @property
+    def single_lines(self) -> tuple["ServiceUptime", ...]:
+        """Its ``members``, or else the line itself."""
+        return self.members or (self,)
 
     @property
     def credit(self) -> float | None:
@@ -352,6 +359,8 @@ class ReportedDowntime(DowntimeRow):
     updates: tuple[str, ...] = ()
     failed_requests: int | None = None  # type: ignore[assignment]
     """None for a whole service in a public report, and in the reports of releases up to 0.4.0."""
+    services: tuple[str, ...] = ()
+    """If ``service`` combines several services or parts, those that the outage hit."""
 
     @property
     def about(self) -> ServiceOrPart:
@@ -382,6 +391,7 @@ class ReportedDowntime(DowntimeRow):
             downtime_kind=self.kind,
             summary=self.summary,
             public_reason=self.public_reason,
+            services=self.services,
         )
 
 
@@ -501,6 +511,11 @@ class Report:
     def note_rows(self) -> list[NoteRow]:
         """The notes on ``missing`` data, as the rows of a table."""
         return list(map(NoteRow, self.missing))
+
+    @property
+    def single_lines(self) -> list[ServiceUptime]:
+        """The lines of ``uptime``, with the members of a combined one in its place."""
+        return [each for line in self.uptime for each in line.single_lines]
 
     @property
     def proof_rows(self) -> list[ProofRow]:

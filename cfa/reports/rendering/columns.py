@@ -174,6 +174,7 @@ TABLES = {
             "title",
             "summary",
             "public_reason",
+            "services",
         ),
     ),
     "weeks": ExportedTable(
@@ -285,6 +286,7 @@ TABLES = {
             "incident",
             "by",
             "reason",
+            "services",
         ),
     ),
     "proof": ExportedTable(

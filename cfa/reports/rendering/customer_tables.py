@@ -149,18 +149,22 @@ def _table(standing: Standing, entries: Sequence[CustomerEntry], report: Report)
 
 def _remarks(entry: CustomerEntry, report: Report) -> Iterator[str]:
     line = entry.line
-    about = line.about
-    title = report.title_of(about.service)
-    of_same_service = [each for each in entry.customer.lines if each.about.service == about.service]
-    if isinstance(about, Part) and len(of_same_service) > 1:
-        title += f" ({about.name})"
-    yield f"{title}, target {wording.percent(entry.customer.target)}"
+    yield f"{_title(entry, report)}, target {wording.percent(entry.customer.target)}"
     if line.has_only_failures:
         yield uptime_wording.all_failed(line.failed_requests)
     if line.uptime_estimated:
         yield uptime_wording.estimated(line.estimated_downtime_seconds, line.downtime_seconds)
     if line.gaps:
         yield f"not counting {gaps_in_brief(line.gaps)}"
+
+
+def _title(entry: CustomerEntry, report: Report) -> str:
+    if entry.line.members:
+        return f"{len(entry.line.members):,} services together"
+    about = entry.line.about
+    title = report.title_of(about.service)
+    of_same_service = [each for each in entry.customer.lines if each.about.service == about.service]
+    return f"{title} ({about.name})" if isinstance(about, Part) and len(of_same_service) > 1 else title
 
 
 def _credit(line: CustomerLine) -> str:

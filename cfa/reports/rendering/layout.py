@@ -217,6 +217,9 @@ def _services_outcome(report: Report) -> str:
 
 def _outcome_of_only_service(line: ServiceUptime, report: Report) -> str:
     title = report.title_of(line.service)
+    if line.members:
+        verdict = "have no verdict on" if line.uptime_verdict == "not_enough_watched" else line.uptime_verdict
+        return f"{title} {verdict} their target of {wording.percent(line.objective)}"
     if wording.awaits_verdict(line, report):
         return f"{title} is {wording.why_no_verdict(line, report)}"
     if line.uptime_verdict == "not_enough_watched":
@@ -245,7 +248,7 @@ def verdicts(report: Report, who_missed: str = "") -> str:
     """
     phrases = [_services_outcome(report), who_missed]
     phrases += [_credits_outcome(report), customers_outcome(report), gaps_outcome(report)]
-    if idle := [report.title_of(line.service) for line in report.uptime if line.has_requests is False]:
+    if idle := [report.title_of(line.service) for line in report.single_lines if line.has_requests is False]:
         phrases.append(f"no requests to {join_names(idle)} were counted")
     if tables := ranked_totals(report, "table"):
         phrases.append(f"{STORE_TITLE}, {wording.outcome('table', tables, report.title_of)}")

@@ -9,6 +9,7 @@ from cfa.reports.rendering.gaps import gap_note
 from cfa.reports.rendering.public_days import Picture, picture_of
 from cfa.reports.rendering.public_durations import DurationFormat
 from cfa.reports.rendering.public_events import Event, counted_events, uncounted_events, why_counts_differ
+from fivenines_core.model.formatting import join_names
 
 # "open" means that there is no verdict.
 Tone = Literal["met", "missed", "open"]
@@ -30,7 +31,8 @@ class Block(NamedTuple):
     """All that the report says about one service.
 
     ``counted`` lists the outages that make up its ``downtime``, and ``uncounted`` its exclusions and planned work.
-    ``gaps`` describes the silences that could change its verdict or credit.
+    ``gaps`` describes the silences that could change its verdict or credit. If it combines several services, its
+    ``members`` have their own uptime and downtime.
     """
 
     title: str
@@ -44,6 +46,7 @@ class Block(NamedTuple):
     picture: Picture | None = None
     downtime: str = ""
     why_counts_differ: str = ""
+    members: Sequence["Block"] = ()
 
 
 def uptime_block(report: Report, line: ServiceUptime, durations: DurationFormat, most: int) -> Block:
@@ -64,7 +67,13 @@ def uptime_block(report: Report, line: ServiceUptime, durations: DurationFormat,
         picture=picture_of(report, line),
         why_counts_differ=" ".join(why_counts_differ(report, line)),
         downtime=durations.downtime(line.downtime_seconds or 0.0),
+        members=[_member_block(report, member, durations) for member in line.members],
     )
+
+
+def _member_block(report: Report, member: ServiceUptime, durations: DurationFormat) -> Block:
+    figures = list(_figures(report, member, durations))
+    return Block(report.title_of(member.service), "", "open", figures, list(_notes(report, member, durations)))
 
 
 def requests_block(report: Report, total: TotalLine) -> Block:
@@ -118,6 +127,8 @@ def _notes(report: Report, line: ServiceUptime, durations: DurationFormat) -> It
         return
     if line.has_only_failures:
         yield "No request succeeded in this period, so the downtime may have been longer than the requests show."
+    elif failing := [report.title_of(each.service) for each in line.members if each.has_only_failures]:
+        yield f"No request to {join_names(failing)} succeeded in this period, so the uptime is zero."
     elif line.requests:
         yield _requests(report, line)
     elif line.failed_requests:
@@ -179,7 +190,8 @@ def _only_watched_time_counts(line: ServiceUptime, durations: DurationFormat) ->
         for uptime, allowed_seconds in durations.limits(line).items()
         if round(line.uptime - uptime, 12) < 0
         and line.downtime_seconds <= allowed_seconds
-        and not line.has_only_failures
+        and not any(each.has_only_failures for each in line.single_lines)
+        and line.uptime_verdict is not None  # the member of a combined line is not compared with any limit
     ]
     watched = line.watched_seconds / durations.period_seconds
     if seemingly_missed or watched < 1 - NOTABLE_GAP:

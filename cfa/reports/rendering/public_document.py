@@ -14,6 +14,7 @@ from fivenines_core.model.formatting import sample_note
 from fivenines_core.wire.api_customers import CustomerLine
 
 Labelled = tuple[str, str]
+MAX_PANELS = 2
 MULTIPLE_NOTE = (
     "A credit that is a multiple of the downtime's percentage is rounded to two decimals, and is at most 100 %."
 )
@@ -44,6 +45,8 @@ class Document(NamedTuple):
     note: str
     contact: str
     computed_at: str
+    is_tabular: bool
+    """True if the blocks share their target and are rows of one table, so that a letter stays on one sheet."""
 
 
 def build_document(report: Report, most: int) -> Document:
@@ -70,7 +73,13 @@ def build_document(report: Report, most: int) -> Document:
         note=report.supplier_note,
         contact=report.supplier_contact,
         computed_at=_time(report.computed_at, report),
+        is_tabular=_is_tabular(report, blocks[:most]),
     )
+
+
+def _is_tabular(report: Report, blocks: Sequence[Block]) -> bool:
+    has_only_single_lines = len(report.single_lines) == len(report.uptime) and not report.totals
+    return report.contract is not None and has_only_single_lines and len(blocks) > MAX_PANELS
 
 
 def _method(report: Report) -> Iterator[str]:
@@ -150,7 +159,8 @@ def _tiers(report: Report, durations: DurationFormat) -> Iterator[Labelled]:
         yield f"Uptime below {wording.percent(tier.below)} ({downtime})", _credit_of(tier)
     if (most := contract.max_credit) is not None:
         is_in_days = are_in_days(contract.credits)
-        yield "At most, for each service", wording.days(most) if is_in_days else f"{most:g} %"
+        label = "At most" if any(line.members for line in report.uptime) else "At most, for each service"
+        yield label, wording.days(most) if is_in_days else f"{most:g} %"
 
 
 def _credit_of(tier: CreditTier) -> str:

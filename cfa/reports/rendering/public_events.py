@@ -1,6 +1,6 @@
 """List a service's outages, exclusions and planned work for its customers (pure)."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from cfa.contracts.interval_outages import MAX_OUTAGES
@@ -16,7 +16,8 @@ from fivenines_core.model.contracts import Counting
 class Event(NamedTuple):
     """One row. Its ``notes`` are what operators have written for customers, and ``basis`` what it rests on.
 
-    ``lasted`` is the time from its start to its end, and ``downtime`` as much of it as counts or was left out.
+    ``lasted`` is the time from its start to its end, and ``downtime`` as much of it as counts or was left out. If a
+    contract combines several ``services``, the row names those that it is about.
     """
 
     what: str
@@ -25,6 +26,7 @@ class Event(NamedTuple):
     downtime: str = ""
     notes: tuple[str, ...] = ()
     basis: str = ""
+    services: str = ""
 
 
 def counted_events(report: Report, line: ServiceUptime, durations: DurationFormat, most: int) -> list[Event]:
@@ -36,7 +38,7 @@ def counted_events(report: Report, line: ServiceUptime, durations: DurationForma
     seconds = [row.downtime_seconds for row in listed]
     summed = {
         wording.counted(len(by_length[most:]), "shorter outage"): by_length[most:],
-        _name_of_the_rest(report, len(by_length)): list(filter(is_scattered, rows)),
+        _name_of_the_rest(report, line, len(by_length)): list(filter(is_scattered, rows)),
     }
     for what, group in summed.items():
         if group:
@@ -65,9 +67,10 @@ def why_counts_differ(report: Report, line: ServiceUptime) -> Iterator[str]:
         yield "By the rule below, an outage can count for longer than it lasted, which is in your favour."
 
 
-def _name_of_the_rest(report: Report, outage_count: int) -> str:
-    """Name the downtime that is in no outage. A contract by intervals lists only its longest outages."""
-    if report.contract and report.contract.counting.interval and outage_count == MAX_OUTAGES:
+def _name_of_the_rest(report: Report, line: ServiceUptime, outage_count: int) -> str:
+    """Name the downtime that is in no outage. A combined contract or one by intervals lists only its longest outages."""
+    is_by_intervals = report.contract and report.contract.counting.interval
+    if (is_by_intervals or line.members) and outage_count == MAX_OUTAGES:
         return "Shorter outages and occasional errors"
     return "Occasional errors"
 
@@ -78,7 +81,12 @@ def _outage(row: ReportedDowntime, report: Report) -> Event:
     if row.is_ongoing:
         when += ", and not over then"
     notes = (*row.public_reason.splitlines(), *row.updates)
-    return Event(what, when, _lasted(row.began_at, row.ended_at), notes=notes, basis=_basis([row]))
+    lasted = _lasted(row.began_at, row.ended_at)
+    return Event(what, when, lasted, notes=notes, basis=_basis([row]), services=_titles(row.services, report))
+
+
+def _titles(names: Iterable[str], report: Report) -> str:
+    return ", ".join(map(report.title_of, names))
 
 
 def _basis(rows: Sequence[ReportedDowntime]) -> str:
@@ -101,9 +109,14 @@ def uncounted_events(report: Report, line: ServiceUptime, durations: DurationFor
             when = _times(row.began_at, row.ended_at, report.span)
             lasted = _lasted(row.began_at, row.ended_at)
             notes = (row.public_reason,) if row.public_reason else ()
-            events.append(Event("Excluded by us", when, lasted, durations.downtime(row.downtime_seconds), notes))
-    for start, end in line.planned:
-        events.append(Event("Planned maintenance", _times(start, end, report.span), _lasted(start, end)))
+            downtime = durations.downtime(row.downtime_seconds)
+            events.append(
+                Event("Excluded by us", when, lasted, downtime, notes, services=_titles(row.services, report))
+            )
+    for start, end in sorted({span for each in line.single_lines for span in each.planned}):
+        services = _titles((each.service for each in line.members if (start, end) in each.planned), report)
+        when = _times(start, end, report.span)
+        events.append(Event("Planned maintenance", when, _lasted(start, end), services=services))
     if len(events) > most:
         events[most:] = [Event(f"{len(events) - most:,} more")]
     if line.planned_downtime_seconds:

@@ -49,7 +49,7 @@ def _credit(line: ServiceUptime, report: Report) -> str:
 
 
 def _doubts(report: Report) -> Iterator[str]:
-    if idle := [line for line in report.uptime if line.has_requests is False]:
+    if idle := [line for line in report.single_lines if line.has_requests is False]:
         yield f"We counted no requests from you to {_names(idle, report)}."
     if any(line.gaps for line in report.uptime):
         yield "For some of the time we have no record, which could change this result."

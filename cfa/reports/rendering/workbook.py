@@ -1,18 +1,20 @@
 """Write the workbook whose formulas lead from a report's proof to its downtime, uptime and credit (shell)."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
+from itertools import count
 from math import ceil
 from typing import Any
 
-from cfa.reports.model.report import Report
+from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering.public_blocks import Block, uptime_block
 from cfa.reports.rendering.public_document import build_document
 from cfa.reports.rendering.public_durations import DurationFormat
 from cfa.reports.rendering.workbook_cells import HEADER_ROWS, Cell, Column, ColumnSheet, Formula, SummaryRow
 from cfa.reports.rendering.workbook_file import StyledColumn, WorkbookFile, write_text
-from cfa.reports.rendering.workbook_rows import line_sheets
-from cfa.reports.rendering.workbook_summary import line_entries, term_entries
+from cfa.reports.rendering.workbook_members import Member
+from cfa.reports.rendering.workbook_rows import LineSheets, combined_sheets, line_sheets
+from cfa.reports.rendering.workbook_summary import line_entries, member_entries, term_entries
 
 SUMMARY = "Summary"
 SUMMARY_WIDTHS = (36, 17, 56)
@@ -33,7 +35,6 @@ def workbook_bytes(report: Report) -> bytes:
         raise ValueError("this report has no workbook: only one under a contract has the rows for it")
     document = build_document(report, most=0)
     durations = DurationFormat(report)
-    proofs = {proof.service: proof for proof in report.proof}
     file = WorkbookFile()
     summary = _Sheet(file, SUMMARY, SUMMARY_WIDTHS)
     summary.title(f"{document.supplier} {document.title}".strip())
@@ -45,17 +46,23 @@ def workbook_bytes(report: Report) -> bytes:
         summary.paragraph(f"Contact: {document.contact}")
     summary.paragraph(HOW_TO_READ)
 
-    for number, line in enumerate(report.uptime, 1):
+    numbers = count(1)
+    for line in report.uptime:
+        number = next(numbers)
         block = uptime_block(report, line, durations, most=0)
-        sheets = line_sheets(number, block.title, proofs[line.service], contract.counting, report.span)
+        members = {next(numbers): member for member in line.members}
+        sheets = _sheets_of(number, line, members, report)
         summary.heading(block.title)
-        summary.entries(line_entries(number, line, sheets, contract))
+        summary.entries(line_entries(number, line, sheets[number], contract))
         summary.paragraph(_as_reported(block))
         if block.gaps:
             summary.paragraph(block.gaps)
-        _write_table(file, block.title, sheets.rows)
-        if sheets.slots:
-            _write_table(file, block.title, sheets.slots)
+        _write_tables(file, block.title, sheets[number])
+        for (member_number, member), member_block in zip(members.items(), block.members, strict=True):
+            summary.heading(f"{member_block.title} by itself")
+            summary.entries(member_entries(member_number, member, sheets[member_number]))
+            summary.paragraph(" ".join(member_block.notes))
+            _write_tables(file, member_block.title, sheets[member_number])
 
     summary.heading("Terms of the contract")
     summary.entries(term_entries(contract, report.counted_seconds))
@@ -65,17 +72,37 @@ def workbook_bytes(report: Report) -> bytes:
     return file.to_bytes()
 
 
+def _sheets_of(
+    number: int, line: ServiceUptime, members: Mapping[int, ServiceUptime], report: Report
+) -> dict[int, LineSheets]:
+    """Return the sheets of a line and of its members, by their numbers."""
+    assert report.contract is not None
+    counting = report.contract.counting
+    proofs = {proof.service: proof for proof in report.proof}
+    if not members:
+        return {number: line_sheets(number, report.title_of(line.service), proofs[line.service], counting, report.span)}
+    sheets = {}
+    columns = {}
+    for member_number, member in members.items():
+        title = report.title_of(member.service)
+        own = line_sheets(member_number, title, proofs[member.service], counting, report.span)
+        sheets[member_number] = own
+        columns[f"member_{member_number}"] = Member(proofs[member.service], own).column(title, proofs[line.service])
+    return sheets | {number: combined_sheets(number, proofs[line.service], columns, counting, report.span)}
+
+
 def _as_reported(block: Block) -> str:
     """Return the report's own words, which stay as they are when a reader changes a row."""
     figures = (f"{figure.label}: {figure.value}." for figure in block.figures)
     return " ".join((f"The report says: {block.verdict}.", *figures, *block.notes))
 
 
-def _write_table(file: WorkbookFile, title: str, table: ColumnSheet) -> None:
-    sheet = _Sheet(file, table.name, [column.width for column in table.columns.values()])
-    sheet.title(title)
-    sheet.paragraph(table.explanation)
-    sheet.table(table)
+def _write_tables(file: WorkbookFile, title: str, sheets: LineSheets) -> None:
+    for table in filter(None, (sheets.rows, sheets.slots)):
+        sheet = _Sheet(file, table.name, [column.width for column in table.columns.values()])
+        sheet.title(title)
+        sheet.paragraph(table.explanation)
+        sheet.table(table)
 
 
 class _Sheet:
@@ -123,7 +150,8 @@ class _Sheet:
         self._sheet.repeat_rows(self._row)
         self._sheet.set_row(self._row, 3 * LINE_POINTS)
         style = self._style(bold=True, bg_color=HEADING_COLOUR, text_wrap=True, align="center", valign="vcenter")
-        self._sheet.write_row(self._row, 0, [column.heading for column in table.columns.values()], style)
+        for position, column in enumerate(table.columns.values()):
+            write_text(self._sheet, self._row, position, column.heading, style)  # it may have a service's title
         styled = [self._styled(key, column) for key, column in table.columns.items()]
         self._file.end_with_rows(self._sheet, self._row + 1, styled)
 

@@ -1,7 +1,7 @@
 """Describe the cells and the sheets of a customer's workbook (pure)."""
 
 import datetime as dt
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from string import ascii_uppercase
 from typing import NamedTuple
 
@@ -11,6 +11,7 @@ PLAIN = "General"
 SECONDS = "#,##0.000"
 MINUTES = "#,##0.00"
 SHARE = "0.0######%"
+TOLERANCE_SECONDS = 1e-7
 HEADER_ROWS = 3
 """A table begins with its title, its explanation and the headings of its columns."""
 
@@ -73,13 +74,30 @@ class ColumnSheet(NamedTuple):
         letter = self._letter(key)
         return f"'{self.name}'!{letter}{HEADER_ROWS + 1 + first}:{letter}{HEADER_ROWS + 1 + last}"
 
+    def cell(self, key: str, index: int) -> str:
+        """Return a reference to one cell of a column."""
+        return f"'{self.name}'!{self._letter(key)}{HEADER_ROWS + 1 + index}"
+
     def _letter(self, key: str) -> str:
-        return ascii_uppercase[list(self.columns).index(key)]
+        first, last = divmod(list(self.columns).index(key), len(ascii_uppercase))
+        return ("", *ascii_uppercase)[first] + ascii_uppercase[last]
 
 
 def shortened_in_utf16(text: str, most: int) -> str:
     """Cut a text to the length that Excel allows, which counts some characters twice."""
     return text.encode("utf-16-le")[: 2 * most].decode("utf-16-le", "ignore")
+
+
+def explained(stated: float, formulas: Iterable[Formula]) -> Cell:
+    """Return the first formula that gives the stated seconds, or else the number."""
+    return next((each for each in formulas if abs(float(each.value) - stated) < TOLERANCE_SECONDS), stated)
+
+
+def value_of(cell: Cell) -> float:
+    """Return the number in a cell, or the result of its formula."""
+    value = cell.value if isinstance(cell, Formula) else cell
+    assert isinstance(value, int | float)
+    return value
 
 
 def calculated(heading: str, text: str, values: Sequence[float], number_format: str = PLAIN) -> Column:

@@ -39,6 +39,7 @@ from cfa.uptime.requests.downtime import Array
 from fivenines_core.model.contracts import Counting
 
 SHEET_NAME_CHARACTERS = 31
+SHARE_FORMAT = "0.0000%"
 
 
 class LineSheets(NamedTuple):
@@ -47,6 +48,7 @@ class LineSheets(NamedTuple):
     rows: ColumnSheet
     slots: ColumnSheet | None = None
     totals: Sequence[SummaryRow] = ()
+    slot_starts: Sequence[int] = ()
 
 
 class _Rule(NamedTuple):
@@ -65,12 +67,41 @@ def line_sheets(number: int, title: str, proof: Proof, counting: Counting, perio
         return LineSheets(_table(name, proof, period, no_failures))
     if counting.interval is None:
         sources = Sources(_sheet_name(f"Slots {number} {title}"), proof, period)
-        return LineSheets(_table(name, proof, period, _by_worst_source(sources)), sources.slots)
+        return LineSheets(
+            _table(name, proof, period, _by_worst_source(sources)), sources.slots, (), sources.slot_starts
+        )
     if proof.period_requests is None:
         return LineSheets(_table(name, proof, period, _by_interval(proof, counting)))
     of_requests = _seconds_of_period(proof, counting)
     rows = _table(name, proof, period, _by_period(number, proof, of_requests))
     return LineSheets(rows, totals=_period_totals(number, proof, of_requests, rows))
+
+
+def combined_sheets(
+    number: int, proof: Proof, of_members: dict[str, Column], counting: Counting, period: Period
+) -> LineSheets:
+    """Return the sheet of a line that combines several, given the columns with their failed seconds."""
+    columns = dict(of_members)
+    explanation = "Each row is a time in which a service failed, and has the failed seconds of each. The highest count."
+    if proof.united_seconds:
+        columns["united"] = Column(
+            "Any service down by tests, or recorded (s)", proof.united_seconds, SECONDS, width=16
+        )
+    highest = "MAX(" + ",".join("{" + key + "}" for key in columns) + ")"
+    if counting.interval and proof.start:
+        share = calculated(
+            "Failed share", highest + "/{length}", np.divide(proof.checks_seconds, proof.seconds).tolist(), SHARE_FORMAT
+        )
+        rule = _from_shares(
+            _grid_of(proof), np.array(proof.checks_seconds), columns | {"share": share}, counting, explanation
+        )
+    else:
+        rule = _Rule(columns, highest, f"{explanation} Five minutes are one row if their slots do not differ.")
+    return LineSheets(_table(_sheet_name(f"{number} Together"), proof, period, rule))
+
+
+def _grid_of(proof: Proof) -> Grid:
+    return Grid(np.array(proof.start), np.add(proof.start, proof.seconds))
 
 
 def _sheet_name(text: str) -> str:
@@ -107,11 +138,8 @@ def _by_worst_source(sources: Sources) -> _Rule:
 
 
 def _by_interval(proof: Proof, counting: Counting) -> _Rule:
-    """Return the rule of a contract by intervals, in which a row costs its failed share of its length.
-
-    With ``down_at``, it costs its whole length or nothing. With a shortest outage too, its series must last that long.
-    """
-    grid = Grid(np.array(proof.start), np.add(proof.start, proof.seconds))
+    """Return the rule of a contract by intervals, in which a row's failed share decides its cost."""
+    grid = _grid_of(proof)
     failed = np.array(proof.checks_seconds)
     share = "{checks}/{length}"
     explanation = f"Each row is an interval with {cause_of_rows(proof)}."
@@ -128,8 +156,16 @@ def _by_interval(proof: Proof, counting: Counting) -> _Rule:
 
     columns = {
         "checks": _failed_time(proof),
-        "share": calculated("Failed share", share, (failed / grid.seconds).tolist(), "0.0000%"),
+        "share": calculated("Failed share", share, (failed / grid.seconds).tolist(), SHARE_FORMAT),
     }
+    return _from_shares(grid, failed, columns, counting, explanation)
+
+
+def _from_shares(grid: Grid, failed: Array, columns: dict[str, Column], counting: Counting, explanation: str) -> _Rule:
+    """Complete the ``columns`` that lead to each row's ``share``. A row costs that share of its length.
+
+    With ``down_at``, it costs its whole length or nothing. With a shortest outage too, its series must last that long.
+    """
     if counting.down_at is None:
         return _Rule(columns, "{share}*{length}", explanation)
 

@@ -7,20 +7,19 @@ formula only where that gives the stated value.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from itertools import groupby, islice
 from typing import NamedTuple
 
 from cfa.contracts.proof import Proof
 from cfa.reports.model.period import Period
-from cfa.reports.rendering.workbook_cells import SECONDS, Cell, Column, ColumnSheet, Formula, local_times
+from cfa.reports.rendering.workbook_cells import SECONDS, Cell, Column, ColumnSheet, Formula, explained, local_times
 from cfa.uptime.requests.rules import MIN_REQUESTS
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.slots import SLOT_SECONDS
 
 MAX_SLOTS = 50_000
 """A month may have half a million, which no mail would hold."""
-TOLERANCE_SECONDS = 1e-7
 
 
 class _Slot(NamedTuple):
@@ -40,6 +39,7 @@ class Sources:
         self._proof = proof
         slots = list(islice(_slots_of(proof), MAX_SLOTS))
         self.slots = _slots_table(sheet_name, slots, period) if slots else None
+        self.slot_starts = [slot.start for slot in slots]
         self._sums = _sums_by_interval(slots, self.slots) if self.slots else {}
 
     def columns(self) -> dict[str, Column]:
@@ -49,7 +49,7 @@ class Sources:
         columns = {"checks": Column(heading, proof.checks_seconds, SECONDS)}
         for source, seconds in (("servers", proof.servers_seconds), ("clients", proof.clients_seconds)):
             if seconds:
-                cells = [_explained(stated, self._formulas(source, row)) for row, stated in enumerate(seconds)]
+                cells = [explained(stated, self._formulas(source, row)) for row, stated in enumerate(seconds)]
                 columns[source] = Column(f"{source.capitalize()} (s)", cells, SECONDS)
         return columns
 
@@ -78,11 +78,6 @@ def cause_of_rows(proof: Proof) -> str:
     return "a failure or with recorded downtime" if proof.recorded else "a failure"
 
 
-def _explained(stated: float, formulas: Iterable[Formula]) -> Cell:
-    """Return the first formula that gives the stated seconds, or else the number."""
-    return next((each for each in formulas if abs(float(each.value) - stated) < TOLERANCE_SECONDS), stated)
-
-
 def _slots_of(proof: Proof) -> Iterator[_Slot]:
     for number, slots in enumerate(proof.slots):
         for values in zip(slots.start, slots.requests, slots.failed_requests, slots.downtime_seconds, strict=True):
@@ -108,7 +103,7 @@ def _slots_table(name: str, slots: list[_Slot], period: Period) -> ColumnSheet:
 
 def _cost_of(slot: _Slot) -> Cell:
     seconds = slot.failed / max(slot.requests, 1) * SLOT_SECONDS
-    return _explained(slot.seconds, [Formula(f"{{failed}}/MAX({{requests}},1)*{SLOT_SECONDS}", seconds)])
+    return explained(slot.seconds, [Formula(f"{{failed}}/MAX({{requests}},1)*{SLOT_SECONDS}", seconds)])
 
 
 def _sums_by_interval(slots: list[_Slot], table: ColumnSheet) -> dict[tuple[str, int], list[Formula]]:

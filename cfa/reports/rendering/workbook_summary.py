@@ -47,14 +47,10 @@ def line_entries(number: int, line: ServiceUptime, sheets: LineSheets, contract:
     yield in_minutes("Monitored time", f"Watched_{number}", line.watched_seconds)
     allowed = Formula(_allowed_by("Target"), (line.downtime_allowed_seconds or 0.0) / 60)
     yield SummaryRow("Allowed downtime (min)", f"Allowed_{number}", allowed, MINUTES, "(1 − target) × time that counts")
-
-    minutes = None if line.downtime_seconds is None else line.downtime_seconds / 60
-    downtime = _if_watched(number, f"ROUND(SUM({sheets.rows.whole_column('cost')}),3)/60", minutes)
-    yield SummaryRow(
-        "Downtime (min)", f"Downtime_{number}", downtime, MINUTES, f"the sum of the sheet “{sheets.rows.name}”"
-    )
-    if line.has_only_failures:
-        yield SummaryRow("Uptime", f"Uptime_{number}", 0.0, SHARE, "no request succeeded in the whole period")
+    yield _downtime(number, line, sheets)
+    if any(each.has_only_failures for each in line.single_lines):
+        whose = "of one service " if line.members else ""
+        yield SummaryRow("Uptime", f"Uptime_{number}", 0.0, SHARE, f"no request {whose}succeeded in the whole period")
         yield SummaryRow("Verdict", f"Verdict_{number}", "missed", remark="whatever the downtime")
     else:
         yield _uptime(number, line, contract.counting)
@@ -67,6 +63,19 @@ def line_entries(number: int, line: ServiceUptime, sheets: LineSheets, contract:
         yield SummaryRow(f"Credit ({_credit_unit(contract)})", f"Credit_{number}", formula, remark=remark)
 
 
+def member_entries(number: int, member: ServiceUptime, sheets: LineSheets) -> Iterator[SummaryRow]:
+    """Yield the figures of a member of a combined line. The members' numbers follow that of their line."""
+    yield in_minutes("Monitored time", f"Watched_{number}", member.watched_seconds)
+    yield _downtime(number, member, sheets)
+
+
+def _downtime(number: int, line: ServiceUptime, sheets: LineSheets) -> SummaryRow:
+    minutes = None if line.downtime_seconds is None else line.downtime_seconds / 60
+    downtime = _if_watched(number, f"ROUND(SUM({sheets.rows.whole_column('cost')}),3)/60", minutes)
+    remark = f"the sum of the sheet “{sheets.rows.name}”"
+    return SummaryRow("Downtime (min)", f"Downtime_{number}", downtime, MINUTES, remark)
+
+
 def _uptime(number: int, line: ServiceUptime, counting: Counting) -> SummaryRow:
     whole = "Counted_minutes" if counting.interval else f"Watched_{number}"
     in_words = "time that counts" if counting.interval else "monitored time"
@@ -75,7 +84,10 @@ def _uptime(number: int, line: ServiceUptime, counting: Counting) -> SummaryRow:
 
 
 def _verdict(number: int, line: ServiceUptime) -> SummaryRow:
-    if_within = f'IF(Watched_{number}/Counted_minutes>={MIN_WATCHED},"met","{NO_VERDICT}")'
+    watched = f"Watched_{number}"
+    if line.members:  # each must have been watched for long enough
+        watched = f"MIN({','.join(f'Watched_{number + 1 + index}' for index in range(len(line.members)))})"
+    if_within = f'IF({watched}/Counted_minutes>={MIN_WATCHED},"met","{NO_VERDICT}")'
     text = f'IF(Watched_{number}=0,"{NO_VERDICT}",IF(Downtime_{number}>Allowed_{number},"missed",{if_within}))'
     stated = str(line.uptime_verdict) if line.uptime_verdict in ("met", "missed") else NO_VERDICT
     return SummaryRow(

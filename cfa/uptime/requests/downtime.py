@@ -99,6 +99,13 @@ class Downtime:
         """The start of the interval in which each stretch begins."""
         return np.asarray(np.floor(self.start / INTERVAL_SECONDS) * INTERVAL_SECONDS)
 
+    def uneven_intervals(self) -> Array:
+        """Return the starts of the intervals within which the share changes, in order."""
+        is_alike = (self.end[:-1] == self.start[1:]) & (np.diff(self.shares) == 0)
+        changes = np.concatenate([self.start[:1], self.start[1:][~is_alike], self.end[:-1][~is_alike], self.end[-1:]])
+        offsets = changes % INTERVAL_SECONDS
+        return merged((changes - offsets)[offsets > 0])
+
     def seconds_in(self, starts: Array, ends: Array) -> Array:
         """Return the downtime of many periods at once."""
         return _amounts_in(self.start, self.end, self.seconds, starts, ends)

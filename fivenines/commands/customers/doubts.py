@@ -14,7 +14,7 @@ from fivenines_core.wire.recorded_times import RecordedTime
 def doubt_lines(listed: CustomerList, client: AlarmEngineClient) -> Iterator[str]:
     """Yield each service's gaps, the doubtful runs of failures, and the recorded times that concern these customers."""
     rows = listed.customers
-    for service, gaps in gaps_by_service(line for row in rows for line in row.lines).items():
+    for service, gaps in gaps_by_service(line for row in rows for line in row.single_lines).items():
         if service not in listed.reading_past:  # what is unread looks like a gap
             yield from gaps_with_commands(service, gaps, listed.time_zone)
     for note in run_notes(rows):
@@ -26,4 +26,4 @@ def doubt_lines(listed: CustomerList, client: AlarmEngineClient) -> Iterator[str
 
 def _concerns(record: RecordedTime, row: CustomerRow) -> bool:
     is_in_period = record.start < row.end and row.start < record.end
-    return is_in_period and any(record.about.covers(line.about) for line in row.lines)
+    return is_in_period and any(record.about.covers(line.about) for line in row.single_lines)

@@ -119,7 +119,7 @@ def _print_silences(rows: Sequence[CustomerRow], reading_past: Collection[str]) 
 
     A service is left out if it has gaps, which are printed instead, or if its past is still being read.
     """
-    with_gaps = gaps_by_service(line for row in rows for line in row.lines)
+    with_gaps = gaps_by_service(line for row in rows for line in row.single_lines)
     by_text = defaultdict(list)
     for row in rows:
         if row.longest_silence and row.longest_silence.service not in (*with_gaps, *reading_past):

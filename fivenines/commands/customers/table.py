@@ -9,7 +9,7 @@ from fivenines_core.model import customer_wording
 from fivenines_core.model.formatting import objective_percent
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.uptime_wording import uptime_text
-from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow
+from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, MeasuredLine
 
 HEADINGS = ("CUSTOMER", "TARGET", "UPTIME", "TIME LEFT", "CREDIT", "REPORT")
 
@@ -23,7 +23,7 @@ def customer_lines(listed: CustomerList) -> Iterator[str]:
         yield "~ means estimated."
     if any(customer_wording.lacks_data(row, line) for row in listed.customers for line in row.lines):
         yield "? means that too little was watched to say that the target was met."
-    for line in lines:
+    for line in (each for row in listed.customers for each in row.single_lines):
         if line.lacks_requests and not customer_wording.is_incomplete(line, listed.reading_past):
             yield one_line(f"{line.service}: {customer_wording.NO_REQUESTS}.")
     for state in ("changed", "cancelled"):
@@ -42,6 +42,8 @@ def _cells(row: CustomerRow, period: str) -> Iterator[tuple[str, ...]]:
     state = customer_wording.state(row)
     if len(row.lines) == 1:
         yield name, target, *_figures(row, row.lines[0]), state
+        for member in row.lines[0].members:
+            yield f"  {one_line(member.service)}", "", _uptime(member), "", "", ""
         return
     yield name, target, "", "", "", state
     for line in row.lines:
@@ -49,12 +51,15 @@ def _cells(row: CustomerRow, period: str) -> Iterator[tuple[str, ...]]:
 
 
 def _figures(row: CustomerRow, line: CustomerLine) -> tuple[str, str, str]:
-    uptime = uptime_text(line)
-    if line.uptime_estimated and not line.has_only_failures:
-        uptime = f"~{uptime}"
+    uptime = _uptime(line)
     if customer_wording.lacks_data(row, line):
         uptime += "?"
     return uptime, customer_wording.time_left(line), customer_wording.credit(line)
+
+
+def _uptime(line: MeasuredLine) -> str:
+    uptime = uptime_text(line)
+    return f"~{uptime}" if line.uptime_estimated and not line.has_only_failures else uptime
 
 
 def _table(rows: Sequence[tuple[str, ...]]) -> Iterator[str]:

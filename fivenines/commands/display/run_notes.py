@@ -11,7 +11,7 @@ from fivenines_core.wire.api_customers import CustomerRow
 
 def run_notes(rows: Sequence[CustomerRow]) -> Iterator[str]:
     """Yield a note on the first few uncounted runs and open runs, and sum up the rest."""
-    lines = [(row, line) for row in rows for line in row.lines]
+    lines = [(row, line) for row in rows for line in row.single_lines]
     uncounted = {line.service: uncounted_run(row, line) for row, line in lines if line.uncounted_run}
     still_open = {line.service: open_run(line) for _, line in lines if line.has_open_run}
     yield from _first_few(uncounted, "Others with a long time in which no request succeeded")

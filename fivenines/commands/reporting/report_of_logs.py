@@ -196,7 +196,7 @@ def _with_printed(report: Report, notes: Sequence[str]) -> Report:
 
 def _print_gaps(report: Report, statements: Sequence[Statement]) -> None:
     """Print each gap once, although the customers' statements may have another name for the service."""
-    lines = [*report.uptime, *(line for each in statements for line in each.report.uptime)]
+    lines = [*report.uptime, *(line for each in statements for line in each.report.single_lines)]
     gaps = union(gap for line in lines for gap in line.gaps)
     for text in gaps_with_options(lines[-1].about.service, gaps, report.time_zone):
         typer.echo(text, err=True)

@@ -20,7 +20,9 @@ async def figure(counting, lines, *, name="shop/acme", period=(0, DAY), outages=
     customer = Customer(name="acme", title="", sla=Sla(name="sla", target=0.999, counting=counting), services=(name,))
     contract = ContractPeriod(customer, Period("2027-01-15", START + period[0], START + period[1]))
     line = parse_name(name)
-    return (await read_lines(book, ledger_of(lines), contract.period, [line], [contract])).figure(line, contract)
+    return (
+        (await read_lines(book, ledger_of(lines), contract.period, [line], [contract])).figures(line, contract).figure
+    )
 
 
 def work(start, end, **fields):

@@ -1,0 +1,41 @@
+"""Lead from the sheet of one service or part to its column on the sheet that combines several (pure)."""
+
+from bisect import bisect_right
+from collections import defaultdict
+from collections.abc import Iterator
+
+from cfa.contracts.proof import Proof
+from cfa.reports.rendering.workbook_cells import SECONDS, Column, Formula, explained, value_of
+from cfa.reports.rendering.workbook_rows import LineSheets
+
+
+class Member:
+    """One of the services or parts of a combined line, with its own proof and the sheets that show it."""
+
+    def __init__(self, proof: Proof, sheets: LineSheets) -> None:
+        self._proof = proof
+        self._sheets = sheets
+        self._slots_at = defaultdict(list)
+        for index, start in enumerate(sheets.slot_starts):
+            self._slots_at[start].append(index)
+
+    def column(self, title: str, combined: Proof) -> Column:
+        """Return its failed seconds in each combined row. They are formulas where its own sheets have those seconds."""
+        rows = zip(combined.start, combined.seconds, combined.seconds_by_line[self._proof.service], strict=True)
+        cells = [explained(stated, self._formulas(start, seconds)) for start, seconds, stated in rows]
+        return Column(f"{title} (s)", cells, SECONDS, width=14)
+
+    def _formulas(self, start: int, seconds: int) -> Iterator[Formula]:
+        """Yield the formulas that may explain a time: its own slot, then its portion of the row that contains it."""
+        rows, slots, _, _ = self._sheets
+        if slots:
+            for index in self._slots_at.get(start, ()):
+                yield Formula(slots.cell("cost", index), value_of(slots.columns["cost"].cells[index]))
+        index = bisect_right(self._proof.start, start) - 1
+        if index < 0 or start >= self._proof.start[index] + self._proof.seconds[index]:
+            return
+        if shares := rows.columns.get("share"):
+            yield Formula(rows.cell("share", index) + "*{length}", value_of(shares.cells[index]) * seconds)
+        else:
+            text = f"{rows.cell('cost', index)}*{{length}}/{rows.cell('length', index)}"
+            yield Formula(text, self._proof.downtime_seconds[index] * seconds / self._proof.seconds[index])

@@ -1,0 +1,169 @@
+"""Under a combined contract, the worst line counts at each moment."""
+
+from dataclasses import asdict, replace
+from itertools import pairwise
+
+import pytest
+
+from cfa.customers.releasing import needs_review
+from fivenines.config import ConfigError, parse
+from fivenines_core.model.contracts import Counting
+from fivenines_core.wire.part import parse_name
+from tests.cfa.contracts.product import DAY, HOUR, Product, eventful_product, recipes
+from tests.cfa.reports.sample_contracts import BY_MINUTES, sla
+from tests.cfa.uptime.uptime_support import START
+
+OWN = Counting()
+ONLY_CHECKS = Counting(interval="period", uptime_from=("checks",))
+BOTH = ("api/acme", "app/acme")
+BUSY = range(0, 2 * HOUR, 10)
+
+
+def together(counting, **terms):
+    return sla(counting, combined=True, **terms)
+
+
+async def downtime(product, counting, names=BOTH):
+    row, report = await product.statement(together(counting), *names)
+    (line,) = row.lines
+    assert sum(each.downtime_seconds for each in report.downtime) == pytest.approx(line.downtime_seconds, abs=0.002)
+    return line.downtime_seconds
+
+
+@pytest.mark.parametrize("counting", [OWN, BY_MINUTES])
+async def test_outages_at_different_times_add_up_to_one_credit(counting):
+    product = Product().serve("api", BUSY, (600, 660)).serve("app", BUSY, (HOUR, HOUR + 60))
+    apart, _ = await product.statement(sla(counting), *BOTH)
+    assert [(line.uptime_verdict, line.credit) for line in apart.lines] == [("met", 0), ("met", 0)]
+    row, report = await product.statement(together(counting), *BOTH)
+    (line,) = row.lines
+    assert (line.service, line.downtime_seconds, line.credit) == ("api/acme + app/acme", 120, 10)
+    assert [(each.service, each.downtime_seconds) for each in line.members] == [("api/acme", 60), ("app/acme", 60)]
+    assert [(each.uptime_verdict, each.credit) for each in report.single_lines] == [(None, None)] * 2
+    assert [each.services for each in report.downtime] == [("api/acme",), ("app/acme",)]
+
+
+@pytest.mark.parametrize("counting", [OWN, BY_MINUTES])
+async def test_an_outage_of_both_counts_once_and_is_one_row(counting):
+    product = Product().serve("api", BUSY, (600, 720)).serve("app", BUSY, (660, 780))
+    _, report = await product.statement(together(counting), *BOTH)
+    (row,) = report.downtime
+    assert (row.began_at - START, row.ended_at - START, row.downtime_seconds, row.services) == (600, 780, 180, BOTH)
+
+
+async def test_requests_are_never_pooled():
+    product = Product().serve("api", range(HOUR)).serve("app", range(0, HOUR, 60), (600, 601))
+    assert await downtime(product, BY_MINUTES) == 60
+    assert await downtime(product, replace(BY_MINUTES, min_requests=2)) == 0
+
+
+async def test_checks_and_recorded_downtime_are_united_to_the_second():
+    product = Product().fail_checks("api", 0, 100).record("app", 50, 200).fail_checks("app", 280, 300, share=0.5)
+    assert await downtime(product, Counting(interval="5m"), ("api", "app")) == 210
+    assert await downtime(product, ONLY_CHECKS, ("api", "app")) == 210
+
+
+async def test_a_cost_without_slots_is_spread_evenly_over_its_interval():
+    # Three failures in 300 requests cost 3 s, of which 0.6 s lie in the other service's minute.
+    product = Product().serve("api", range(HOUR), failing=[601, 700, 800]).serve("app", BUSY, (600, 660))
+    assert await downtime(product, OWN) == 62.4
+
+
+async def test_the_shortest_outage_applies_to_the_result():
+    product = Product().serve("api", BUSY, (600, 960)).serve("app", BUSY, (960, 1320), (HOUR, HOUR + 540))
+    _, report = await product.statement(together(replace(BY_MINUTES, min_outage_seconds=600)), *BOTH)
+    assert [(row.downtime_seconds, row.services) for row in report.downtime] == [(720, BOTH)]
+    checks = Product().fail_checks("api", 600, 960).fail_checks("app", 960, 1320).fail_checks("app", HOUR, HOUR + 540)
+    assert await downtime(checks, replace(ONLY_CHECKS, min_outage_seconds=600), ("api", "app")) == 720
+
+
+@pytest.mark.parametrize("counting", [OWN, BY_MINUTES])
+async def test_work_on_one_service_excuses_no_other(counting):
+    product = Product().serve("api", BUSY, (600, 900)).serve("app", BUSY, (600, 720)).plan_work("api", 600, 900)
+    row, _ = await product.statement(together(counting), *BOTH)
+    assert (row.lines[0].downtime_seconds, row.lines[0].planned_downtime_seconds) == (120, 180)
+
+
+async def test_an_exclusion_is_worth_what_it_takes_from_the_combined_downtime():
+    product = Product().serve("api", BUSY, (600, 900)).serve("app", BUSY, (600, 720)).exclude("api", 600, 900)
+    _, report = await product.statement(together(BY_MINUTES), *BOTH)
+    assert [(row.downtime_seconds, row.services) for row in report.exclusions] == [(180, ("api/acme",))]
+
+
+async def test_planned_work_has_one_allowance_which_overlapping_windows_use_once():
+    product = Product().serve("api", BUSY, (600, 1200)).serve("app", BUSY, (900, 1800))
+    product.plan_work("api", 600, 1200).plan_work("app", 900, 1800)
+    assert await downtime(product, replace(BY_MINUTES, max_maintenance_seconds=900)) == 300
+
+
+async def test_the_target_is_met_only_if_each_service_was_watched():
+    product = Product(watched_until={"app": START + HOUR})
+    row, _ = await product.statement(together(OWN), "api", "app")
+    (line,) = row.lines
+    assert (line.watched_seconds, line.uptime_verdict, line.credit_is_minimum) == (DAY, "not_enough_watched", True)
+
+
+async def test_a_line_with_only_failures_misses_the_combined_target():
+    product = Product().serve("api", BUSY).serve("app", range(5), (0, 5))
+    row, _ = await product.statement(together(OWN), *BOTH)
+    assert (row.lines[0].uptime, row.lines[0].uptime_verdict, needs_review(row)) == (0, "missed", True)
+
+
+async def test_a_tenant_without_requests_keeps_the_report_a_draft():
+    healthy = Product().serve("api", BUSY)
+    assert needs_review((await healthy.statement(together(BY_MINUTES), *BOTH))[0])
+    assert not needs_review((await healthy.serve("app", BUSY).statement(together(BY_MINUTES), *BOTH))[0])
+
+
+async def test_an_uncounted_run_is_judged_against_the_combined_tiers():
+    # The app's five failures cost five minutes, but span 41. Only the run would reach the second tier.
+    product = Product().serve("api", BUSY, (HOUR, HOUR + 120)).serve("app", range(0, 2 * HOUR, 600), (600, 3001))
+    row, _ = await product.statement(together(BY_MINUTES), *BOTH)
+    assert (row.lines[0].credit, [bool(each.uncounted_run) for each in row.single_lines]) == (10, [False, True])
+    assert needs_review(row)
+
+
+async def test_a_whole_service_shows_no_counts_of_requests():
+    product = Product().serve("api", BUSY, (600, 720)).serve("app", BUSY, (660, 780))
+    row, report = await product.statement(together(BY_MINUTES), "api", "app/acme")
+    assert [each.failed_requests for each in (row.lines[0], *row.single_lines)] == [None, None, 12]
+    assert [bool(proof.requests) for proof in report.proof] == [False, False, True]
+    assert [each.failed_requests for each in report.downtime] == [None]
+
+
+def test_one_interval_for_the_whole_period_is_refused_unless_only_checks_count():
+    settings = "slas:\n  builds:\n    target: 99.9 %\n    interval: period\n    combined: true\n"
+    with pytest.raises(ConfigError, match=r"(?s)5.*combined.*set interval to 1m"):
+        parse(settings, "fivenines.yaml")
+    parse(settings + "    uptime_from: [checks]\n", "fivenines.yaml")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(4))
+async def test_the_properties_of_a_combined_figure_hold_under_every_recipe(seed):
+    product, names = eventful_product(seed)
+    whole = (START, START + 2 * DAY, 0.999)
+    for recipe, terms in recipes().items():
+        contract, lines = await product.read(terms, names)
+
+        def combined(*chosen, contract=contract, lines=lines):
+            return lines.combined_figures(
+                replace(contract, customer=replace(contract.customer, services=chosen))
+            ).figure
+
+        for name in names:
+            alone = asdict(lines.figures(parse_name(name), contract).figure.uptime(*whole)) | {"failed_requests": 0}
+            assert asdict(combined(name).uptime(*whole)) == pytest.approx(alone, abs=0.0011), (recipe, name)
+
+        figure = combined(*names)
+        total = figure.uptime(*whole)
+        assert combined(*names[::-1]).uptime(*whole) == total, recipe
+        for fewer, more in pairwise(combined(*names[:count]).uptime(*whole) for count in (1, 2, 3)):
+            assert fewer.downtime_seconds <= more.downtime_seconds, recipe
+
+        days = [figure.uptime(*day, 0.999).downtime_seconds or 0 for day in pairwise(range(START, whole[1] + 1, DAY))]
+        assert sum(days) == pytest.approx(total.downtime_seconds, abs=0.002), recipe
+        assert sum(figure.proof().downtime_seconds) == pytest.approx(total.downtime_seconds, abs=0.001), recipe
+        assert sum(each.row.downtime_seconds for each in figure.outages()) <= total.downtime_seconds + 0.001, recipe
+        excluded = sum(row.downtime_seconds for row in figure.exclusions())
+        assert excluded == pytest.approx(total.excluded_downtime_seconds, abs=0.003), recipe
