@@ -6,6 +6,7 @@ slots differ in them.
 """
 
 from collections.abc import Sequence
+from functools import partial
 
 import numpy as np
 
@@ -13,11 +14,12 @@ from cfa.contracts.costs import downtime_seconds
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.figure import Figure
 from cfa.contracts.interval_costs import Costs
-from cfa.contracts.intervals import FailedSeconds, downtime_for_everybody, joint_grid
+from cfa.contracts.intervals import FailedSeconds, Grid, downtime_for_everybody, joint_grid
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.pieces import pieces_of
 from cfa.uptime.requests.downtime import Array, Downtime
+from cfa.uptime.stages import remembered
 from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import united
 from fivenines_core.wire.slots import SLOT_SECONDS
@@ -31,6 +33,7 @@ class CombinedCosts:
         self._counting = counting
         row_seconds = counting.row_seconds if counting.interval else SLOT_SECONDS
         self.grid = joint_grid([line.grid for line in lines], row_seconds, time.start)
+        self.of_each_line = remembered(partial(_of_each_line, lines, self.grid))
         self.is_counted = are_inside(self.grid.start, time.spans)
 
     def with_excuses(self, excuses: Sequence[Excuse]) -> Costs:
@@ -52,10 +55,6 @@ class CombinedCosts:
             estimated=(seconds - downtime_seconds(self.grid, measured, self._counting)).clip(0),
         )
 
-    def of_each_line(self, excuses: Sequence[Excuse]) -> list[FailedSeconds]:
-        """Return each line's failed time by its worst source."""
-        return [line.failed_in(self.grid, _own(line, excuses)) for line in self._lines]
-
     def of_all_checks(self, excuses: Sequence[Excuse]) -> FailedSeconds:
         """Return the time in which any line's checks failed or its downtime was recorded.
 
@@ -72,6 +71,11 @@ class CombinedCosts:
     def _united(self, downtimes: Sequence[Downtime]) -> Array:
         stretches = [stretch for downtime in downtimes for stretch in downtime.stretches()]
         return Downtime.of_stretches(united(stretches)).seconds_in(*self.grid)
+
+
+def _of_each_line(lines: Sequence[Figure], grid: Grid, excuses: Sequence[Excuse]) -> list[FailedSeconds]:
+    """Return each line's failed time by its worst source."""
+    return [line.failed_in(grid, _own(line, excuses)) for line in lines]
 
 
 def _own(line: Figure, excuses: Sequence[Excuse]) -> list[Excuse]:

@@ -75,8 +75,6 @@ class IntervalCosts:
         self._time = time
         self._volumes = volumes
         self._pieces = pieces_of(evidence)
-        self._known: dict[tuple[int, ...], Costs] = {}
-        """By the identities of the excuses, which are not hashable. A combined figure asks for the same costs again."""
         self.elapsed_seconds = length(clip(time.spans, time.start, now))
         requests = [source.unexcused(evidence.masks_of([])) for source in evidence.requests]
         down = downtime_for_everybody(evidence, self._pieces, [])
@@ -92,12 +90,6 @@ class IntervalCosts:
 
     def with_excuses(self, excuses: Sequence[Excuse]) -> Costs:
         """Return the costs if only these of the excuses apply."""
-        key = tuple(map(id, excuses))
-        if key not in self._known:
-            self._known[key] = self._costs(excuses)
-        return self._known[key]
-
-    def _costs(self, excuses: Sequence[Excuse]) -> Costs:
         grid = self.grid
         sources = self._sources(excuses)
         worst = self._worst_of([each.seconds for each in sources], ties=[each.counts.failed for each in sources])

@@ -18,10 +18,11 @@ from cfa.contracts.proof import Proof, column, excuses_in, recorded_in, requests
 from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
+from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.rows import Seconds
 from cfa.uptime.service_gaps import unexplained
 from cfa.uptime.source_requests import SourceRequests
-from cfa.uptime.stages import stages_of
+from cfa.uptime.stages import remembered, stages_of
 from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_of
 from cfa.uptime.whole_outages import WholeOutage
 from fivenines_core.model.contracts import Counting, allowed_seconds
@@ -49,7 +50,8 @@ class IntervalFigure:
         self.watched = intersect(union([*evidence.watched_time, *evidence.read_time]), time.spans)
         self._costs = IntervalCosts(evidence, counting, time, volumes, now)
         self.grid = self._costs.grid
-        self._stages = stages_of(evidence, self._costs.with_excuses)
+        self._costs_with = remembered(self._costs.with_excuses)
+        self._stages = stages_of(evidence, self._costs_with)
 
     def uptime(self, start: float, end: float, target: float) -> Uptime:
         """Return the figures of the period, or of some of it."""
@@ -113,10 +115,9 @@ class IntervalFigure:
 
     def failed_in(self, grid: Grid, excuses: Sequence[Excuse]) -> FailedSeconds:
         """Return the failed time in the rows of another grid, if only these excuses apply."""
-        costs = self._costs.with_excuses(excuses)
-        return FailedSeconds(
-            self.grid.spread(costs.failed_seconds, grid), self.grid.spread(costs.measured_seconds, grid)
-        )
+        costs = self._costs_with(excuses)
+        failed = Downtime(*self.grid, costs.failed_seconds, costs.failed_seconds - costs.measured_seconds)
+        return FailedSeconds.of(failed.take(failed.seconds > 0), grid)
 
     def outages(self) -> list[WholeOutage]:
         """Return the outages that count, in order."""
@@ -127,7 +128,7 @@ class IntervalFigure:
 
     def exclusions(self) -> list[ExclusionRow]:
         """Return the exclusions that take downtime out of the period."""
-        rows = (row for _, row in exclusion_rows(self.evidence, self.grid, self._costs.with_excuses))
+        rows = (row for _, row in exclusion_rows(self.evidence, self.grid, self._costs_with))
         return sorted(rows, key=lambda row: row.began_at)
 
     def proof(self, about: ServiceOrPart) -> Proof:

@@ -4,7 +4,8 @@ Only the intervals near a failure get a *row*. Five minutes without slots stay o
 The ledger would have kept their slots if any of those minutes could be down.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from math import inf
 from typing import NamedTuple
 
@@ -18,7 +19,7 @@ from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.pieces import Piece
 from cfa.uptime.requests.counts import Requests, are_among, rows_of
 from cfa.uptime.requests.downtime import Array, Downtime, merged, slot_times
-from cfa.uptime.requests.rules import intervals_of
+from cfa.uptime.requests.rules import intervals_between
 from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import Span, Stretch, added_up, subtract
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -47,10 +48,6 @@ class Grid(NamedTuple):
         margin = counting.min_outage_seconds if counting.down_at else 0
         return np.asarray((time.start - margin < self.end) & (self.start < time.end + margin))
 
-    def spread(self, seconds: Array, other: "Grid") -> Array:
-        """Return the seconds in each row of another grid, if those of each row here are spread evenly over it."""
-        return Downtime(self.start, self.end, seconds, np.zeros(len(seconds))).seconds_in(*other)
-
 
 class RowCounts(NamedTuple):
     """One source's requests in each row."""
@@ -64,6 +61,14 @@ class FailedSeconds(NamedTuple):
 
     total: Array
     measured: Array
+
+    @classmethod
+    def of(cls, downtime: Downtime, grid: Grid) -> "FailedSeconds":
+        """Return some downtime by the rows of a grid. That of each stretch is spread evenly over it."""
+        total = downtime.seconds_in(*grid)
+        if not downtime.estimated_seconds:
+            return cls(total, total)
+        return cls(total, replace(downtime, seconds=downtime.seconds - downtime.estimated).seconds_in(*grid))
 
 
 class ForEverybody(NamedTuple):
@@ -105,12 +110,17 @@ def grid_of(sources: Sequence[Requests], down: Sequence[Downtime], seconds: int,
     Rows of an hour are counted from ``midnight``, any local midnight, so that they begin with the local clock's hours.
     """
     # Both arrays hold starts of the ledger's five-minute intervals.
-    of_downtime = intervals_of(span for downtime in down for span in downtime.spans())
+    of_downtime = intervals_with(down)
     failing = merged(of_downtime, *(each.intervals for each in sources))
     if seconds >= INTERVAL_SECONDS:
         return _long_rows(failing, seconds, midnight)
     # A contract by minutes: five minutes are divided if they have slots or downtime, and otherwise stay whole.
     return short_rows(failing, merged(of_downtime, *(each.slots.starts for each in sources)), seconds)
+
+
+def intervals_with(down: Iterable[Downtime]) -> Array:
+    """Return the starts of the five-minute intervals that have any of this downtime."""
+    return merged(np.zeros(0), *(intervals_between(downtime.start, downtime.end) for downtime in down))
 
 
 def joint_grid(grids: Sequence[Grid], seconds: int, midnight: int) -> Grid:

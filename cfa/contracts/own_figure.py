@@ -1,21 +1,24 @@
 """Sum and list fivenines' own figure within the time that a contract counts (pure)."""
 
 from collections.abc import Sequence
-from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 
 from cfa.contracts.counted_time import CountedTime
-from cfa.contracts.intervals import FailedSeconds, ForEverybody, Grid, downtime_for_everybody, short_rows
+from cfa.contracts.intervals import (
+    FailedSeconds,
+    ForEverybody,
+    Grid,
+    downtime_for_everybody,
+    intervals_with,
+    short_rows,
+)
 from cfa.contracts.own_proof import own_proof
 from cfa.contracts.proof import Proof
-from cfa.uptime.charges import charge
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
-from cfa.uptime.pieces import pieces_of
 from cfa.uptime.requests.downtime import Downtime, merged
-from cfa.uptime.requests.rules import intervals_of
 from cfa.uptime.service_gaps import unexplained_in
-from cfa.uptime.stages import stages_of
+from cfa.uptime.stages import remembered, stages_of
 from cfa.uptime.timeline import ExclusionRow, Timeline, Uptime
 from cfa.uptime.whole_outages import WholeOutage, latest_outages
 from fivenines_core.model.spans import Span, clip, intersect
@@ -33,6 +36,7 @@ class OwnFigure:
         self.planned = intersect(evidence.planned_time, time.spans)
         self.evidence = evidence
         self._timeline = Timeline(evidence)
+        self._downtime_with = remembered(partial(_downtime, self._timeline))
         self.watched = intersect(self._timeline.watched, time.spans)
 
     def uptime(self, start: float, end: float, target: float) -> Uptime:
@@ -54,28 +58,19 @@ class OwnFigure:
     @cached_property
     def grid(self) -> Grid:
         """A row for each five minutes with downtime, excused or not, or for each slot if that is not spread evenly."""
-        downtimes = []
-        for everybody, of_requests in stages_of(self.evidence, self._downtime):
-            downtimes += [everybody.of_checks, of_requests]
-        intervals = intervals_of(span for downtime in downtimes for span in downtime.spans())
+        stages = stages_of(self.evidence, self._downtime_with)
+        # Stages without further excuses are the same object, and are taken once.
+        downtimes = {each for everybody, of_requests in stages for each in (everybody.of_checks, of_requests)}
         uneven = merged(*(downtime.uneven_intervals() for downtime in downtimes))
-        return short_rows(intervals, uneven, SLOT_SECONDS)
+        return short_rows(intervals_with(downtimes), uneven, SLOT_SECONDS)
 
     def failed_in(self, grid: Grid, excuses: Sequence[Excuse]) -> FailedSeconds:
         """Return the downtime in the rows of any grid, if only these excuses apply."""
-        everybody, of_requests = self._downtime(excuses)
-        measured = replace(of_requests, seconds=of_requests.seconds - of_requests.estimated)
+        everybody, of_requests = self._downtime_with(excuses)
+        total, measured = FailedSeconds.of(of_requests, grid)
         return FailedSeconds(
-            total=everybody.of_checks.seconds_in(*grid) + of_requests.seconds_in(*grid),
-            measured=everybody.recorded.seconds_in(*grid) + measured.seconds_in(*grid),
+            total + everybody.of_checks.seconds_in(*grid), measured + everybody.recorded.seconds_in(*grid)
         )
-
-    def _downtime(self, excuses: Sequence[Excuse]) -> tuple[ForEverybody, Downtime]:
-        """Return the downtime of the checks, and what the worst source of requests adds to it."""
-        pieces = pieces_of(self.evidence)
-        return downtime_for_everybody(self.evidence, pieces, excuses), charge(
-            self.evidence, pieces, excuses
-        ).of_requests
 
     def outages(self) -> list[WholeOutage]:
         """Return the outages that count, in order."""
@@ -89,3 +84,8 @@ class OwnFigure:
     def proof(self, about: ServiceOrPart) -> Proof:
         """Return the five minutes with a failure, for the service or part of this name."""
         return own_proof(about, self.evidence, self._timeline.stages, self.time)
+
+
+def _downtime(timeline: Timeline, excuses: Sequence[Excuse]) -> tuple[ForEverybody, Downtime]:
+    """Return the downtime of the checks, and what the worst source of requests adds to it."""
+    return downtime_for_everybody(timeline.evidence, timeline.pieces, excuses), timeline.charges(excuses).of_requests

@@ -29,3 +29,16 @@ def stages_of(evidence: UptimeEvidence, cost_with: Callable[[Sequence[Excuse]], 
     unplanned = cost_with(work) if work else everything
     unexcused = cost_with(evidence.excuses) if has_exclusions else unplanned
     return Stages(everything, unplanned, unexcused)
+
+
+def remembered(cost_with: Callable[[Sequence[Excuse]], Cost]) -> Callable[[Sequence[Excuse]], Cost]:
+    """Return a function that works out the cost only once for the same excuses of some evidence."""
+    known: dict[tuple[int, ...], Cost] = {}
+
+    def once(excuses: Sequence[Excuse]) -> Cost:
+        key = tuple(map(id, excuses))  # they are not hashable, but last as long as their evidence
+        if key not in known:
+            known[key] = cost_with(excuses)
+        return known[key]
+
+    return once

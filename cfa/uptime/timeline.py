@@ -117,8 +117,8 @@ class Timeline:
         self.service = evidence.service
         self.planned = evidence.planned_time
         self.evidence = evidence
-        self._pieces = pieces_of(evidence) if pieces is None else pieces
-        self.stages = stages_of(evidence, self._charge)
+        self.pieces = pieces_of(evidence) if pieces is None else pieces
+        self.stages = stages_of(evidence, self.charges)
 
         self.watched = evidence.watched_time
         # The silence of a pushed log is not watched, but it can be estimated to be downtime, as between the failures of
@@ -127,14 +127,15 @@ class Timeline:
             if source.downtime.estimated_seconds:
                 self.watched = union([*self.watched, *source.downtime.spans()])
 
-    def _charge(self, excuses: Sequence[Excuse]) -> Charges:
-        return charge(self.evidence, self._pieces, excuses)
+    def charges(self, excuses: Sequence[Excuse]) -> Charges:
+        """Return what the ledger's counts add to the pieces, if only these excuses apply."""
+        return charge(self.evidence, self.pieces, excuses)
 
     def _between(self, start: float, end: float) -> Iterator[Piece]:
         """Yield the recorded pieces in a period, cut off at its edges."""
-        first = bisect_right(self._pieces, start, key=lambda piece: piece.stretch.end)
-        stop = bisect_left(self._pieces, end, key=lambda piece: piece.stretch.start)
-        for (since, until, share), outage, excuse in self._pieces[first:stop]:
+        first = bisect_right(self.pieces, start, key=lambda piece: piece.stretch.end)
+        stop = bisect_left(self.pieces, end, key=lambda piece: piece.stretch.start)
+        for (since, until, share), outage, excuse in self.pieces[first:stop]:
             yield Piece(Stretch(max(start, since), min(end, until), share), outage, excuse)
 
     def uptime(self, start: float, end: float, objective: float) -> Uptime:
@@ -284,7 +285,7 @@ class Timeline:
             # The exclusions are applied one after another, and each is worth the difference that it makes.
             applied.append(excuse)
             before = after
-            after = self._charge(applied)
+            after = self.charges(applied)
             recorded = [piece.stretch for piece in self._between(start, end) if piece.excuse is excuse]
             seconds_of_checks = sum(stretch.seconds for stretch in recorded)
             seconds = seconds_of_checks + before.seconds_in(start, end) - after.seconds_in(start, end)

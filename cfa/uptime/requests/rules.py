@@ -66,7 +66,11 @@ def downtime_of(
 
 def intervals_of(spans: Iterable[Span]) -> Array:
     """Return the starts of the intervals that some times touch, in order."""
-    starts, ends = np.array(list(spans), float).reshape(-1, 2).T
+    return intervals_between(*np.array(list(spans), float).reshape(-1, 2).T)
+
+
+def intervals_between(starts: Array, ends: Array) -> Array:
+    """Return the same for times that are given as two arrays."""
     firsts = starts // INTERVAL_SECONDS * INTERVAL_SECONDS
     counts = np.ceil((ends - firsts) / INTERVAL_SECONDS).clip(0).astype(int)
     # For two spans of 3 and 2 intervals, this is 0, 1, 2, 0, 1.

@@ -27,12 +27,11 @@ def test_a_series_ends_at_a_gap_at_an_excuse_and_at_scattered_failures():
 def test_an_outage_is_one_row_as_in_the_report_and_stays_one_when_it_is_excluded():
     rows = [minute(0), minute(30), minute(33), minute(40, 0, "Excluded"), minute(45, 0, "Excluded"), minute(59)]
     outage = ListedDowntime("api/acme", "outage", 1810.5, 3590.5, 180)
-    assert [
-        (each.start, each.end, each.requests, each.downtime_seconds) for each in with_outages_joined(rows, [outage])
-    ] == [
-        (0, 60, 100, 60),
-        (1810, 3591, None, 180),
-        (2400, 2760, None, 0),
+    joined = with_outages_joined(rows, [outage])
+    assert [(each.start, each.end, each.requests, each.has_all_requests, each.downtime_seconds) for each in joined] == [
+        (0, 60, 100, True, 60),
+        (1810, 3591, 300, False, 180),
+        (2400, 2760, 200, False, 0),
     ]
 
 

@@ -15,6 +15,7 @@ ONLY_IN_JSON = {
     "earlier_titles",
     "uncounted_run",
     "has_open_run",
+    "members",
 }
 
 
