@@ -38,14 +38,25 @@ class ContractPeriod:
         return min(self.period.end, max(start, first_day.start))
 
     @property
+    def end(self) -> int:
+        """The time up to which the contract counts. It is ``start`` if the customer left earlier.
+
+        The period's report is still due at the end of the whole period, with everybody else's.
+        """
+        if self.customer.until is None:
+            return self.period.end
+        last_day = Period.parse(self.customer.until.isoformat(), self.period.zone)
+        return max(self.start, min(self.period.end, last_day.end))
+
+    @property
     def time(self) -> CountedTime:
         """The time that counts."""
-        return counted_time(self.customer.sla.counting, self.start, self.period.end, self.period.zone)
+        return counted_time(self.customer.sla.counting, self.start, self.end, self.period.zone)
 
     @property
     def has_begun(self) -> bool:
         """True if the contract covers some of the period."""
-        return self.start < self.period.end
+        return self.start < self.end
 
 
 def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -> ContractPeriod:
