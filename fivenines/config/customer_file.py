@@ -19,7 +19,8 @@ from fivenines_core.io.variables import escape_variables
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.similar_names import similar_names
 
-COLUMNS = ("name", *CustomerSettings.model_fields)
+COLUMNS = {"contract_until" if key == "until" else key: key for key in ("name", *CustomerSettings.model_fields)}
+"""The setting in each column. A spreadsheet's own column ``until`` may mean something else, and must end no contract."""
 REQUIRED_COLUMNS = ("name", "sla", "services")
 _WORKBOOK_SIGNATURES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 """The first bytes of .xlsx, .ods and .numbers files, and those of .xls files."""
@@ -83,18 +84,18 @@ def _build_tree(cells_by_row: dict[int, dict[str, str]], file: str) -> Node:
             remedy = "keep one row, with all its services in one cell"
             raise FileError(file, row, f"the customer {name} is already in row {first_row}; {remedy}")
         # ${NAME} stays plain text, or whoever edits the spreadsheet could publish the secret in a variable.
-        settings = {key: Node(file, row, escape_variables(cell)) for key, cell in cells.items() if key != "name"}
+        settings = {COLUMNS[key]: Node(file, row, escape_variables(cells[key])) for key in cells if key != "name"}
         customers[name] = Node(file, row, settings, key_lines=dict.fromkeys(settings, row))
     return Node(file, 1, customers, key_lines={name: node.line for name, node in customers.items()})
 
 
 def _unify_dates(customers: Node) -> None:
-    """Rewrite the dates as 2026-11-01, because only the whole column can tell what 11/01/2026 means."""
-    dates = [since for customer in customers.mapping().values() if (since := customer.get("since"))]
-    order = order_of(since.text() for since in dates)
-    for since in dates:
+    """Rewrite the dates as 2026-11-01, because only the whole file can tell what 11/01/2026 means."""
+    dates = [day for each in customers.mapping().values() for key in ("since", "until") if (day := each.get(key))]
+    order = order_of(day.text() for day in dates)
+    for day in dates:
         with suppress(ValueError):  # validation reports it, with the file's other errors
-            since.value = parse_date(since.text(), order).isoformat()
+            day.value = parse_date(day.text(), order).isoformat()
 
 
 def _column_warnings(header: Row, file: str) -> Iterator[str]:

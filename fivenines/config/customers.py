@@ -5,7 +5,7 @@ import unicodedata
 from collections.abc import Collection, Mapping
 from typing import Annotated, Any
 
-from pydantic import AfterValidator, BeforeValidator, Field, field_validator
+from pydantic import AfterValidator, BeforeValidator, Field, ValidationInfo, field_validator
 
 from cfa.config.destinations import Frozen, check_mail_address
 from cfa.config.supplier import Supplier
@@ -29,8 +29,11 @@ def _check_name(name: str) -> str:
     return name
 
 
-def _parse_since(value: object) -> dt.date:
+def _parse_day(value: object) -> dt.date:
     return check_year(parse_date(str(value)))
+
+
+_Day = Annotated[dt.date, BeforeValidator(_parse_day, json_schema_input_type=str)]
 
 
 class CustomerSettings(Frozen):
@@ -46,9 +49,8 @@ class CustomerSettings(Frozen):
     to: Annotated[tuple[str, ...], Field(max_length=50), ListOf.RECIPIENTS, NeededBy.NOTIFICATIONS] = Field(
         (), description="The mail addresses that receive the customer's reports."
     )
-    since: Annotated[dt.date, BeforeValidator(_parse_since, json_schema_input_type=str)] | None = Field(
-        None, description="The first day of the contract, such as 2026-11-01."
-    )
+    since: _Day | None = Field(None, description="The first day of the contract, such as 2026-11-01.")
+    until: _Day | None = Field(None, description="The last day of the contract, such as 2027-10-31.")
     page: str | None = Field(None, description="The customer's entry in `status_pages`. By default, one is generated.")
 
     @field_validator("title")
@@ -66,6 +68,14 @@ class CustomerSettings(Frozen):
         for address in addresses:
             check_mail_address(address, example="it@acme.example")
         return tuple(dict.fromkeys(addresses))
+
+    @field_validator("until")
+    @classmethod
+    def _not_before_since(cls, until: dt.date | None, info: ValidationInfo) -> dt.date | None:
+        since = info.data.get("since")
+        if since and until and until < since:
+            raise ValueError(f"the contract's last day, {until}, is before its first, {since}; correct one of them")
+        return until
 
     def sla_among(self, names: Collection[str]) -> str | None:
         """Return the name of its SLA, which it may have written in another case, or None if there is no such SLA."""
@@ -93,6 +103,7 @@ def build_customers(
             services=tuple(dict.fromkeys(services)),
             to=settings.to,
             since=settings.since,
+            until=settings.until,
             page=settings.page,
         )
         customers.append(customer)

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from fivenines.commands.checking.running_settings import RunningSettings, compare_with_running
 from fivenines.config import Config, ConfigError, default_file, load
+from fivenines.config.ended_contracts import ended_contracts
 from fivenines.config.holidays import holiday_warnings
 from fivenines.config.origin import EVERYTHING, Purpose
 from fivenines.config.reach import unreachable_destinations
@@ -75,13 +76,15 @@ def _validate(
 def _setting_warnings(config: Config) -> list[str]:
     """Return the warnings that do not depend on the command's options."""
     origin = config.origin
+    now = dt.datetime.now(dt.UTC)
     return [
         *origin.warnings,
         *origin.unset,
         *change_warnings(config),
         *unseen_acknowledgements(origin.tree, config.cfa),
         *unreachable_destinations(origin.tree, config.cfa),
-        *holiday_warnings(origin.tree, config.slas, dt.datetime.now(dt.UTC).year),
+        *holiday_warnings(origin.tree, config.slas, now.year),
+        *ended_contracts(origin.tree, config.cfa, now),
         *hidden_modules(config.canary.checks),
     ]
 
