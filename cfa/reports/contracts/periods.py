@@ -7,6 +7,7 @@ moment must still count in exactly one period.
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from functools import lru_cache
+from math import inf
 
 from cfa.contracts.counted_time import CountedTime, counted_time
 from cfa.reports.model.period import Period
@@ -43,10 +44,12 @@ class ContractPeriod:
 
         The period's report is still due at the end of the whole period, with everybody else's.
         """
-        if self.customer.until is None:
-            return self.period.end
-        last_day = Period.parse(self.customer.until.isoformat(), self.period.zone)
-        return max(self.start, min(self.period.end, last_day.end))
+        return max(self.start, int(min(self.period.end, end_of_contract(self.customer, self.period.zone))))
+
+    @property
+    def period_to_read(self) -> Period:
+        """The period without the time after the contract, whose requests must be in none of the customer's sums."""
+        return replace(self.period, end=self.end)
 
     @property
     def time(self) -> CountedTime:
@@ -57,6 +60,13 @@ class ContractPeriod:
     def has_begun(self) -> bool:
         """True if the contract covers some of the period."""
         return self.start < self.end
+
+
+def end_of_contract(customer: Customer, zone: str) -> float:
+    """Return the end of a contract's last day, or infinity. ``zone`` applies unless the contract has its own."""
+    if customer.until is None:
+        return inf
+    return Period.parse(customer.until.isoformat(), customer.sla.time_zone or zone).end
 
 
 def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -> ContractPeriod:
@@ -92,6 +102,14 @@ def _calendar_period(customer: Customer, history: TermsHistory, at: float, zone:
     return replace(period, start=start) if start < period.start else period
 
 
+def last_finished(customer: Customer, history: TermsHistory, now: float, zone: str) -> ContractPeriod | None:
+    """Return the latest period whose time is over. A contract's last period is over after the last day."""
+    contract = period_at(customer, history, min(now, end_of_contract(customer, zone) - 1), zone)
+    if now < contract.end:
+        contract = period_at(customer, history, contract.previous_end - 1, zone)
+    return contract if contract.has_begun else None
+
+
 def periods_for(
     customers: Iterable[Customer], history: TermsHistory, asked: Period, now: float
 ) -> list[ContractPeriod]:
@@ -116,6 +134,8 @@ def contract_of_report(
             owners.append(at_the_time)
     if not owners:
         return None
+    # A part may have passed to a new contract. If it has not, the report says that the old one has ended.
+    owners = [each for each in owners if period.start < end_of_contract(each, period.zone)] or owners
     strictest = max(owners, key=lambda customer: customer.sla.target)
     zone = period.zone
     period = period.in_zone(strictest.sla.time_zone or zone)

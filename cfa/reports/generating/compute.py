@@ -26,7 +26,7 @@ from msgspec import structs
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.contracts.judging import judged_by_contract
-from cfa.reports.contracts.periods import contract_of_report
+from cfa.reports.contracts.periods import contract_of_report, end_of_contract
 from cfa.reports.figures.aggregate import IntervalAggregator
 from cfa.reports.figures.named_parts import add_named_parts
 from cfa.reports.figures.retention import without_expired
@@ -96,7 +96,7 @@ async def compute_report(
         judged = [name for name in audience.covered if isinstance(name, Part) or name.service in with_uptime]
         # ``read_lines`` reads what a contract needs only for the names that it covers. The report may name others too.
         covering_all = replace(contract, customer=replace(contract.customer, services=tuple(map(str, judged))))
-        lines = await read_lines(book_of_parts, ledger, period, judged, [covering_all])
+        lines = await read_lines(book_of_parts, ledger, contract.period_to_read, judged, [covering_all])
         report = judged_by_contract(report, judged, contract, lines, {each.id: each for each in incidents or ()})
     elif report.named_parts:
         lines = await read_lines(book_of_parts, ledger, period, report.named_parts)
@@ -106,7 +106,8 @@ async def compute_report(
         return public_report(report, config.supplier)
     if config.customers and not audience.services:
         at_risk = await CustomerFigures(config, record, now).at_risk(ledger, period)
-        customers = (NamedCustomer(each.title, each.services) for each in config.customers)
+        remaining = [each for each in config.customers if period.start < end_of_contract(each, period.zone)]
+        customers = (NamedCustomer(each.title, each.services) for each in remaining)
         return replace(report, customers_at_risk=tuple(at_risk), customers=tuple(customers))
     return report
 

@@ -106,7 +106,7 @@ class CustomerFigures:
         """Yield each contract with the services and parts of its period."""
         by_period = defaultdict(list)
         for contract in contracts:
-            by_period[contract.period].append(contract)
+            by_period[contract.period_to_read].append(contract)
         exclusions = await ledger.excluded_times()
         record = without_expired(self.record, self.now)
         for period, of_period in by_period.items():
