@@ -47,7 +47,7 @@ class StatusPageApi:
         self._pages = {page.name: page for page in engine.config.status_pages}
         self.part_counts = PublishedCounts(services.uptime, parts_on(self._pages.values()))
         self.by_contract: Callable[[StatusPage, Summary], Summary] | None = None
-        """Puts a contract's figures in place of our own. It is set if any contract has its own definition."""
+        """Makes a customer's page follow their contract. It is set if there are customers."""
         self._incidents: dict[str, Incident] = {}
         self._read_at = 0.0
         """When ``_incidents`` was last brought up to date, or 0 before the first read."""
@@ -88,7 +88,7 @@ class StatusPageApi:
         summary = replace(content.summary, counted_at=self._counted_at(page, situation, services))
         if self.by_contract:
             summary = self.by_contract(page, summary)
-        return PageContent(summary, content.open_alerts)
+        return PageContent(summary, frozenset() if summary.contract_ended_on else content.open_alerts)
 
     def _counted_at(self, page: StatusPage, situation: StatusSituation, services: list[str]) -> datetime | None:
         """Return the time of the oldest counts behind a page's figures, or None if none have been read."""

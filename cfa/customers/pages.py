@@ -5,7 +5,7 @@ import re
 from dataclasses import replace
 
 from cfa.config import CfaConfig
-from fivenines_core.model.contracts import Counting, Customer
+from cfa.reports.contracts.periods import end_of_contract
 from fivenines_core.model.status_page import ServiceGroup, StatusPage
 
 SECRET_CHARACTERS = 20
@@ -13,7 +13,7 @@ MAX_READABLE_CHARACTERS = 40
 
 
 def with_customer_pages(config: CfaConfig, key: str) -> CfaConfig:
-    """Return the configuration with a page for each customer who names none, and with the targets on their pages."""
+    """Return the configuration with a page for each customer who names none, and with the contracts on their pages."""
     pages = {page.name: page for page in config.status_pages}
     for customer in config.customers:
         if customer.page:
@@ -21,13 +21,9 @@ def with_customer_pages(config: CfaConfig, key: str) -> CfaConfig:
         else:
             groups = (ServiceGroup("", customer.services),)
             page = StatusPage(name=page_name(customer.name, key), title=f"Status for {customer.title}", groups=groups)
-        pages[page.name] = replace(page, customer=customer.name, target=customer.sla.target)
+        ends_at = end_of_contract(customer, config.report_zone) if customer.until else None
+        pages[page.name] = replace(page, customer=customer.name, target=customer.sla.target, ends_at=ends_at)
     return config.model_copy(update={"status_pages": tuple(pages.values())})
-
-
-def has_contract_figures(customer: Customer) -> bool:
-    """Return whether a customer's contract counts downtime or days in its own way, which their page must then follow."""
-    return customer.sla.counting != Counting() or customer.sla.time_zone is not None
 
 
 def page_name(customer: str, key: str) -> str:

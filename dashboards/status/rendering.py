@@ -86,9 +86,11 @@ def _services_by_heading(page: StatusPage, summary: Summary) -> dict[str, list[S
     return groups
 
 
-def render_badge(service: Service, kind: str) -> bytes:
+def render_badge(service: Service, kind: str, *, has_contract_ended: bool = False) -> bytes:
     """Render a service's ``state`` or ``availability`` badge."""
-    if kind == "state":
+    if has_contract_ended:
+        colour, value = "no_data", "contract ended"
+    elif kind == "state":
         colour = wording.shown_state(service.state, has_notice=service.has_notice)
         value = wording.STATES[colour].lower()
     elif (ratio := wording.headline_ratio(service)) is None:

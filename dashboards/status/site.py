@@ -101,7 +101,8 @@ class Site:
         service = await self._source.service(name)
         if service is None:
             raise not_found()
-        body = render_badge(service, request.match_info["kind"])
+        summary = (await self._source.snapshot()).summary
+        body = render_badge(service, request.match_info["kind"], has_contract_ended=bool(summary.contract_ended_on))
         return web.Response(body=body, content_type="image/svg+xml", charset="utf-8", headers=BADGE_HEADERS)
 
     async def logo(self, _request: web.Request) -> web.Response:

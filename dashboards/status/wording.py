@@ -20,6 +20,7 @@ from fivenines_core.wire.public_status import (
     Notice,
     Outage,
     RecordedDowntime,
+    ReportedLine,
     Service,
     Summary,
 )
@@ -51,6 +52,7 @@ HEADLINES: Mapping[str, str] = {
     "no_data": "The status is not fully known",
     "notice": "Please see the notice below",
 }
+VERDICTS: Mapping[str | None, str] = {"met": "Target met", "missed": "Target missed", None: "No verdict"}
 REPEATS: Mapping[str, str] = {"daily": "Repeats daily", "weekdays": "Repeats on weekdays", "weekly": "Repeats weekly"}
 MAX_NAMES = 4
 OLD_COUNTS_SECONDS = 60.0
@@ -73,6 +75,11 @@ def text_width(text: str) -> int:
 def short_date(day: date) -> str:
     """Format a date as ``26 Dec``."""
     return f"{day.day} {day:%b}"
+
+
+def long_date(day: date) -> str:
+    """Format a date as ``26 December 2026``."""
+    return f"{day.day} {day:%B %Y}"
 
 
 def no_incidents_text(summary: Summary) -> str:
@@ -148,7 +155,7 @@ def _downtime(seconds: float | None) -> str:
     return f"down {_length(seconds)}" if seconds else "no downtime"
 
 
-def headline_figure(service: Service, ratio: float) -> str:
+def headline_figure(service: Service | ReportedLine, ratio: float) -> str:
     """Format a service's :func:`headline_ratio`. Anybody may read a page, so it has no counts of requests."""
     return uptime_wording.all_failed() if service.has_only_failures else uptime_percent(ratio)
 
@@ -171,6 +178,11 @@ def downtime_text(service: Service) -> str:
     if service.estimated_downtime_seconds:
         text += f" ({uptime_wording.estimated(service.estimated_downtime_seconds, service.downtime_seconds)})"
     return text + excluded
+
+
+def reported_downtime(line: ReportedLine) -> str:
+    """Return the downtime of a report's line."""
+    return _downtime(line.downtime_seconds) + (" (estimated)" if line.uptime_estimated else "")
 
 
 def day_text(day: Day, service: Service) -> str:

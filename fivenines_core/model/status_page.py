@@ -32,7 +32,8 @@ class StatusPage:
     logo_file: Path | None = None
     customer: str | None = None
     target: float | None = None
-    """The customer whose page it is, and the target of their contract. Only the running alarm engine fills them in."""
+    ends_at: float | None = None
+    """The customer whose page it is, and their contract's target and end. Only the running alarm engine fills them in."""
 
     @property
     def path(self) -> str:
@@ -53,6 +54,10 @@ class StatusPage:
     def is_open(self) -> bool:
         """True if it needs no sign-in, even on a private console."""
         return bool(self.services)
+
+    def has_ended_by(self, at: float) -> bool:
+        """Return whether its customer's contract is over at this time."""
+        return self.ends_at is not None and self.ends_at <= at
 
     def concerned_by(self, addressed: Collection[str]) -> list[str]:
         """Return those of its services and parts that a message about the ``addressed`` ones concerns."""

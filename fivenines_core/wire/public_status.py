@@ -156,6 +156,30 @@ class Notice(msgspec.Struct, frozen=True, kw_only=True):
     ended_at: datetime | None
 
 
+class ReportedLine(msgspec.Struct, frozen=True, kw_only=True):
+    """One line of a customer's report. It has no ``verdict`` if too little was watched, or while a draft is in doubt."""
+
+    title: str
+    uptime: float | None
+    uptime_estimated: bool
+    has_only_failures: bool
+    downtime_seconds: float | None
+    verdict: Literal["met", "missed"] | None
+
+
+class LastPeriod(msgspec.Struct, frozen=True, kw_only=True):
+    """The last finished period of a customer's contract, such as ``2026-12``, with the ``target`` of that time.
+
+    ``reported_at`` is when the report with these figures was sent. Without it they are a draft's, and may change.
+    """
+
+    name: str
+    title: str
+    target: float
+    lines: tuple[ReportedLine, ...]
+    reported_at: datetime | None = None
+
+
 class Summary(msgspec.Struct, frozen=True, kw_only=True):
     """The whole page at the time ``at``. The console sets ``title``.
 
@@ -163,6 +187,8 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     ``target`` is that of the customer's contract. If it is set, it takes the place of every service's objective.
     ``counted_at`` is the time of the oldest counts behind the figures, or null if none have been read.
     ``method`` is present only if the figures follow a contract's own definition, which it puts into words.
+    ``last_period`` is present only for a customer with a contract, once a period has finished.
+    ``contract_ended_on`` is present after the contract's last day. The services then have no states and no figures.
     """
 
     title: str = ""
@@ -178,3 +204,5 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     maintenance: tuple[Maintenance, ...] = ()
     notices: tuple[Notice, ...] = ()
     method: str | msgspec.UnsetType = msgspec.UNSET
+    last_period: LastPeriod | msgspec.UnsetType = msgspec.UNSET
+    contract_ended_on: date | msgspec.UnsetType = msgspec.UNSET

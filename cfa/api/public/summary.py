@@ -68,6 +68,7 @@ def page_content(page: StatusPage, situation: StatusSituation, counts: Mapping[s
     entries.sort(key=lambda entry: (entry.state == "ongoing", entry.started_at, entry.id), reverse=True)
 
     notices = tuple(_notices(page, situation))
+    maintenance = tuple(window for window in windows.entries() if not page.has_ended_by(window.starts_at.timestamp()))
     services = tuple(_services(lines, notices))
     states = {service.state for service in services}
     summary = public.Summary(
@@ -79,7 +80,7 @@ def page_content(page: StatusPage, situation: StatusSituation, counts: Mapping[s
         services_total=len(page.services or situation.configured_services()),
         incidents=tuple(entries[:MAX_INCIDENTS]),
         incidents_total=len(entries),
-        maintenance=windows.entries(),
+        maintenance=maintenance,
         notices=notices,
     )
     return PageContent(summary, frozenset(open_alerts))

@@ -45,7 +45,7 @@ class PeriodFigures(msgspec.Struct, frozen=True):
 def period_figures(contract: ContractPeriod, lines: Lines) -> PeriodFigures:
     """Return the figures of all the customer's services and parts."""
     period = contract.period
-    days = public.ContractDays(period.local(contract.start).date(), period.local(period.end - 1).date())
+    days = public.ContractDays(period.local(contract.start).date(), period.local(contract.end - 1).date())
     by_name = {str(name): _line(name, contract, lines) for name in contract.customer.covered}
     has_recorded = any(line.has_records for line in by_name.values())
     return PeriodFigures(days, by_name, " ".join(_method(contract, lines, days, has_recorded=has_recorded)))

@@ -13,6 +13,7 @@ from cfa.reports.generating.collectors import open_collectors
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.jobs import run_job
 from fivenines_core.model.spans import clip
+from fivenines_core.wire.api_customers import CustomerRow
 
 
 def print_figures(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> None:
@@ -29,5 +30,15 @@ async def _compute(figures: CustomerFigures, contracts: Sequence[ContractPeriod]
     return encoded
 
 
+def print_rows(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> None:
+    """Print the ``CustomerRow`` of each contract's draft."""
+
+    async def compute() -> list[CustomerRow]:
+        async with open_collectors(figures.config) as ledger:
+            return [row async for row, _ in figures.reports(ledger, contracts)]
+
+    sys.stdout.buffer.write(msgspec.msgpack.encode(asyncio.run(compute())))
+
+
 if __name__ == "__main__":
-    run_job({"figures": print_figures})
+    run_job({"figures": print_figures, "rows": print_rows})

@@ -1,4 +1,4 @@
-"""Replace every figure of fivenines' own on a status page with the contract's (pure). States and times stay."""
+"""Replace the figures of fivenines' own on a status page with the contract's, and cut it off at the contract's end (pure)."""
 
 from collections.abc import Sequence
 
@@ -9,8 +9,31 @@ from cfa.api.public.counted_outages import MAX_OUTAGES
 from cfa.api.public.days import Calendar, calendar_until
 from cfa.api.public.entries import moment
 from cfa.customers.contract_pages.figures import PeriodFigures
+from cfa.reports.contracts.periods import end_of_contract
+from fivenines_core.model.contracts import Counting, Customer
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire import public_status as public
+
+
+def has_contract_figures(customer: Customer) -> bool:
+    """Return whether a customer's contract counts downtime or days in its own way, which their page must then follow."""
+    return customer.sla.counting != Counting() or customer.sla.time_zone is not None
+
+
+def after_the_end(summary: public.Summary, customer: Customer, zone: str) -> public.Summary:
+    """Return the page of a contract that has ended. It keeps only the incidents that were over by then."""
+    ended_at = moment(end_of_contract(customer, zone))
+    past = tuple(each for each in summary.incidents if each.state != "ongoing" and each.updated_at < ended_at)
+    return public.Summary(
+        at=summary.at,
+        time_zone=summary.time_zone,
+        target=summary.target,
+        services=tuple(public.Service(name=each.name, title=each.title) for each in summary.services),
+        services_total=summary.services_total,
+        incidents=past,
+        incidents_total=len(past),
+        contract_ended_on=customer.until or UNSET,
+    )
 
 
 def without_own_figures(summary: public.Summary, zone: str) -> public.Summary:

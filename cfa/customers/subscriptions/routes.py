@@ -82,6 +82,8 @@ class SubscriptionsApi:
         mailing_list = self._book.lists.get(page)
         if not self._is_on or mailing_list is None or not mailing_list.page.is_open:
             raise RequestRejected(404, "unknown_page", "no status page of that name takes subscribers")
+        if mailing_list.page.has_ended_by(self._clock()):
+            raise RequestRejected(404, "unknown_page", "the contract has ended, so its page takes no subscribers")
         return mailing_list
 
     def _subscribers_of(self, page: str | None) -> Iterable[Subscription]:
