@@ -44,6 +44,7 @@ from cfa.engine.troubles import TroubleMonitor
 from cfa.features import Features, with_generated_pages
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
+from cfa.services.earlier_downtime import keep_earlier_downtime
 from cfa.services.live import LiveUptime
 from cfa.services.parts_over_budget import OverBudgetReader
 from cfa.services.unreadable import idle_services, unchecked_services, unwatched_services
@@ -283,6 +284,7 @@ async def build(
         jobs |= ports.troubles(engine, database, committer, stack)
         jobs["retention"] = partial(delete_expired_periodically, database, ports.clock)
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
+        jobs["earlier-downtime"] = partial(keep_earlier_downtime, engine.evaluator, uptime)
         if divided_services(config.inventory):
             jobs["part-budgets"] = OverBudgetReader(engine.evaluator, api.parts.live_parts).run
         if parts_on(config.status_pages):

@@ -207,6 +207,7 @@ class AffectedService:
     * ``down_since``: when all probes of a check began to fail. It is 0 if only some fail, and None in older records.
     * ``downtime_seconds``: its downtime in the current episode, planned work included. It is None for a location's
       ticket, in a delayed notification, and in older records.
+    * ``earlier_downtime_seconds``: its downtime in the 30 days before that, or None until that has been looked up.
     * ``budget_burned``: the fraction of its own 30-day error budget that the failure has cost.
     * ``unwatched_seconds``: the time in its latest outage for which there are no results, and which is no downtime.
     * ``blip_seconds``: the downtime of earlier blips, if they made it page before its ``page_after`` was over.
@@ -248,6 +249,7 @@ class AffectedService:
     attempts: int = 0
     recovered_at: Timestamp | None = None
     downtime_seconds: float | None = None
+    earlier_downtime_seconds: float | None = None
     unwatched_seconds: float = 0.0
     blip_seconds: float = 0.0
     worsening: Worsening | None = None

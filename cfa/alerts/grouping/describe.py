@@ -178,6 +178,7 @@ class IncidentWriter:
             budget_burned=self._budget_burned(alert),
             # A service that only one location cannot reach is not down. Standing errors are no outage either.
             downtime_seconds=None if alert.kind in ("location", "standing", "silent") else figures.downtime_seconds,
+            earlier_downtime_seconds=figures.earlier_downtime_seconds,
             unwatched_seconds=figures.unwatched_seconds,
             blip_seconds=alert.blip_seconds,
             worsening=figures.worsening,

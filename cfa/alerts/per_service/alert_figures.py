@@ -24,6 +24,7 @@ class AlertFigures(NamedTuple):
     downtime_seconds: float
     unwatched_seconds: float
     traffic: FailingTraffic | None
+    earlier_downtime_seconds: float | None = None
 
 
 def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> AlertFigures:
@@ -60,6 +61,7 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
         healthy=healthy,
         worsening=worsening,
         downtime_seconds=_downtime_seconds(WHOLE, alert, monitor, recorder, now),
+        earlier_downtime_seconds=recorder.earlier_downtime.get(alert.service),
         traffic=traffic,
         unwatched_seconds=_unwatched_seconds(alert, recorder, until or alert.recovered_at or now),
     )
