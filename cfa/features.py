@@ -260,15 +260,16 @@ class Features:
         return tasks
 
     def _contract_page_tasks(self, stack: AsyncExitStack) -> dict[str, Work]:
-        """Let status pages follow the contracts that have figures of their own, and return the task that computes them."""
-        from cfa.customers.pages import has_contract_figures
-
-        customers = list(filter(has_contract_figures, self.engine.config.customers))
-        if not customers:
+        """Let status pages follow their customers' contracts, and return the task that computes their figures."""
+        if not self.engine.config.customers:
             return {}
         from cfa.customers.contract_pages.live import ContractPages
+        from cfa.customers.releasing import needs_review
 
-        pages = ContractPages(self.engine, self.uptime, self.terms, customers)
+        sent = self._customers.sent
+        pages = ContractPages(
+            self.engine, self.uptime, self.terms, sent_versions=sent.versions, needs_review=needs_review
+        )
         stack.push_async_callback(pages.close)
         self.status_pages.by_contract = pages.by_contract
         return {"contract-pages": pages.keep_current}

@@ -58,30 +58,38 @@ class PublishingApi:
             """Return whether the ledger has been read, and has no requests of a part that a page shows."""
             return counts is not None and not counts.sums_of(part.service, part.name)
 
-        links = [self._link(page, map(str, filter(is_idle, parts_among(page.shown)))) for page in self._pages]
+        links = []
+        for page in self._pages:
+            # A customer who has left is expected to make no requests.
+            parts = [] if page.has_ended_by(self._engine.now()) else parts_among(page.shown)
+            links.append(self._link(page, map(str, filter(is_idle, parts))))
         return json_response(PageList(pages=tuple(links)))
+
+    def _reached(self, pages: Iterable[StatusPage]) -> tuple[PageLink, ...]:
+        """Return those of the pages that show a new message. That of a contract which has ended shows none."""
+        return tuple(self._link(page) for page in pages if not page.has_ended_by(self._engine.now()))
 
     async def _for_notice(self, request: web.Request) -> web.Response:
         names = {counted_form(name) for name in request.query.getall("service", [])}
         pages = [page for page in self._pages if not names or page.concerned_by(names)]
-        return json_response(PageList(pages=tuple(map(self._link, pages))))
+        return json_response(PageList(pages=self._reached(pages)))
 
     async def _for_maintenance(self, request: web.Request) -> web.Response:
         mute = self._engine.evaluator.triage.mutes.get(request.query.get("id", ""))
         if mute is None or mute.kind != "maintenance":
             raise RequestRejected(404, "unknown_silence", "there is no such window; see: fivenines maintenance list")
         situation = await self._content.situation()
-        links = []
+        pages = []
         for page in self._pages:
             windows = PageWindows(situation, page.name, names_on(page, situation))
             if windows.announces(mute):
-                links.append(self._link(page))
-        return json_response(PageList(pages=tuple(links)))
+                pages.append(page)
+        return json_response(PageList(pages=self._reached(pages)))
 
     async def _for_update(self, request: web.Request) -> web.Response:
         typed = request.query.getall("to", [])
         addressees = await self._addressees(request.query.get("incident", ""), typed)
-        pages = tuple(map(self._link, addressees.readers(typed).pages))
+        pages = self._reached(addressees.readers(typed).pages)
         return json_response(UpdatePreview(pages=pages, must_choose=addressees.must_choose, choices=addressees.choices))
 
     async def _publish(self, request: web.Request) -> web.Response:

@@ -30,9 +30,8 @@ def finished_periods(customer: Customer, history: TermsHistory, now: float, zone
     contract = period_at(customer, history, now, zone)
     for _ in range(CATCH_UP_PERIODS):
         contract = period_at(customer, history, contract.previous_end - 1, zone)
-        if not contract.has_begun or contract.period.end <= history.configured_at(customer.name):
-            return
-        yield contract
+        if contract.has_begun and history.configured_at(customer.name) < contract.period.end:
+            yield contract
 
 
 def final_at(contract: ContractPeriod) -> float:

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 import msgspec
 
 from cfa.customers.documents import Draft, as_correction
-from cfa.reports.model.period import SEALED_SECONDS
+from cfa.reports.model.period import SEALED_SECONDS, Period
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, ReportState, SentVersion
 
 Stated = list[tuple[int, str, float | None]]
@@ -18,7 +18,8 @@ Stated = list[tuple[int, str, float | None]]
 
 def state_of(row: CustomerRow, computed_at: float, baseline: Stated | None) -> ReportState:
     """Return the state of a row that has its ``sent`` versions. ``baseline`` is that of the latest one."""
-    if computed_at < row.end + SEALED_SECONDS:
+    # The row of a customer who has left ends early, but closes with everybody else's.
+    if computed_at < Period.parse(row.period, row.time_zone or "UTC").end + SEALED_SECONDS:
         return "running"
     if not row.sent and not row.to:
         return "no_address"

@@ -71,6 +71,10 @@ def _wording(affected: AffectedService, *, seconds: float, lasted: float, allowa
             text += f" (30-day budget: {duration(allowance)})"
         return f"{text}; the service {_seconds(seconds)}"
     text = f"down {_seconds(seconds)}"
+    # After earlier downtime, a reader would take the whole allowance for what is still left.
+    if allowance and affected.earlier_downtime_seconds:
+        left = allowance - affected.earlier_downtime_seconds - seconds
+        return f"{text}; 30-day budget: {_seconds(left)} left" if left > 0 else f"{text}; 30-day budget used up"
     return f"{text}; 30 days allow {duration(allowance)}" if allowance else text
 
 

@@ -48,6 +48,8 @@ class UptimeRecorder:
         self.open_times: dict[str, list[OpenTime]] = {}
         self.parts_over_budget: dict[str, set[str]] = {}
         """By failing service, the parts that are over their error budget (:mod:`cfa.services.parts_over_budget`)."""
+        self.earlier_downtime: dict[str, float] = {}
+        """By failing service, its seconds of downtime in the 30 days before (:mod:`cfa.services.earlier_downtime`)."""
         self._unsaved_times: dict[str, FailingTime] = {}
         self._changed_at: dict[float, float] = {}
         """Maps the start of a day to when the ledger last received old counts that reach back into that day."""

@@ -43,8 +43,9 @@ def _with_notes(report: Report, log: CountedLog) -> Report:
 
     They go only by the statement's own lines, so that no customer learns of downtime that was given for another.
     """
-    has_given_downtime = bool(log.downtime_in(report.span, report.covered))
-    uncovered = uncovered_time(log, report.span, report.covered)
+    span = replace(report.span, end=report.counted_until)
+    has_given_downtime = bool(log.downtime_in(span, report.covered))
+    uncovered = uncovered_time(log, span, report.covered)
     source = origin(has_given_downtime=has_given_downtime)
     assert report.contract is not None
     return replace(

@@ -65,7 +65,7 @@ def judged_by_contract(
     """Return the report with a line for each of ``names``, and with the contract's target in place of every objective."""
     customer = contract.customer
     inventory = lines.book.inventory
-    counted_period = replace(contract.period, start=contract.start)
+    counted_period = replace(contract.period, start=contract.start, end=contract.end)
     judged = _judged_lines(names, contract, lines)
     uptime = [each.line for each in judged]
     titles = report.titles | {str(name): line_title(name, report, inventory) for name in names}
@@ -82,6 +82,7 @@ def judged_by_contract(
         target=customer.sla.target,
         credits=customer.sla.credits,
         counted_from=contract.start,
+        counted_until=contract.end if customer.until else None,
         counted_seconds=contract.time.seconds,
         counting=customer.sla.counting,
         max_credit=customer.sla.max_credit,
@@ -168,7 +169,7 @@ def _downtime_rows(
                 service=line.service,
                 kind="counted",
                 began_at=contract.start,
-                ended_at=min(contract.period.end, now),
+                ended_at=min(contract.end, now),
                 downtime_seconds=round(scattered_seconds, 3),
                 planned_downtime_seconds=0.0,
                 estimated_downtime_seconds=max(0.0, round(estimated_seconds, 3)),

@@ -23,7 +23,7 @@ def customer_row(contract: ContractPeriod, report: Report, lines: Lines) -> Cust
         target=customer.sla.target,
         period=contract.period.name,
         start=contract.start,
-        end=contract.period.end,
+        end=contract.end,
         lines=tuple(map(_line, report.uptime)),
         to=customer.to,
         time_zone=contract.period.zone,

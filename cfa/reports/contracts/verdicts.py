@@ -34,7 +34,7 @@ def judge_together(figures: Figures[CombinedFigure], contract: ContractPeriod, l
             replace(member, uptime_verdict=None, downtime_allowed_seconds=None, downtime_budget_remaining=None)
         )
     target = contract.customer.sla.target
-    uptime = figure.uptime_with(members, contract.start, contract.period.end, target)
+    uptime = figure.uptime_with(members, contract.start, contract.end, target)
     line = ServiceUptime(
         **asdict(_without_others_excuses(uptime, common, contract)),
         service=figure.name,
@@ -50,7 +50,7 @@ def judge_together(figures: Figures[CombinedFigure], contract: ContractPeriod, l
 def _measured(name: ServiceOrPart, figures: Figures[Figure], contract: ContractPeriod, lines: Lines) -> ServiceUptime:
     figure, common = figures
     sla = contract.customer.sla
-    uptime = figure.uptime(contract.start, contract.period.end, sla.target)
+    uptime = figure.uptime(contract.start, contract.end, sla.target)
     requests = None
     if isinstance(name, Part):
         requests = figure.period_requests or lines.requests(name, sla.counting)
@@ -70,7 +70,7 @@ def _without_others_excuses(uptime: Uptime, common: Figure | CombinedFigure | No
     """Return figures from which a customer does not learn of the planned work or the exclusions of another tenant."""
     if common is None:
         return uptime
-    of_everybody = common.uptime(contract.start, contract.period.end, contract.customer.sla.target)
+    of_everybody = common.uptime(contract.start, contract.end, contract.customer.sla.target)
     return replace(
         uptime,
         planned_downtime_seconds=of_everybody.planned_downtime_seconds,
@@ -80,7 +80,7 @@ def _without_others_excuses(uptime: Uptime, common: Figure | CombinedFigure | No
 
 def _with_credit(line: ServiceUptime, contract: ContractPeriod, now: float) -> ServiceUptime:
     sla = contract.customer.sla
-    is_running = now < contract.period.end
+    is_running = now < contract.end
     # Later successes lower the failed share of a whole period, so no credit is certain before its end.
     may_improve = sla.counting.interval == "period" and line.uptime_from != ("checks",) and is_running
     if may_improve or not sla.credits:

@@ -69,7 +69,7 @@ def _interval_rule(report: Report, counting: Counting) -> Iterator[str]:
 
 def _limits(report: Report, counting: Counting) -> Iterator[str]:
     first_day = report.span.local(report.start).date()
-    last_day = report.span.local(report.end - 1).date()
+    last_day = report.span.local(report.counted_until - 1).date()
     holidays = [day for day in counting.holidays if first_day <= day <= last_day]
     return method.limits(counting, report.counted_seconds, holidays, report.time_zone)
 

@@ -349,6 +349,8 @@ class ContractTerms:
     """Which requests count as failed, and which are left out."""
     counted_seconds: float | None = None
     """The period's length within the contract's hours. The reports of releases up to 0.4.0 lack it."""
+    counted_until: int | None = None
+    """Set if the contract has a last day. In the last period, it may be before the period's end."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -536,9 +538,16 @@ class Report:
         return self.end - self.contract.counted_from if seconds is None else seconds
 
     @property
+    def counted_until(self) -> int:
+        """The end of the period, or that of its contract if the customer left earlier."""
+        if self.contract is None or self.contract.counted_until is None:
+            return self.end
+        return self.contract.counted_until
+
+    @property
     def counts_all_time(self) -> bool:
         """False if its contract has business hours or holidays, or began within the period."""
-        return self.counted_seconds >= self.end - self.start
+        return self.counted_seconds >= self.counted_until - self.start
 
     @property
     def covered(self) -> list[ServiceOrPart]:

@@ -52,7 +52,7 @@ def picture_of(report: Report, line: ServiceUptime) -> Picture | None:
     contract = report.contract
     if contract is None or line.unwatched is None or not report.proof or report.span.unit == "day":
         return None
-    counted = counted_time(contract.counting, contract.counted_from, report.end, report.time_zone).spans
+    counted = counted_time(contract.counting, contract.counted_from, report.counted_until, report.time_zone).spans
     periods = report.span.days()
     days = []
     for period, seconds in zip(periods, _downtime_of(periods, report, line), strict=True):

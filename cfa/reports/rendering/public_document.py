@@ -115,6 +115,10 @@ def _facts(report: Report) -> Iterator[Labelled]:
         yield "Counted", "not at all, as the contract began after this period"
     elif contract and contract.counted_from > report.start:
         yield "Counted", f"from {_date(contract.counted_from, report)}, when the contract began"
+    if contract and contract.counted_from == report.counted_until < report.end:
+        yield "Contract ended", "before this period, so nothing is counted"
+    elif report.counted_until < report.end:
+        yield "Contract ended", f"on {_date(report.counted_until - 1, report)}, the last day that is counted"
 
 
 def _notices(report: Report) -> Iterator[Labelled]:
@@ -126,7 +130,8 @@ def _notices(report: Report) -> Iterator[Labelled]:
     if note := sample_note(report.sample_until, report.time_zone):
         yield "Demo", note
     if is_running(report):
-        yield "Provisional", f"The period is not over. It is counted until {_time(report.until, report)}."
+        until = min(report.until, report.counted_until)
+        yield "Provisional", f"The period is not over. It is counted until {_time(until, report)}."
     elif report.provisional:
         yield "Provisional", "The last counts were not final, so the figures may still change."
     if report.missing:
