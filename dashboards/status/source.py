@@ -142,7 +142,10 @@ def _outdated(snapshot: Snapshot) -> Snapshot:
     if not snapshot.is_current:
         return snapshot
     services = tuple(replace(service, state="no_data", limited_to=None) for service in snapshot.summary.services)
-    return Snapshot(replace(snapshot.summary, state="no_data", services=services), is_current=False)
+    summary = replace(snapshot.summary, state="no_data", services=services)
+    if summary.combined:
+        summary = replace(summary, combined=replace(summary.combined, state="no_data"))
+    return Snapshot(summary, is_current=False)
 
 
 def _without_history(page: StatusPage) -> Snapshot:

@@ -187,6 +187,7 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     ``target`` is that of the customer's contract. If it is set, it takes the place of every service's objective.
     ``counted_at`` is the time of the oldest counts behind the figures, or null if none have been read.
     ``method`` is present only if the figures follow a contract's own definition, which it puts into words.
+    ``combined`` is present only if the contract judges the services together. They then have no verdicts of their own.
     ``last_period`` is present only for a customer with a contract, once a period has finished.
     ``contract_ended_on`` is present after the contract's last day. The services then have no states and no figures.
     """
@@ -204,5 +205,6 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     maintenance: tuple[Maintenance, ...] = ()
     notices: tuple[Notice, ...] = ()
     method: str | msgspec.UnsetType = msgspec.UNSET
+    combined: Service | msgspec.UnsetType = msgspec.UNSET
     last_period: LastPeriod | msgspec.UnsetType = msgspec.UNSET
     contract_ended_on: date | msgspec.UnsetType = msgspec.UNSET

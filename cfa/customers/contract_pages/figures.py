@@ -11,10 +11,9 @@ from cfa.api.public.exclusions import exclusion_entry
 from cfa.api.public.impact import was_down
 from cfa.api.public.recorded_downtime import recorded_entries
 from cfa.contracts import method
-from cfa.contracts.figure import Figure
-from cfa.reports.contracts.lines import Lines
+from cfa.reports.contracts.lines import AnyFigure, Figures, Lines, member_figures
 from cfa.reports.contracts.periods import ContractPeriod
-from cfa.reports.contracts.verdicts import judge_line
+from cfa.reports.contracts.verdicts import judge_line, judge_together
 from cfa.reports.model.report import ServiceUptime
 from cfa.uptime.rows import DowntimeRow
 from fivenines_core.model.spans import clip
@@ -40,26 +39,39 @@ class PeriodFigures(msgspec.Struct, frozen=True):
     period: public.ContractDays
     lines: dict[str, LineFigures]
     method: str
+    combined: LineFigures | None
 
 
-def period_figures(contract: ContractPeriod, lines: Lines) -> PeriodFigures:
-    """Return the figures of all the customer's services and parts."""
+def period_figures(contract: ContractPeriod, shown: Sequence[ServiceOrPart], lines: Lines) -> PeriodFigures:
+    """Return the figures of the services and parts that a page has ``shown``, and that of a combined contract."""
     period = contract.period
+    now = lines.book.at
     days = public.ContractDays(period.local(contract.start).date(), period.local(contract.end - 1).date())
-    by_name = {str(name): _line(name, contract, lines) for name in contract.customer.covered}
+    by_name = {}
+    combined = None
+    if contract.customer.is_combined:
+        together = lines.combined_figures(contract)
+        total = judge_together(together, contract, lines)
+        combined = _line(total, together, contract, now)
+        for member in total.members:
+            by_name[member.service] = _line(member, member_figures(together, member.about), contract, now)
+    for name in shown:
+        if str(name) not in by_name:
+            figures = lines.figures(name, contract)
+            by_name[str(name)] = _line(judge_line(name, figures, contract, lines), figures, contract, now)
     has_recorded = any(line.has_records for line in by_name.values())
-    return PeriodFigures(days, by_name, " ".join(_method(contract, lines, days, has_recorded=has_recorded)))
+    rule = " ".join(_method(contract, shown, lines, days, has_recorded=has_recorded))
+    return PeriodFigures(days, by_name, rule, combined)
 
 
-def _line(name: ServiceOrPart, contract: ContractPeriod, lines: Lines) -> LineFigures:
-    figures = lines.figures(name, contract)
+def _line(total: ServiceUptime, figures: Figures[AnyFigure], contract: ContractPeriod, now: float) -> LineFigures:
     # A customer must not learn of the planned work on another tenant.
     figure, of_everybody = figures
     outages = figure.outages()
     rows = [outage.row for outage in outages]
     return LineFigures(
-        total=judge_line(name, figures, contract, lines),
-        days=list(_days(figure, of_everybody, rows, contract, lines.book.at)),
+        total=total,
+        days=list(_days(figure, of_everybody, rows, contract, now)),
         exclusions=[exclusion_entry(row) for row in figure.exclusions()],
         recorded_downtime=recorded_entries(rows),
         outages=outage_entries(rows),
@@ -68,7 +80,7 @@ def _line(name: ServiceOrPart, contract: ContractPeriod, lines: Lines) -> LineFi
 
 
 def _days(
-    figure: Figure, of_everybody: Figure | None, rows: Sequence[DowntimeRow], contract: ContractPeriod, now: float
+    figure: AnyFigure, of_everybody: AnyFigure | None, rows: Sequence[DowntimeRow], contract: ContractPeriod, now: float
 ) -> Iterator[public.Day]:
     target = contract.customer.sla.target
     calendar = calendar_until(now, contract.period.zone)
@@ -96,15 +108,24 @@ def _days(
         yield public.Day(calendar.dates[index], state, None, day.uptime, day.downtime_seconds)
 
 
-def _method(contract: ContractPeriod, lines: Lines, days: public.ContractDays, *, has_recorded: bool) -> Iterator[str]:
+def _method(
+    contract: ContractPeriod,
+    shown: Sequence[ServiceOrPart],
+    lines: Lines,
+    days: public.ContractDays,
+    *,
+    has_recorded: bool,
+) -> Iterator[str]:
     sla = contract.customer.sla
     counting = sla.counting
     yield f"Uptime and downtime are counted as your contract defines them, for each {sla.every}."
     if counting.interval:
-        sources = {source for name in contract.customer.covered for source in lines.sources(name, counting)}
+        sources = {source for name in shown for source in lines.sources(name, counting)}
         yield from method.interval_rule(counting, sources, has_recorded=has_recorded)
         yield method.NOT_COUNTED
     elif counting.uptime_from == ("checks",):
         yield method.BY_CHECKS
+    if contract.customer.is_combined:
+        yield method.COMBINED
     holidays = [day for day in counting.holidays if days.first_day <= day <= days.last_day]
     yield from method.limits(counting, contract.time.seconds, holidays, contract.period.zone)

@@ -4,6 +4,7 @@ import asyncio
 import sys
 from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import replace
 
 import msgspec
 
@@ -14,6 +15,7 @@ from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.jobs import run_job
 from fivenines_core.model.spans import clip
 from fivenines_core.wire.api_customers import CustomerRow
+from fivenines_core.wire.part import ServiceOrPart
 
 
 def print_figures(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> None:
@@ -24,10 +26,20 @@ def print_figures(figures: CustomerFigures, contracts: Sequence[ContractPeriod])
 
 async def _compute(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> dict[str, dict[int, bytes]]:
     encoded: dict[str, dict[int, bytes]] = defaultdict(dict)
+    shown = {page.customer: page.shown for page in figures.config.status_pages if page.customer}
     async with open_collectors(figures.config) as ledger:
-        async for contract, lines in figures.with_lines(ledger, contracts):
-            encoded[contract.customer.name][contract.start] = msgspec.msgpack.encode(period_figures(contract, lines))
+        # A page may show other services than its contract covered at the time, and their counts must be read too.
+        agreed = {_with_lines(contract, shown[contract.customer.name]): contract for contract in contracts}
+        async for widened, lines in figures.with_lines(ledger, agreed):
+            name = widened.customer.name
+            of_period = period_figures(agreed[widened], shown[name], lines)
+            encoded[name][widened.start] = msgspec.msgpack.encode(of_period)
     return encoded
+
+
+def _with_lines(contract: ContractPeriod, more: Sequence[ServiceOrPart]) -> ContractPeriod:
+    services = dict.fromkeys((*contract.customer.services, *map(str, more)))
+    return replace(contract, customer=replace(contract.customer, services=tuple(services)))
 
 
 def print_rows(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> None:

@@ -9,12 +9,13 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from cfa.api.public.entries import moment
+from cfa.customers.contract_pages.summary import COMBINED_TITLE
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.rendering.wording import period_name
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, SentVersion
-from fivenines_core.wire.part import Part, parse_name
+from fivenines_core.wire.part import Part
 
 
 def as_sent(contract: ContractPeriod, sent: SentVersion, inventory: Inventory) -> public.LastPeriod:
@@ -42,18 +43,23 @@ def _period(contract: ContractPeriod, lines: tuple[public.ReportedLine, ...]) ->
 
 
 def _lines(lines: Sequence[CustomerLine], inventory: Inventory) -> Iterator[public.ReportedLine]:
-    """Yield the lines with their present titles. A part's name is added only if its service has several lines."""
-    names = [parse_name(inventory.renames.name(line.service)) for line in lines]
-    services = [name.service for name in names]
-    for name, line in zip(names, lines, strict=True):
-        title = inventory.title_of(name.service)
-        if isinstance(name, Part) and services.count(name.service) > 1:
-            title = f"{title} ({name.name})"
+    """Yield the lines with their present titles."""
+    for line in lines:
         yield public.ReportedLine(
-            title=title,
+            title=_title(line, lines, inventory),
             uptime=line.uptime,
             uptime_estimated=line.uptime_estimated,
             has_only_failures=line.has_only_failures,
             downtime_seconds=line.downtime_seconds,
             verdict=None if line.uptime_verdict == "not_enough_watched" else line.uptime_verdict,
         )
+
+
+def _title(line: CustomerLine, lines: Sequence[CustomerLine], inventory: Inventory) -> str:
+    """Return the service's title. A part's name is added only if its service has several lines."""
+    if line.members:
+        return COMBINED_TITLE
+    about = line.about
+    title = inventory.title_of(inventory.renames.name(about.service))
+    of_same_service = [each for each in lines if each.about.service == about.service]
+    return f"{title} ({about.name})" if isinstance(about, Part) and len(of_same_service) > 1 else title

@@ -7,7 +7,6 @@ import asyncio
 import logging
 import time
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
 from math import ceil
 from typing import NamedTuple
 
@@ -202,10 +201,9 @@ class ContractPages:
         return await run_in_child(job, figures, contracts, program="cfa.customers.contract_pages.job")
 
     def _periods(self, customer: Customer, since: float, now: float) -> Iterator[ContractPeriod]:
-        """Yield the periods that touch this time, each with its own terms, for whatever the customer's page shows."""
-        shown = self._pages[customer.name].services
+        """Yield the periods that touch this time, each with its own terms."""
         at = since
         while at <= now:
             contract = period_at(customer, self._history, at, self._engine.config.report_zone)
-            yield replace(contract, customer=replace(contract.customer, services=shown))
+            yield contract
             at = contract.period.end

@@ -8,16 +8,18 @@ from msgspec.structs import replace
 from cfa.api.public.counted_outages import MAX_OUTAGES
 from cfa.api.public.days import Calendar, calendar_until
 from cfa.api.public.entries import moment
-from cfa.customers.contract_pages.figures import PeriodFigures
+from cfa.customers.contract_pages.figures import LineFigures, PeriodFigures
 from cfa.reports.contracts.periods import end_of_contract
 from fivenines_core.model.contracts import Counting, Customer
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire import public_status as public
 
+COMBINED_TITLE = "All services together"
+
 
 def has_contract_figures(customer: Customer) -> bool:
     """Return whether a customer's contract counts downtime or days in its own way, which their page must then follow."""
-    return customer.sla.counting != Counting() or customer.sla.time_zone is not None
+    return customer.sla.counting != Counting() or customer.sla.time_zone is not None or customer.is_combined
 
 
 def after_the_end(summary: public.Summary, customer: Customer, zone: str) -> public.Summary:
@@ -67,18 +69,31 @@ def _only_times(incident: public.Incident) -> public.Incident:
 def with_figures(summary: public.Summary, periods: Sequence[PeriodFigures], at: float) -> public.Summary:
     """Add the figures as of ``at`` to a page :func:`without_own_figures`. The totals are those of the last period."""
     calendar = calendar_until(at, summary.time_zone)
-    services = (_service(each, periods, calendar, at) if each.has_uptime else each for each in summary.services)
-    method = periods[-1].method if periods else UNSET
-    return replace(summary, counted_at=moment(at), services=tuple(services), method=method)
+    services = []
+    for each in summary.services:
+        lines = [period.lines[each.name] for period in periods if each.has_uptime]
+        services.append(_service(each, lines, periods, calendar, at) if each.has_uptime else each)
+    summary = replace(summary, counted_at=moment(at), services=tuple(services))
+    if not periods:
+        return summary
+    if latest := periods[-1].combined:
+        together = public.Service(name=latest.total.service, title=COMBINED_TITLE, state=summary.state, has_uptime=True)
+        lines = [period.combined for period in periods if period.combined]
+        summary = replace(summary, combined=_service(together, lines, periods, calendar, at))
+    return replace(summary, method=periods[-1].method)
 
 
 def _service(
-    service: public.Service, periods: Sequence[PeriodFigures], calendar: Calendar, at: float
+    service: public.Service,
+    lines: Sequence[LineFigures],
+    periods: Sequence[PeriodFigures],
+    calendar: Calendar,
+    at: float,
 ) -> public.Service:
     blank_days = [public.Day(date, "not_counted", None) for date in calendar.dates]
     if not periods:  # the contract has yet to begin
         return replace(service, days=tuple(blank_days))
-    latest, *earlier = (period.lines[service.name] for period in reversed(periods))
+    latest, *earlier = reversed(lines)
     # After a change of the time zone, two periods may share a date. The earlier one has the whole day, so it comes
     # last here, and overwrites the other.
     counted = {day.date: day for line in (latest, *earlier) for day in line.days}
@@ -91,6 +106,7 @@ def _service(
     outages = [each for line in (latest, *earlier) for each in line.outages]
     outages = [each for each in outages if each.ended_at is None or each.ended_at > first_midnight]
     total = latest.total
+    has_verdict = total.uptime is not None and total.uptime_verdict is not None
     return replace(
         service,
         period=periods[-1].period,
@@ -98,7 +114,7 @@ def _service(
         uptime_estimated=total.uptime_estimated,
         estimated_downtime_seconds=total.estimated_downtime_seconds,
         has_only_failures=total.has_only_failures,
-        uptime_meets_objective=None if total.uptime is None else total.uptime_verdict != "missed",
+        uptime_meets_objective=total.uptime_verdict != "missed" if has_verdict else None,
         downtime_seconds=total.downtime_seconds,
         planned_downtime_seconds=total.planned_downtime_seconds,
         excluded_downtime_seconds=total.excluded_downtime_seconds,

@@ -37,6 +37,12 @@ class Figures(NamedTuple, Generic[AnyFigure]):
     common: AnyFigure | None
 
 
+def member_figures(together: Figures[CombinedFigure], name: ServiceOrPart) -> Figures[Figure]:
+    """Return the figures of one of the lines that are combined."""
+    figure, common = together
+    return Figures(figure.members[name], common.members[name] if common else None)
+
+
 class Lines:
     """The services and parts of a period, with all that has been read for them from the ledger.
 

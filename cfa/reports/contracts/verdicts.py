@@ -4,7 +4,7 @@ from dataclasses import asdict, replace
 
 from cfa.contracts.combined_figure import CombinedFigure
 from cfa.contracts.figure import Figure
-from cfa.reports.contracts.lines import Figures, Lines
+from cfa.reports.contracts.lines import Figures, Lines, member_figures
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import ServiceUptime
 from cfa.uptime.timeline import MIN_WATCHED, Uptime
@@ -28,8 +28,8 @@ def judge_together(figures: Figures[CombinedFigure], contract: ContractPeriod, l
     """Return the one verdict and credit of all of a customer's lines. They are its ``members``, and have neither."""
     figure, common = figures
     members = []
-    for name, own in figure.members.items():
-        member = _measured(name, Figures(own, common.members[name] if common else None), contract, lines)
+    for name in figure.members:
+        member = _measured(name, member_figures(figures, name), contract, lines)
         members.append(
             replace(member, uptime_verdict=None, downtime_allowed_seconds=None, downtime_budget_remaining=None)
         )
