@@ -122,7 +122,7 @@ TROUBLE_WORDING = {
         "mail to customers",
         "fivenines cannot mail your customers",
         "Subscribers' updates and customers' reports may be late or missing.",
-        "check the mail server, its login and quota, and that it relays to outside addresses",
+        "check the mail server, its login and quota, and that it takes mail from this sender for outside addresses",
     ),
     TroubleKind.REPORT_REFUSED: TroubleWording(
         "refused reports to customers",

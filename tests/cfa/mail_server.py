@@ -5,7 +5,7 @@ import contextlib
 import datetime as dt
 import ipaddress
 import ssl
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from email import message_from_bytes, policy
 from email.message import EmailMessage
 from pathlib import Path
@@ -17,6 +17,13 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
+REFUSALS_OF_SENDER = [
+    ("MAIL", "550 5.7.1 Not allowed"),
+    ("RCPT", "550 Sender verify failed"),
+    ("DATA", "554 5.2.252 SendAsDenied; STOREDRV.Submission.Exception:SendAsDeniedException"),
+]
+"""The commands at which servers refuse a sender, each with such a reply."""
+
 
 class Mailbox:
     """An aiosmtpd handler that keeps the accepted mails, and how each arrived."""
@@ -24,10 +31,29 @@ class Mailbox:
     def __init__(self, refuses: str | None = None, refuses_for: dict[str, str] | None = None) -> None:
         """``refuses``: what it says to every mail; ``refuses_for``: to some recipients."""
         self.refuses, self.refuses_for = refuses, refuses_for or {}
+        self.refuses_sender: str | None = None
         self.greeted: set[str] = set()
         self.reached: list[list[str]] = []
         self.mails: list[EmailMessage] = []
         self.encrypted: list[bool] = []
+
+    def refuse_at(self, command: str, reply: str, recipients: Iterable[str]) -> None:
+        """Give this reply to every ``MAIL``, to the ``RCPT`` of these recipients, or after every ``DATA``."""
+        self.refuses_sender = reply if command == "MAIL" else None
+        self.refuses_for = dict.fromkeys(recipients, reply) if command == "RCPT" else {}
+        self.refuses = reply if command == "DATA" else None
+
+    def accept_all(self) -> None:
+        """Stop refusing."""
+        self.refuses_sender, self.refuses_for, self.refuses = None, {}, None
+
+    async def handle_MAIL(self, _: SMTP, session: Any, envelope: Any, address: str, options: Any) -> str:  # noqa: N802
+        """The sender."""
+        if self.refuses_sender:
+            return self.refuses_sender
+        envelope.mail_from = address
+        envelope.mail_options.extend(options)
+        return "250 OK"
 
     async def handle_RCPT(self, _: SMTP, session: Any, envelope: Any, address: str, __: Any) -> str:  # noqa: N802
         """One recipient."""

@@ -5,7 +5,8 @@ No code means just that, and many providers use a 5xx although the limit passes.
 
 import re
 
-_ADDRESS_OR_LINK = re.compile(r"[^\s<]{1,64}@[^\s>]+|https?://\S+")
+from cfa.delivery.destinations.mail_replies import words_of
+
 _OWN_LIMIT = (
     r"\b5\.4\.5\b",  # Gmail
     r"submission\S*quota",  # Microsoft 365, also if the sender's own mailbox is full
@@ -34,7 +35,7 @@ _ANY_LIMIT = (
 
 def is_about_quota(reply: str) -> bool:
     """Return whether the text of a refusal names a quota or a rate of the sender. A recipient's full mailbox is neither."""
-    words = " ".join(_ADDRESS_OR_LINK.sub("", reply).lower().split())
+    words = words_of(reply)
     if _has_any(_OWN_LIMIT, words):
         return True
     return _has_any(_ANY_LIMIT, words) and not _has_any(_LIMIT_OF_ONE_MAIL, words)

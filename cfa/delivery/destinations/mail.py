@@ -32,9 +32,9 @@ from cfa.delivery.destinations.layout import WordedNotification, digest_entries,
 from cfa.delivery.destinations.mail_greeting import greeting, machine_name
 from cfa.delivery.destinations.mail_headers import LiteralMessage
 from cfa.delivery.destinations.mail_html import mail_html
-from cfa.delivery.destinations.mail_replies import is_final, without_token
+from cfa.delivery.destinations.mail_replies import is_about_sender, is_final, without_token
 from cfa.delivery.destinations.mail_token import access_token, discard_token
-from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.delivery.destinations.port import AccountRefused, DeliveryFailed
 from cfa.delivery.destinations.private_ca import private_ca_advice
 from cfa.incidents.notification import Notification
 from cfa.messages.compose import compose
@@ -167,7 +167,9 @@ async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[
         reply = f"{error.code} {masked(error.message)}" if token else str(error.code)
         raise DeliveryFailed(f"the login was refused ({reply})") from None
     except aiosmtplib.SMTPResponseException as error:
-        raise DeliveryFailed(f"SMTP {error.code} {masked(error.message)}", permanent=is_final(error.code)) from None
+        is_about_mail = isinstance(error, aiosmtplib.SMTPDataError) and not is_about_sender(error.message)
+        kind = DeliveryFailed if is_about_mail else AccountRefused
+        raise kind(f"SMTP {error.code} {masked(error.message)}", permanent=is_final(error.code)) from None
     except (aiosmtplib.SMTPException, OSError) as error:
         text = masked(str(error)) or type(error).__name__
         raise DeliveryFailed(text + private_ca_advice(text)) from None

@@ -37,6 +37,10 @@ class DeliveryFailed(Exception):
         self.left: dict[str, tuple[str, ...]] = {}
 
 
+class AccountRefused(DeliveryFailed):
+    """A mail server has refused the session or the sender. The same mail can go once an operator has repaired that."""
+
+
 class DestinationClient(Protocol):
     """A client that delivers notifications to one destination."""
 

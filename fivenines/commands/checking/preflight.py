@@ -1,7 +1,7 @@
 """Test everything in a configuration once, for ``fivenines config check --ask`` (shell).
 
 This runs each check, looks up the table at each DynamoDB endpoint, scrapes each service's counters, samples its
-logs, reads each job's token, and sends a test page to each destination.
+logs, reads each job's token, logs in to the account that mails customers, and sends a test page to each destination.
 """
 
 import asyncio
@@ -16,6 +16,7 @@ from cfa.config.destinations import destinations_by_name
 from fivenines.commands.checking import check_results
 from fivenines.commands.checking.check_api_keys import ApiKeyResult, check_api_keys
 from fivenines.commands.checking.check_counters import CounterCheckResult, check_counters
+from fivenines.commands.checking.check_customer_mail import MailAccountResult, check_customer_mail
 from fivenines.commands.checking.check_jobs import JobCheckResult, check_jobs, console_url
 from fivenines.commands.checking.check_pushed import check_pushed
 from fivenines.commands.checking.check_results import FAILS, OK, WARNING
@@ -28,7 +29,7 @@ from fivenines.config.reach import is_meant_for_pages, paged_destinations
 
 
 class PreflightResults(msgspec.Struct, frozen=True):
-    """The results of all tests, by kind: checks, DynamoDB tables, request counters, test pages, jobs, API keys."""
+    """The results of all tests, by kind."""
 
     checks: list[check_results.CheckResult] = []
     tables: list[TableCheckResult] = []
@@ -37,6 +38,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
     jobs: list[JobCheckResult] = []
     destination_titles: dict[str, str] = {}
     api_keys: list[ApiKeyResult] = []
+    customer_mail: MailAccountResult | None = None
 
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
@@ -61,6 +63,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
                 )
                 for result in self.api_keys
             ),
+            *_customer_mail_rows(self.customer_mail),
         ]
 
     def _page_row(self, result: PageDeliveryResult) -> tuple[str, ...]:
@@ -74,6 +77,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
 
     def as_json(self) -> dict[str, Any]:
         """Return the results as a JSON object for ``--json``."""
+        mail = self.customer_mail
         return {
             "checks": [check_results.as_json(result) for result in self.checks],
             "endpoints": [
@@ -104,6 +108,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
                 {"name": result.destination, "ok": result.error is None, "error": result.error}
                 for result in self.api_keys
             ],
+            "customer_mail": {"from": mail.sender, "ok": mail.error is None, "error": mail.error} if mail else None,
         }
 
 
@@ -130,6 +135,7 @@ async def run_preflight(config: Config, by: str, running: RunningSettings) -> Pr
         jobs=check_jobs(config),
         destination_titles=dict(config.cfa.inventory.destinations),
         api_keys=api_keys,
+        customer_mail=await check_customer_mail(config.cfa),
     )
 
 
@@ -164,6 +170,12 @@ def _counter_rows(result: CounterCheckResult) -> Iterator[tuple[str, ...]]:
     for text in (*remedy, *result.for_terminal, *breakdown, *result.route_lines, *result.doubts):
         for line in text.splitlines():
             yield "", line
+
+
+def _customer_mail_rows(result: MailAccountResult | None) -> Iterator[tuple[str, ...]]:
+    if result:
+        accepted = "accepted; no mail was sent, though some servers judge the sender only in a real one"
+        yield _status_label(result.error), "customer_mail", f"from {result.sender}", result.error or accepted
 
 
 def _status_label(error: str | None) -> str:

@@ -57,7 +57,8 @@ def check(
     Settings, silences and maintenance windows that fit no service are warnings. So are a team or destination that no
     outage can page, and settings that the fivenines running on this machine has not applied.
 
-    With --ask, exit status 1 if a check, endpoint, counter or log fails, or a destination does not accept the test page.
+    With --ask, exit status 1 if a check, endpoint, counter, log or customer_mail fails, or a destination does not
+    accept the test page.
 
     Example: fivenines config check --ask
     """

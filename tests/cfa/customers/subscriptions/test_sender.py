@@ -13,7 +13,7 @@ from cfa.delivery.customer_mail.connection import MailConnection
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.troubles import TROUBLES
 from tests.cfa.customers.subscriptions.support import installation, store_subscribers, text_of, token_in
-from tests.cfa.mail_server import Mailbox
+from tests.cfa.mail_server import REFUSALS_OF_SENDER, Mailbox
 from tests.cfa.shell_world import EPOCH
 
 ANN = "acme-0@customer.example"
@@ -115,7 +115,22 @@ async def test_a_server_that_does_not_relay_gives_a_ticket(rig):
     await rig.book.request(rig.acme, NEW, rig.now)
     await rig.send()
     await rig.send(after=300)
-    assert troubles() == ["the recipient was refused (SMTP 554 5.7.1)"]
+    sender = rig.config.customer_mail_server.sender
+    assert troubles() == [f"mail from {sender} was refused (SMTP 554 5.7.1 <***>: Relay access denied)"]
+
+
+@pytest.mark.parametrize(("command", "reply"), REFUSALS_OF_SENDER)
+async def test_a_refused_sender_loses_no_update_and_no_confirmation(rig, command, reply):
+    rig.mailbox.refuse_at(command, reply, [ANN, BOB, NEW])
+    await rig.publish("one")
+    await rig.book.request(rig.acme, NEW, rig.now)
+    for _ in range(3):
+        await rig.send(after=300)
+    assert troubles() == [f"mail from {rig.config.customer_mail_server.sender} was refused (SMTP {reply})"]
+    rig.mailbox.accept_all()
+    await rig.send(after=600)
+    assert sorted(rig.mailbox.reached) == sorted([[ANN], [BOB], [NEW]])
+    assert troubles() == []
 
 
 @pytest.mark.parametrize("missing", ["lease_seconds", "is_current"])
@@ -161,7 +176,7 @@ async def test_one_confirmation_a_day_holds_across_leaving_and_a_restart(rig):
 
 
 async def test_a_refused_confirmation_does_not_use_up_the_days_one(rig):
-    rig.mailbox.refuses = "554 5.7.1 the sender is not verified"
+    rig.mailbox.refuses = "554 5.7.1 rejected as spam"
     await rig.book.request(rig.acme, NEW, rig.now)
     await rig.send()
     rig.mailbox.refuses = None
