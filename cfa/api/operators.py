@@ -15,6 +15,7 @@ from aiohttp import web
 from cfa.api.parameters import team_services
 from cfa.engine.engine import Engine
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
+from cfa.incidents.clean_texts import with_clean_texts
 from cfa.incidents.incident import Incident
 from cfa.incidents.search import names_part
 from cfa.incidents.silence import Mute, MuteKind
@@ -191,7 +192,7 @@ class OperatorApi:
 
     async def submit(self, action: OperatorAction) -> RecordedAction:
         """Apply and store an action, or raise :class:`RequestRejected`."""
-        result = await self._engine.act(action)
+        result = await self._engine.act(with_clean_texts(action))
         if isinstance(result, ActionRejection):
             raise RequestRejected(STATUS_BY_REASON[result.reason], result.reason, result.detail)
         return result

@@ -43,6 +43,15 @@ async def running_api(tmp_path: Path, token: str | None = None) -> AsyncIterator
 SILENCE = {"by": "ann", "scope": {"zone": "az1"}, "for_seconds": 600, "comment": "works"}
 
 
+async def test_pasted_text_loses_its_control_characters_and_keeps_its_lines(tmp_path: Path) -> None:
+    pasted = "\x1b[31mdisk\x1b[0m\x07 full\x00\n\tsince noon\vfixed"
+    async with running_api(tmp_path) as ask:
+        await ask("POST", "/v1/maintenance", SILENCE | {"comment": pasted, "public_message": pasted})
+        (action,) = (await ask("GET", "/v1/actions"))[1]["actions"]
+    texts = {action["text"], action["mute"]["comment"], action["mute"]["public_message"]}
+    assert texts == {"disk full\n\tsince noon\nfixed"}
+
+
 async def test_a_silence_is_created_listed_and_expired(tmp_path: Path) -> None:
     """The status shows it at once, and the journal records who did what."""
     async with running_api(tmp_path) as ask:
