@@ -68,7 +68,8 @@ async def reopen_minutes(folder: Path, release: str) -> AsyncIterator[tuple[Serv
         yield stack, facts
 
 
-async def _digest_of_download(stack: ServicesStack, path: str) -> str:
+async def digest_of_download(stack: ServicesStack, path: str) -> str:
+    """Return the SHA-256 of a file that the alarm engine serves."""
     token = (stack.folder / "state/secrets/operator_token").read_text(encoding="utf-8").strip()
     url = f"http://127.0.0.1:{stack.ports['cfa']}{path}"
     async with stack.session.get(url, headers={"Authorization": f"Bearer {token}"}, raise_for_status=True) as response:
@@ -79,7 +80,7 @@ async def _read_files(stack: ServicesStack, reports: list[dict[str, Any]]) -> di
     """Return the SHA-256 of the files of these scheduled reports, and of those that acme was sent."""
     paths = [f"/v1/reports/{report['period']}/{name}" for report in reports for name in report["files"]]
     paths += [f"/v1/customers/report?customer=acme&period={WEEK}&format={kind}" for kind in ("html", "xlsx")]
-    return {path: await _digest_of_download(stack, path) for path in paths}
+    return {path: await digest_of_download(stack, path) for path in paths}
 
 
 async def read_outages(stack: ServicesStack, line: str) -> Any:

@@ -413,6 +413,31 @@ async def observe_minutes(stack: ServicesStack, observations: Observations, ids:
     )
 
 
+STATEMENTS_REQUESTS = (
+    *(f"cfa GET {path}" for path in (
+        f"/v1/customers?period={WEEK}", f"/v1/customers/report?customer=acme&period={WEEK}&format=json",
+        f"/v1/outages?service=api&period={WEEK}", f"/v1/outages?service=portal/elm&period={WEEK}", "/v1/recorded-times",
+        "/v1/recorded-times/{downtime}/preview", "/v1/incidents/{open}", "/v1/services/api",
+        f"/v1/recorded-times/preview?service=portal&start={WEEK_START}&end={WEEK_START + 3600}",
+    )),
+)  # fmt: skip
+STATEMENTS_COMMANDS = ("downtime list", f"incidents outages --service api --month {WEEK}")
+
+
+async def observe_statements(stack: ServicesStack, observations: Observations, ids: dict[str, str]) -> None:
+    """Observe what only the folder `statements` has: recorded times, gaps and a page about refusals."""
+
+    async def command_fields(command: str) -> set[str]:
+        return set(field_paths(await stack.run(command)))
+
+    await asyncio.gather(
+        observations.sample(
+            "statements response fields", STATEMENTS_REQUESTS, lambda source: _response_fields(stack, source, **ids)
+        ),
+        observations.sample("statements command fields", STATEMENTS_COMMANDS, command_fields),
+    )
+
+
 def _alert_entries(bodies: list[Any]) -> set[str]:
     """Return the fields of the bodies that a destination received, and each alert's labels and annotations."""
     entries = {f"field {path}" for body in bodies for path in field_paths(body)}

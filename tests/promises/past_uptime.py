@@ -17,6 +17,7 @@ DOWNTIME = {
     "86820ba9-tenants": {"api": 14.5, "files": 23.4, "search": 0.04},
     "2a55aea3-contracts": {"api": 512.5, "files": 0},
     "a50135cf-minutes": {"api": 539.4, "portal": 1350},
+    "177161be-statements": {"api": 3615, "portal": 480},
 }
 """Each service's seconds of downtime until the release stopped."""
 MOVED = {

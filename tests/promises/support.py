@@ -29,6 +29,14 @@ BORROWED_FOLDERS = {
         "tenants": "86820ba9",
         "contracts": "2a55aea3",
     },
+    "177161be": {
+        "services": "85ce5e7f",
+        "outage": "85ce5e7f",
+        "teams": "85ce5e7f",
+        "tenants": "86820ba9",
+        "contracts": "2a55aea3",
+        "minutes": "a50135cf",
+    },
 }
 """Releases whose interface was observed on earlier releases' folders, with the release that wrote each kind of folder.
 
