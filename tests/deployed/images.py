@@ -19,7 +19,7 @@ from tests.deployed.engine import Engine, builder, has_docker, own_limits
 
 ROOT = Path(__file__).parents[2]
 OFFICIAL_BASE = "python:3.13-slim"
-LAST_RELEASE = "a50135cf"
+LAST_RELEASE = "177161be"
 BUILD_SECONDS = 1800
 
 BUILD_FULL = "docker build --file deploy/Dockerfile --tag {tag} ."
