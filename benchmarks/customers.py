@@ -4,7 +4,8 @@
 on scraping the tenants. ``BENCH_CUSTOMERS`` changes their number, and ``BENCH_ERRORS`` the share of all requests that
 fail, which is 0.1 %. ``BENCH_PARTS=drafts`` leaves the sending out.
 
-The month is closed twice: under our own figure, and under contracts by minutes.
+The month is closed twice: under our own figure, and under contracts by minutes. With ``BENCH_LINES=3``, each
+customer uses three services, and both kinds of contract are also measured with ``combined``.
 """
 
 import asyncio
@@ -30,6 +31,7 @@ from benchmarks.watching import selected
 from cfa.reports.model.period import Period
 from collector.queries.ledger import LedgerReader
 from fivenines.config import load
+from fivenines_core.model.contracts import Sla
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from tests.cfa.api.people.company import TOKEN
 from tests.cfa.customers.closed_month import DAY, SLAS, settings_for
@@ -41,6 +43,7 @@ from tests.processes import cpu_seconds, memory_bytes, running
 from tests.site import site
 
 TENANTS = [f"tenant-{number}" for number in range(int(os.environ.get("BENCH_CUSTOMERS", "1000")))]
+SERVICES = ["api", *(f"api{number}" for number in range(2, int(os.environ.get("BENCH_LINES", "1")) + 1))]
 MONTH = Period.parse("2026-10")
 COUNTED_SINCE = MONTH.start - 7 * DAY
 STARTS_AT = MONTH.end + 2 * DAY
@@ -58,12 +61,15 @@ COMPARED_WORKBOOKS = 5
 
 
 def faults() -> list[Fault]:
-    """Return a daily outage of one tenant in a hundred, and a weekly one of everybody."""
+    """Return for each service a daily outage of one tenant in a hundred, and a weekly one of everybody."""
     choose = random.Random(0)
-    found = [Fault(at + 3600, check_seconds=120) for at in range(MONTH.start, MONTH.end, 7 * DAY)]
-    for at in range(MONTH.start + DAY // 2, MONTH.end, DAY):
-        hit = choose.sample(TENANTS, max(1, len(TENANTS) // 100))
-        found.append(Fault(at, {tenant: choose.randrange(60, 3600) for tenant in hit}))
+    found = []
+    for number, service in enumerate(SERVICES):
+        start = MONTH.start + 60 * number  # the services' outages overlap
+        found += [Fault(at + 3600, check_seconds=120, service=service) for at in range(start, MONTH.end, 7 * DAY)]
+        for at in range(start + DAY // 2, MONTH.end, DAY):
+            hit = choose.sample(TENANTS, max(1, len(TENANTS) // 100))
+            found.append(Fault(at, {tenant: choose.randrange(60, 3600) for tenant in hit}, service=service))
     return found
 
 
@@ -72,7 +78,8 @@ def write_customers(path: Path) -> None:
     slas = list(SLAS)
     rows = ["name,sla,services,to"]
     for number, tenant in enumerate(TENANTS):
-        rows.append(f"{tenant},{slas[number % len(slas)]},api/{tenant},it@{tenant}.example")
+        lines = ";".join(f"{service}/{tenant}" for service in SERVICES)
+        rows.append(f"{tenant},{slas[number % len(slas)]},{lines},it@{tenant}.example")
     path.write_text("\n".join(rows), encoding="utf-8")
 
 
@@ -87,10 +94,12 @@ class Installation:
         self._pid = 0
         settings = settings_for(folder, mail_address)
         api = settings["services"]["api"]
-        api["checks"] = stack.enter_context(site()).url()
-        replica = stack.enter_context(serving(Replica(len(TENANTS), seed=0)))
-        api["counters"] |= {"scrape": replica, "total": COUNTER, "parts_max": len(TENANTS)}
-        settings["services"] = {"api": api}
+        settings["services"] = {}
+        for number, service in enumerate(SERVICES):
+            replica = stack.enter_context(serving(Replica(len(TENANTS), seed=number)))
+            counters = api["counters"] | {"scrape": replica, "total": COUNTER, "parts_max": len(TENANTS)}
+            checks = stack.enter_context(site()).url()
+            settings["services"][service] = api | {"checks": checks, "counters": counters}
         for phase, served in self._sites.items():
             settings["services"][phase] = {
                 "checks": [{"url": served.url(), "every": 1}],
@@ -182,7 +191,7 @@ class Close:
 
     def answers(self) -> dict[str, str]:
         """Return digests of the drafts' figures, of what the mails say, and of the numbers in some workbooks."""
-        drafts = {row["name"]: [row["lines"][0][name] for name in DRAFT_FIGURES] for row in self._drafts}
+        drafts = {row["name"]: [line[name] for line in row["lines"] for name in DRAFT_FIGURES] for row in self._drafts}
         mails = {str(mail["To"]): mail for mail in self._mailbox.mails}
         if not mails:
             return {"drafts": digest(drafts)}
@@ -227,6 +236,13 @@ async def close_month(slas: dict[str, Any]) -> tuple[dict[str, float], dict[str,
     return figures, close.answers()
 
 
+def measure_combined(slas: dict[str, Any], apart_seconds: float, prefix: str) -> dict[str, float]:
+    """Return the figures of the same contracts with ``combined``, and their drafts' time against that without it."""
+    figures, _ = asyncio.run(close_month({name: terms | {"combined": True} for name, terms in slas.items()}))
+    figures["drafts_ratio"] = figures["drafts_s"] / apart_seconds
+    return {f"{prefix}combined_{name}": value for name, value in figures.items()}
+
+
 def run() -> Result:
     """Measure both kinds of contract."""
     figures, answers = asyncio.run(close_month(SLAS))
@@ -234,5 +250,8 @@ def run() -> Result:
     figures |= {f"by_minutes_{name}": value for name, value in by_minutes.items()}
     answers |= {f"by_minutes_{name}": answer for name, answer in answers_by_minutes.items()}
     figures["by_minutes_drafts_ratio"] = by_minutes["drafts_s"] / figures["drafts_s"]
+    if len(SERVICES) > 1 and hasattr(Sla, "combined"):  # a release that is measured beside us may lack the term
+        figures |= measure_combined(SLAS, figures["drafts_s"], "")
+        figures |= measure_combined(BY_MINUTES, by_minutes["drafts_s"], "by_minutes_")
     goal = "nothing: the goal is all drafts in two minutes, by minutes in twice their time, in 1 GB, and no later page"
     return Result(name="customers", figures=figures, ratio=None, against=goal, answers=answers)
