@@ -33,6 +33,7 @@ from collector.queries.ledger import LedgerReader
 from collector.queries.service_points import ServicePoints
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_scopes import stored_filter
+from fivenines_core.model.plain_text import without_controls
 from fivenines_core.wire.packed_integers import pack_compact, pack_plain
 from fivenines_core.wire.totals import COMPACT_HEADER
 
@@ -126,7 +127,7 @@ def build_exclusion(request: ExclusionRequest, existing: list[Exclusion], *, at:
         start=start,
         end=end,
         where=tuple(sorted(where.items())),
-        reason=request.reason,
+        reason=without_controls(request.reason),
         who=request.who,
         made_at=at,
         undoes=request.undoes,

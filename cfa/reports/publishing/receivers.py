@@ -9,8 +9,8 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import SmtpConfig
 from cfa.config.report import Receiver, ReportConfig
 from cfa.delivery.customer_mail.quota import is_about_quota
-from cfa.delivery.destinations.mail_replies import is_final
-from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.delivery.destinations.mail_replies import is_about_sender, is_final
+from cfa.delivery.destinations.port import AccountRefused, DeliveryFailed
 from cfa.reports.generating.job_process import run_in_child
 from cfa.reports.publishing.edition import MAIL_HTML, MAIL_TEXT, Edition, media_type
 from fivenines_core.model.plain_text import one_line, shorten
@@ -74,6 +74,8 @@ async def deliver(
     except DeliveryFailed as error:
         if to.smtp and is_about_quota(str(error)):  # it quotes the server's reply
             return dict.fromkeys(names, QuotaReached(str(error)))
+        if isinstance(error, AccountRefused):  # it must cost no reader the report
+            error.permanent = False
         return dict.fromkeys(names, error)
     except OSError as error:
         return dict.fromkeys(names, DeliveryFailed(str(error)))
@@ -82,7 +84,9 @@ async def deliver(
 
 def _refusal(code: int, reply: str) -> DeliveryFailed:
     text = f"SMTP {code} {reply}"
-    return QuotaReached(text) if is_about_quota(reply) else DeliveryFailed(text, permanent=is_final(code))
+    if is_about_quota(reply):
+        return QuotaReached(text)
+    return DeliveryFailed(text, permanent=is_final(code) and not is_about_sender(reply))
 
 
 def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
