@@ -102,6 +102,7 @@ class Features:
         router.add_get("/v1/recorded-times", _on_request(lambda: self._recording.list_recorded))
         router.add_post("/v1/recorded-times", _on_request(lambda: self._recording.record))
         router.add_get("/v1/recorded-times/preview", _on_request(lambda: self._recording.preview))
+        router.add_get("/v1/recorded-times/choices", _on_request(lambda: self._recording.choices))
         router.add_delete("/v1/recorded-times/{id}", _on_request(lambda: self._recording.undo))
         router.add_get("/v1/recorded-times/{id}/preview", _on_request(lambda: self._recording.preview_undo))
         router.add_get("/v1/tables", _on_request(lambda: self._tables.tables))

@@ -18,6 +18,7 @@ from cfa.services.live import LiveUptime
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.model.outage_id import OutageTime
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_exclusions import Change
 
 
@@ -35,7 +36,11 @@ class Computer:
 
     async def outages(self, asked: OutageTime) -> bytes:
         """Return the outages of a time as JSON."""
-        return await self._compute("outages", asked)
+        return await self._compute("outages", asked, asked.start)
+
+    async def silent_services(self, start: float, end: float) -> list[str]:
+        """Return the services whose logs have no request in a time."""
+        return msgspec.json.decode(await self._compute("silent", (start, end), start), type=list[str])
 
     async def changes(self, action: OperatorAction, times: Sequence[OutageTime]) -> tuple[Change, ...]:
         """Return the figures that an action would change. ``times`` are those that it is about."""
@@ -45,7 +50,7 @@ class Computer:
             proposal = await self._proposal(action, times)
         except FeedUnavailable as error:
             raise _not_computed(error) from error
-        changes = msgspec.json.decode(await self._compute("preview", proposal), type=list[Change])
+        changes = msgspec.json.decode(await self._compute("preview", proposal, proposal.start), type=list[Change])
         return tuple(
             msgspec.structs.replace(each, was_sent=bool(each.customer and self._was_sent(each.customer, each.period)))
             for each in changes
@@ -69,10 +74,10 @@ class Computer:
             recorded_times=recorded,
         )
 
-    async def _compute(self, job: str, asked: Proposal | OutageTime) -> bytes:
-        """Run one of :mod:`cfa.excluding.jobs`."""
+    async def _compute(self, job: str, asked: Proposal | OutageTime | Span, start: float) -> bytes:
+        """Run one of :mod:`cfa.excluding.jobs`, for a time that begins at ``start``."""
         config = self._engine.config
-        first_day = Period.containing(asked.start, "day", config.report_zone)
+        first_day = Period.containing(start, "day", config.report_zone)
         async with self._computing:
             record = await self._uptime.record(record_needed_from(config, first_day))
             try:

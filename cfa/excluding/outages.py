@@ -57,15 +57,21 @@ async def read_outages(
         exclusions=list(_exclusions(asked, outages, book)),
         gaps=unexplained_in(timeline, gaps_of(book, about.service, (start, end), zone)),
         recorded=recorded_for(asked, record.recorded_times, config.inventory.renames),
+        has_parts=has_parts,
     )
 
 
 def recorded_for(asked: OutageTime, recorded: Iterable[RecordedTime], renames: Renames) -> list[RecordedTime]:
-    """Return the records that concern a service or part in some time, the latest first and under their current names."""
-    current = (msgspec.structs.replace(each, service=renames.name(each.service)) for each in recorded)
+    """Return the records that concern a service or part in some time, the latest first and under their current names.
+
+    An action for several services is returned whole, so that it can be undone at once from the page of any of them.
+    """
+    current = [msgspec.structs.replace(each, service=renames.name(each.service)) for each in recorded]
     own = [each for each in current if _is_related(each.about, asked.about)]
-    during = [each for each in own if each.start < asked.end and asked.start < each.end]
-    return sorted(during, key=lambda each: -each.start)
+    during = {each for each in own if each.start < asked.end and asked.start < each.end}
+    of_other_services = {each.action for each in current if each.about.service != asked.about.service}
+    shared = of_other_services.intersection(each.action for each in during)
+    return sorted((each for each in current if each in during or each.action in shared), key=lambda each: -each.start)
 
 
 def _is_related(one: ServiceOrPart, other: ServiceOrPart) -> bool:

@@ -1,8 +1,8 @@
-"""HTTP endpoints that record a time as downtime or as idle, undo that, and preview either (shell)."""
+"""HTTP endpoints that record a time as downtime, as idle or as explained, undo that, and preview either (shell)."""
 
 from collections.abc import Sequence
 from dataclasses import replace
-from math import inf, isfinite
+from math import ceil, floor, inf, isfinite
 
 from aiohttp import web
 
@@ -11,8 +11,9 @@ from cfa.api.parameters import parse_time
 from cfa.engine.engine import Engine
 from cfa.excluding.computing import Computer
 from cfa.excluding.outages import recorded_for
+from cfa.excluding.silent_services import on_the_same_logs
 from cfa.incidents.actions import OperatorAction
-from cfa.incidents.recorded_times import ACTION_OF_KIND
+from cfa.incidents.recorded_times import ACTION_OF_KIND, recorded_after
 from cfa.services.live import LiveUptime
 from cfa.uptime.part_book import divided_services
 from cfa.uptime.record import RETENTION_SECONDS
@@ -21,8 +22,16 @@ from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.outage_id import OutageTime, outage_id
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.api_exclusions import Preview
-from fivenines_core.wire.part import ServiceOrPart, WholeService, parse_name, parts_among
-from fivenines_core.wire.recorded_times import RecordBody, RecordedKind, RecordedTime, RecordedTimes
+from fivenines_core.wire.part import ServiceOrPart, WholeService
+from fivenines_core.wire.recorded_times import (
+    EXPLANATION_PREFIX,
+    OwnTime,
+    RecordBody,
+    RecordedKind,
+    RecordedTime,
+    RecordedTimes,
+    RecordingChoices,
+)
 
 
 class RecordingApi:
@@ -45,22 +54,44 @@ class RecordingApi:
     async def record(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/recorded-times``. Repeating a request replaces the reasons, and adds no downtime."""
         body: RecordBody = await parse_body(request, RecordBody)
-        action = self._recording(body.kind, body.services, body.start, body.end)
-        action = replace(action, by=body.by, text=body.reason, public_reason=body.public_reason.strip())
+        action = self._recording(body)
         if body.kind == "idle":
             await self._refuse_to_replace_downtime(action)
         await self._operators.submit(action)
         return json_response(await self._with_id(action.subject), 201)
 
     async def preview(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/recorded-times/preview?service=&start=&end=``."""
+        """Serve ``GET /v1/recorded-times/preview?service=&start=&end=&own_time=``."""
         start = parse_time(request, "start")
         end = parse_time(request, "end")
         if start is None or end is None:
             raise RequestRejected(422, "bad_value", "give the start and the end of the downtime")
-        action = self._recording("downtime", request.query.getall("service", []), start, end)
-        times = [OutageTime(parse_name(name), start, end) for name in action.services]
+        try:
+            own_times = tuple(map(OwnTime.parse, request.query.getall("own_time", [])))
+        except ValueError as error:
+            raise RequestRejected(422, "bad_value", "write own_time as START,END,NAME") from error
+        names = tuple(request.query.getall("service", []))
+        action = self._recording(
+            RecordBody(by="", reason="", services=names, start=start, end=end, own_times=own_times)
+        )
+        times = [OutageTime(each.about, each.start, each.end) for each in recorded_after([], action, at=0.0)]
         return json_response(Preview(changes=await self._computer.changes(action, times)))
+
+    async def choices(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/recorded-times/choices?service=&start=&end=``."""
+        start = parse_time(request, "start")
+        end = parse_time(request, "end")
+        named = {self._current(typed).service for typed in request.query.getall("service", [])}
+        neighbours = on_the_same_logs(self._inventory, named)
+        silent: list[str] = []
+        if neighbours and start is not None and end is not None:
+            now = self._engine.now()
+            silent = await self._computer.silent_services(min(max(start, now - RETENTION_SECONDS), now), min(end, now))
+        services = tuple(sorted(filter(self._has_uptime, self._inventory.services)))
+        silent_too = tuple(sorted(neighbours.intersection(silent)))
+        return json_response(
+            RecordingChoices(services=services, with_requests=self._with_requests(), silent_too=silent_too)
+        )
 
     async def undo(self, request: web.Request) -> web.Response:
         """Serve ``DELETE /v1/recorded-times/ID?by=&service=``, for some of its parts or for all."""
@@ -74,33 +105,58 @@ class RecordingApi:
         times = [OutageTime(each.about, each.start, each.end) for each in undone if each.kind == "downtime"]
         return json_response(Preview(changes=await self._computer.changes(action, times)))
 
-    def _recording(self, kind: RecordedKind, typed: Sequence[str], start: float, end: float) -> OperatorAction:
-        """Return an action without its author and reasons. Raises :class:`RequestRejected`."""
+    def _recording(self, body: RecordBody) -> OperatorAction:
+        """Return the one action that records a time for all its services. Raises :class:`RequestRejected`."""
+        typed = body.services
+        if body.kind == "idle" and not typed:
+            typed = self._with_requests()
         names = tuple(dict.fromkeys(map(self._current, typed)))
-        self._check_names(kind, names)
-        _check_times(start, end, self._engine.now())
-        record_id = outage_id(WholeService(names[0].service), start, end)
-        return OperatorAction(kind=ACTION_OF_KIND[kind], by="", subject=record_id, services=tuple(map(str, names)))
+        if not names:
+            raise RequestRejected(422, "bad_value", "name a service, or some of its tenants, such as api or api/acme")
+        for name in names:
+            self._check_name(body.kind, name, names)
+        _check_times(body.kind, body.start, body.end, self._engine.now())
+        # The order of the names must not matter, or the same request could be recorded twice.
+        record_id = outage_id(WholeService(min(name.service for name in names)), body.start, body.end)
+        return OperatorAction(
+            kind=ACTION_OF_KIND[body.kind],
+            by=body.by,
+            subject=EXPLANATION_PREFIX + record_id if body.kind == "explanation" else record_id,
+            text=body.reason,
+            public_reason=body.public_reason.strip(),
+            services=tuple(map(str, names)),
+            own_times=tuple(self._checked_time(body.kind, own, names) for own in body.own_times),
+        )
 
-    def _check_names(self, kind: RecordedKind, names: Sequence[ServiceOrPart]) -> None:
-        services = {name.service for name in names}
-        if len(services) != 1:
-            raise RequestRejected(422, "bad_value", "name one service, or some of its tenants, such as api or api/acme")
-        (service,) = services
-        settings = self._inventory.services.get(service)
-        if settings is None:
+    def _check_name(self, kind: RecordedKind, name: ServiceOrPart, names: Sequence[ServiceOrPart]) -> None:
+        service = name.service
+        if service not in self._inventory.services:
             raise RequestRejected(404, "unknown_service", f"no service is called {service!r}")
-        if not settings.checks and not self._inventory.has_traffic_alert(service):
+        if not self._has_uptime(service):
             raise RequestRejected(422, "bad_value", f"{service} has no uptime, since it has no checks and no traffic")
-        parts = parts_among(names)
-        if not parts:
+        if isinstance(name, WholeService):
             return
         if WholeService(service) in names:
-            raise RequestRejected(422, "bad_value", f"{service} includes {parts[0]}; name only one of them")
+            raise RequestRejected(422, "bad_value", f"{service} includes {name}; name only one of them")
         if kind == "idle":
             raise RequestRejected(422, "bad_value", f"a gap is a silence of the whole service; name {service} alone")
-        if service not in divided_services(self._inventory) or not all(part.name for part in parts):
-            raise RequestRejected(404, "unknown_service", f"no service or part is called {str(parts[0])!r}")
+        if service not in divided_services(self._inventory) or not name.name:
+            raise RequestRejected(404, "unknown_service", f"no service or part is called {str(name)!r}")
+
+    def _checked_time(self, kind: RecordedKind, own: OwnTime, names: Sequence[ServiceOrPart]) -> OwnTime:
+        """Return a service's own time in whole seconds, like that in an id, and under its current name."""
+        name = self._current(own.service)
+        if name not in names:
+            raise RequestRejected(422, "bad_value", f"{own.service!r} has a time of its own, but is not named")
+        _check_times(kind, own.start, own.end, self._engine.now())
+        return OwnTime(str(name), floor(own.start), ceil(own.end))
+
+    def _has_uptime(self, service: str) -> bool:
+        return bool(self._inventory.services[service].checks) or self._inventory.has_traffic_alert(service)
+
+    def _with_requests(self) -> tuple[str, ...]:
+        counted = (name for name, service in self._inventory.services.items() if service.part_labels)
+        return tuple(sorted(filter(self._has_uptime, counted)))
 
     async def _refuse_to_replace_downtime(self, action: OperatorAction) -> None:
         """Refuse an idle time that would change a figure, since nobody has seen a preview of that."""
@@ -134,11 +190,13 @@ class RecordingApi:
         return RecordedTimes(recorded=tuple(each for each in await self._in_force() if each.id == name))
 
 
-def _check_times(start: float, end: float, now: float) -> None:
+def _check_times(kind: RecordedKind, start: float, end: float, now: float) -> None:
     if not (isfinite(start) and isfinite(end) and start < end):
         raise RequestRejected(422, "bad_value", "the end must be after the start")
-    if end > now:
+    if kind == "downtime" and end > now:
         raise RequestRejected(422, "bad_value", "the end lies in the future; record the time once it is over")
+    if end > now + RETENTION_SECONDS:
+        raise RequestRejected(422, "bad_value", "the end is too far ahead; check its year")
     if start < now - RETENTION_SECONDS:
         days = RETENTION_SECONDS / DAY_SECONDS
         raise RequestRejected(422, "bad_value", f"the start is too long ago; figures are kept for {days:.0f} days")

@@ -17,6 +17,7 @@ from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.wire.incident import EventName, Severity, TimelineEntry
 from fivenines_core.wire.marks import ServiceName, Timestamp
+from fivenines_core.wire.recorded_times import OwnTime
 
 ActionKind = Literal[
     "acknowledge",
@@ -27,6 +28,7 @@ ActionKind = Literal[
     "include",
     "record_downtime",
     "record_idle",
+    "explain",
     "undo_record",
     "resolve",
     "mute",
@@ -60,7 +62,7 @@ _TIMELINE_ENTRIES: Mapping[ActionKind, tuple[EventName, str]] = {
     "resolve": ("closed", RESOLVED),
 }
 """The event and reason of every action on an incident."""
-ON_RECORDED_TIMES: tuple[ActionKind, ...] = ("record_downtime", "record_idle", "undo_record")
+ON_RECORDED_TIMES: tuple[ActionKind, ...] = ("record_downtime", "record_idle", "explain", "undo_record")
 _KINDS_WITH_SERVICES: tuple[ActionKind, ...] = (
     "acknowledge",
     "publish",
@@ -83,8 +85,8 @@ class OperatorAction:
     ``exclude`` takes an incident's downtime out of the figures of ``services``, or of all, for the reason in ``text``.
     ``include`` undoes that. The subject of both may also be the id of an outage.
 
-    ``record_downtime`` and ``record_idle`` record a time for ``services``, and ``undo_record`` takes that back. Their
-    subject has the form of an outage's id, and so holds the times.
+    ``record_downtime``, ``record_idle`` and ``explain`` record a time for ``services``, and ``undo_record`` takes that
+    back. Their subject ends in an outage's id, and so holds the times.
     """
 
     kind: ActionKind
@@ -100,7 +102,9 @@ class OperatorAction:
     worse_since: tuple[ServiceName, ...] = ()
     """For such an acknowledgement: the services that have got worse since it was given."""
     public_reason: str = ""
-    """For an exclusion or recorded downtime: the reason that customers read."""
+    """For an exclusion, recorded downtime or an explanation: the reason that customers read."""
+    own_times: tuple[OwnTime, ...] = ()
+    """For a recorded time: the services whose times are not those in the subject."""
     update: int | None = None
     """For a retraction: the number of the public update. None means the newest that has not been retracted."""
 
@@ -156,6 +160,8 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         return ActionRejection("bad_value", "give the reason for the exclusion")
     if action.kind in ("record_downtime", "record_idle") and not action.text.strip():
         return ActionRejection("bad_value", "give the reason for recording this time")
+    if action.kind == "explain" and not action.public_reason:
+        return ActionRejection("bad_value", "the public reason must not be empty")
     if len(action.public_reason) > MAX_TEXT_CHARACTERS:
         return ActionRejection("bad_value", f"the public reason has at most {MAX_TEXT_CHARACTERS} characters")
     if action.services and action.kind not in _KINDS_WITH_SERVICES:

@@ -1,12 +1,16 @@
-"""Follow which times operators have recorded as downtime or as idle (pure)."""
+"""Follow which times operators have recorded as downtime, marked as idle or explained (pure)."""
 
 from collections.abc import Mapping, Sequence
 
 from cfa.incidents.actions import ActionKind, OperatorAction
 from fivenines_core.model.outage_id import parse_outage_id
-from fivenines_core.wire.recorded_times import RecordedKind, RecordedTime
+from fivenines_core.wire.recorded_times import EXPLANATION_PREFIX, RecordedKind, RecordedTime
 
-ACTION_OF_KIND: Mapping[RecordedKind, ActionKind] = {"downtime": "record_downtime", "idle": "record_idle"}
+ACTION_OF_KIND: Mapping[RecordedKind, ActionKind] = {
+    "downtime": "record_downtime",
+    "idle": "record_idle",
+    "explanation": "explain",
+}
 _KIND_OF_ACTION = {action: kind for kind, action in ACTION_OF_KIND.items()}
 
 
@@ -15,15 +19,16 @@ def recorded_after(recorded: Sequence[RecordedTime], action: OperatorAction, at:
     others = [each for each in recorded if not action.names(each.id, each.service)]
     if action.kind == "undo_record":
         return others
-    time = parse_outage_id(action.subject)
+    time = parse_outage_id(action.subject.removeprefix(EXPLANATION_PREFIX))
     assert time is not None
+    own_times = {own.service: own for own in action.own_times}
     added = [
         RecordedTime(
             id=action.subject,
             kind=_KIND_OF_ACTION[action.kind],
             service=service,
-            start=time.start,
-            end=time.end,
+            start=own_times.get(service, time).start,
+            end=own_times.get(service, time).end,
             at=at,
             by=action.by,
             reason=action.text,

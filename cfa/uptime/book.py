@@ -204,8 +204,10 @@ class UptimeBook:
         return Timeline(replace(evidence, traffic_time=subtract(evidence.traffic_time, silent)))
 
     def evidence(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
-        """Return what these sources know about a service, with the downtime that operators have recorded for it."""
-        return self._measured(service, sources).with_recorded(self.recorded_times(WholeService(service), "downtime"))
+        """Return what these sources know about a service, with what operators have recorded for it."""
+        about = WholeService(service)
+        evidence = self._measured(service, sources).with_recorded(self.recorded_times(about, "downtime"))
+        return replace(evidence, explanations=self.recorded_times(about, "explanation"))
 
     def _measured(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
         """Return what these sources have measured, without the downtime that operators have recorded."""

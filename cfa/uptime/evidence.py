@@ -36,6 +36,8 @@ class UptimeEvidence:
     """The time between two counts of each source that is no log."""
     failing_times: Sequence[FailingTime] = ()
     """When the engine saw its requests fail."""
+    explanations: Sequence[RecordedTime] = ()
+    """The public reasons that operators have given for its outages in some times. No figure depends on them."""
 
     def with_recorded(self, downtime: Sequence[RecordedTime]) -> "UptimeEvidence":
         """Return the evidence with some downtime that operators have recorded. It takes the place of any estimate."""
@@ -87,8 +89,8 @@ class UptimeEvidence:
 
     @property
     def records(self) -> list[RecordedTime]:
-        """The operators' records of downtime."""
-        return [outage.by_operator for outage in self.outages if outage.by_operator]
+        """The operators' records of downtime, and their explanations. Each may have a public reason."""
+        return [*(outage.by_operator for outage in self.outages if outage.by_operator), *self.explanations]
 
     @property
     def recorded_downtime(self) -> list[Span]:

@@ -140,7 +140,8 @@ class PartBook:
 
     def parts(self) -> Collection[str]:
         """Return the parts that had requests in the period, or downtime of their own."""
-        recorded = [each for each in self._book.record.recorded_times if clip([(each.start, each.end)], *self.period)]
+        downtime = (each for each in self._book.record.recorded_times if each.kind == "downtime")
+        recorded = [each for each in downtime if clip([(each.start, each.end)], *self.period)]
         of_parts = {part.name for part in parts_among(each.about for each in recorded) if part.service in self._names}
         return {*self._counts.parts_of(self._settings.name), *self._down_without_counts, *of_parts}
 
@@ -160,7 +161,8 @@ class PartBook:
     def evidence(self, part: str) -> UptimeEvidence:
         """Return what is known about a part, in the period and the time around it."""
         has_requests = self.has_requests(part)
-        recorded = self._book.recorded_times(Part(self._settings.name, part), "downtime")
+        about = Part(self._settings.name, part)
+        recorded = self._book.recorded_times(about, "downtime")
         by_operators = union([*self._of_service.recorded_downtime, *((each.start, each.end) for each in recorded)])
         is_recorded = bool(clip(by_operators, *self.period))
         if not has_requests and not is_recorded and self._needs_requests:
@@ -175,6 +177,7 @@ class PartBook:
             traffic_time=self._of_service.traffic_time if is_watched else (),
             read_time=self._of_service.read_time if is_watched else (),
             failing_times=list(self.failing_times_of(part)),
+            explanations=[*self._of_service.explanations, *self._book.recorded_times(about, "explanation")],
         )
         return evidence.with_recorded(recorded)
 

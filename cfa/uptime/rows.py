@@ -41,7 +41,7 @@ class DowntimeRow:
     that was too short to page. ``parts`` are the tenants or routes that it hit, if it is known to have spared the others.
 
     An operator has entered a row that is ``recorded``. Its ``summary`` says who and why, and customers get only its
-    ``public_reason``.
+    ``public_reason``. Any other outage has a public reason if an operator has explained it.
     """
 
     service: str
@@ -64,6 +64,13 @@ class DowntimeRow:
         """Return the row as that of an operator's record."""
         summary = f"recorded by {record.by}: {record.reason}"
         return replace(self, kind="recorded", summary=summary, public_reason=record.public_reason, seen_by=())
+
+    def explained_by(self, records: Iterable[RecordedTime]) -> "DowntimeRow":
+        """Return the row with the public reasons of the records in its time added, each on a line."""
+        during = [each.public_reason for each in records if each.start < self.ended_at and self.began_at < each.end]
+        if not during:
+            return self
+        return replace(self, public_reason="\n".join(dict.fromkeys(filter(None, [self.public_reason, *during]))))
 
 
 class Seconds(NamedTuple):

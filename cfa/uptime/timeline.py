@@ -266,7 +266,7 @@ class Timeline:
     def outage_rows(self, start: float, end: float) -> list[DowntimeRow]:
         """Return the :meth:`rows` without the scattered failures, of which a month may have thousands."""
         rows = [*self._rows.of_outages(self._between(start, end), start, end), *self._rows.of_probes(start, end)]
-        return sorted(rows, key=lambda row: row.began_at)
+        return sorted((row.explained_by(self.evidence.explanations) for row in rows), key=lambda row: row.began_at)
 
     def scattered_seconds(self, start: float, end: float) -> float:
         """Return the downtime of a period that is in none of its :meth:`outage_rows`."""

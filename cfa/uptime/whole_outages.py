@@ -24,22 +24,22 @@ class WholeOutage(NamedTuple):
     records: tuple[RecordedTime, ...]
 
 
-def with_reasons(row: DowntimeRow, incidents: Iterable[str | None], all_records: Iterable[RecordedTime]) -> WholeOutage:
-    """Return an outage whose row names its first incident, and has the public reasons of its records.
+def with_reasons(row: DowntimeRow, incidents: Iterable[str | None], all_records: Sequence[RecordedTime]) -> WholeOutage:
+    """Return an outage whose row names its first incident, and has the public reasons of its records and explanations.
 
     A *record* is downtime that an operator has entered. The row has the kind ``recorded`` only if the outage has no
     incident, and records cover at least half of its time.
     """
     names = tuple(dict.fromkeys(filter(None, incidents)))
-    records = tuple(each for each in all_records if each.start < row.ended_at and row.began_at < each.end)
+    downtime = (each for each in all_records if each.kind == "downtime")
+    records = tuple(each for each in downtime if each.start < row.ended_at and row.began_at < each.end)
     recorded_seconds = length(clip(union((each.start, each.end) for each in records), row.began_at, row.ended_at))
     if records and not names and recorded_seconds >= MOSTLY_RECORDED * (row.ended_at - row.began_at):
         row = row.as_recorded(records[0])
     elif row.kind == "recorded":
         row = replace(row, kind="outage")
-    reasons = dict.fromkeys(each.public_reason for each in records if each.public_reason)
-    row = replace(row, incident=names[0] if names else None, public_reason="\n".join(reasons))
-    return WholeOutage(row, names, records)
+    row = replace(row, incident=names[0] if names else None)
+    return WholeOutage(row.explained_by(all_records), names, records)
 
 
 def latest_outages(timeline: Timeline, period: Span, counted: Sequence[Span]) -> Iterator[WholeOutage]:

@@ -38,7 +38,7 @@ from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.notice import Notice
-from fivenines_core.wire.recorded_times import RecordBody, RecordedTime, RecordedTimes
+from fivenines_core.wire.recorded_times import RecordBody, RecordedTime, RecordedTimes, RecordingChoices
 
 if TYPE_CHECKING:
     from cfa.config import CfaConfig
@@ -270,8 +270,13 @@ class AlarmEngineClient:
 
     def preview_recording(self, body: RecordBody) -> Preview:
         """Return whose figures would change if a time were recorded as downtime."""
-        query = urllib.parse.urlencode({"service": body.services, "start": body.start, "end": body.end}, doseq=True)
-        return msgspec.convert(self._get(f"/v1/recorded-times/preview?{query}"), Preview)
+        return msgspec.convert(self._get(f"/v1/recorded-times/preview?{body.query()}"), Preview)
+
+    def silent_too(self, body: RecordBody) -> tuple[str, ...]:
+        """Return the other services on the same log that had no requests in a time. An older alarm engine has none."""
+        with contextlib.suppress(RequestRejected):
+            return msgspec.convert(self._get(f"/v1/recorded-times/choices?{body.query()}"), RecordingChoices).silent_too
+        return ()
 
     def record_time(self, body: RecordBody) -> dict[str, Any]:
         """Record a time as downtime or as idle, and return all that is ``recorded`` under its id."""

@@ -91,6 +91,7 @@ def build_inventory(
             sample_seconds=sample_seconds.get(name, {}),
             polled_sources=polled.get(name, frozenset()),
             logged_sources=logged.get(name, frozenset()),
+            log_files=frozenset(str(file) for log in collector.logs if log.service == name for file in log.files),
             probed_parts={check: probed_parts[check] for check in by_id if check in probed_parts},
         )
         services[name] = _with_settings(service, cfa)

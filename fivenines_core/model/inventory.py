@@ -81,6 +81,8 @@ class MonitoredService:
     polled_sources: frozenset[TrafficSource] = frozenset()
     """The sources that the collector reads by itself, from counters or files. The others are pushed."""
     logged_sources: frozenset[TrafficSource] = frozenset()
+    log_files: frozenset[str] = field(default=frozenset(), compare=False)  # canaries do not use it
+    """The names or patterns of the files from which its logs are read."""
     when_traffic_stops: WhenTrafficStops = "page"
     uptime_from: tuple[EvidenceSource, ...] = ALL_SOURCES
     recipients: frozenset[str] = field(default=frozenset(), compare=False)  # canaries do not use it

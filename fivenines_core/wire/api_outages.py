@@ -23,6 +23,7 @@ class Outages(msgspec.Struct, frozen=True, kw_only=True):
     With ``scattered_seconds`` they add up to ``downtime_seconds``, which is null if that time was not watched.
     ``exclusions`` are those that were made of these outages, or of their incidents. ``gaps`` are the silences in which
     the service usually has requests, and ``recorded`` has what operators have recorded for it or its parts in this time.
+    ``has_parts`` is true for a service that is divided into tenants or routes.
     """
 
     service: str
@@ -35,6 +36,7 @@ class Outages(msgspec.Struct, frozen=True, kw_only=True):
     exclusions: list[IncidentExclusion]
     gaps: list[tuple[float, float]] = []
     recorded: list[RecordedTime] = []
+    has_parts: bool = False
 
     @property
     def about(self) -> ServiceOrPart:

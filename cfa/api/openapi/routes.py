@@ -32,7 +32,7 @@ from fivenines_core.wire.incident import IncidentRecord, Severity
 from fivenines_core.wire.notice import Notice
 from fivenines_core.wire.people import LinkedPage, LinkRequest, SignIn, User
 from fivenines_core.wire.ping import PingRequest
-from fivenines_core.wire.recorded_times import RecordBody, RecordedTimes
+from fivenines_core.wire.recorded_times import RecordBody, RecordedTimes, RecordingChoices
 
 
 @dataclass(frozen=True)
@@ -176,11 +176,11 @@ ROUTES = (
         access="operator",
     ),
     ApiRoute(
-        "GET /v1/recorded-times", "List the times recorded as downtime or as idle", RecordedTimes, {"service": str}
+        "GET /v1/recorded-times", "List recorded downtime, idle times and explanations", RecordedTimes, {"service": str}
     ),
     ApiRoute(
         "POST /v1/recorded-times",
-        "Record a time as downtime or as idle",
+        "Record downtime, an idle time or an explanation",
         RecordedTimes,
         body=RecordBody,
         access="operator",
@@ -191,9 +191,16 @@ ROUTES = (
         "GET /v1/recorded-times/preview",
         "Show whose figures recording downtime would change",
         Preview,
-        {"service": list[str], "start": Time, "end": Time},
+        {"service": list[str], "start": Time, "end": Time, "own_time": list[str]},
         required="service",
         errors=(404, 422, 502),
+    ),
+    ApiRoute(
+        "GET /v1/recorded-times/choices",
+        "List the services for which a time can be recorded",
+        RecordingChoices,
+        {"service": list[str], "start": Time, "end": Time},
+        errors=(502,),
     ),
     ApiRoute(
         "DELETE /v1/recorded-times/{id}",

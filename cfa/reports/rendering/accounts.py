@@ -162,7 +162,7 @@ def is_scattered(row: ReportedDowntime) -> bool:
 
 def public_notes(row: ReportedDowntime) -> tuple[str, ...]:
     """Return what operators have written about a row for customers."""
-    return (row.public_reason,) if row.public_reason else row.updates
+    return (*row.public_reason.splitlines(), *row.updates)
 
 
 def whole_seconds(pieces: Sequence[float], total: int) -> list[int]:

@@ -49,6 +49,45 @@ async def test_it_changes_what_was_announced_and_undoing_it_restores_every_figur
         assert await site.rows() == before
 
 
+async def test_several_services_are_one_action_in_which_each_keeps_its_own_time(tmp_path):
+    async with closed_month(tmp_path) as site:
+        body = body_for(site, "shop", "api")
+        start, end = body["start"], body["end"]
+        body["own_times"] = [{"service": "shop", "start": start + 61, "end": end - 39}]
+        query = f"service=shop&service=api&start={start}&end={end}&own_time={start + 61},{end - 39},shop"
+        changes = (await site.call("GET", f"{PATH}/preview?{query}"))["changes"]
+        before = await site.rows()
+
+        await site.call("POST", PATH, body)
+        (action,) = (await site.call("GET", "/v1/actions"))["actions"]
+        first, _ = (await site.call("POST", PATH, body | {"services": ["api", "shop"]}))["recorded"]
+        assert first["id"] == action["subject"]
+        await site.restart()
+        lines = {line["service"]: line for line in (await site.rows())["acme"]["lines"]}
+        added = {
+            each["service"]: lines[each["service"]]["downtime_seconds"] - each["downtime_seconds"]
+            for each in before["acme"]["lines"]
+        }
+        assert added == pytest.approx({"api/acme": 5_100, "shop": 5_000}, abs=1)  # a scattered failure lies in it
+        for change in changes:
+            if change["customer"] == "acme":
+                assert change["after"].items() <= lines[change["service"]].items()
+
+        await site.call("DELETE", f"{PATH}/{first['id']}?by=bob")
+        assert await site.rows() == before
+
+
+async def test_an_explanation_does_not_replace_downtime_with_the_same_times(tmp_path):
+    async with closed_month(tmp_path) as site:
+        await site.call("POST", PATH, body_for(site, "api"))
+        before = await site.rows()
+        body = body_for(site, "api", kind="explanation", public_reason="DNS")
+        (explanation,) = (await site.call("POST", PATH, body))["recorded"]
+        assert await site.rows() == before
+        await site.call("DELETE", f"{PATH}/{explanation['id']}?by=bob")
+        assert [each["kind"] for each in (await site.call("GET", PATH))["recorded"]] == ["downtime"]
+
+
 async def test_it_follows_a_renamed_service(tmp_path):
     async with closed_month(tmp_path) as site:
         (record,) = (await site.call("POST", PATH, body_for(site, "api/dune")))["recorded"]
@@ -66,8 +105,10 @@ async def test_it_follows_a_renamed_service(tmp_path):
 async def test_a_wrong_request_is_refused_with_its_cause(tmp_path):
     async with closed_month(tmp_path) as site:
         for body, status, words in (
-            (body_for(site), 422, "name one service"),
-            (body_for(site, "api", "shop"), 422, "name one service"),
+            (body_for(site), 422, "name a service"),
+            (body_for(site, "api", "shoq"), 404, "no service is called"),
+            (body_for(site, "api", own_times=[{"service": "api", "start": 2, "end": 1}]), 422, "after the start"),
+            (body_for(site, "api", kind="explanation"), 422, "must not be empty"),
             (body_for(site, "ap"), 404, "no service is called"),
             (body_for(site, "shop/acme"), 404, "no service or part"),
             (body_for(site, "api", "api/acme"), 422, "only one of them"),
