@@ -322,7 +322,8 @@ def exclusion_lines(exclusions: Sequence[IncidentExclusion], time_zone: str) -> 
 
 def reason_lines(reason: str, public_reason: str) -> Iterator[str]:
     """Yield the reasons of an exclusion or of a recorded time."""
-    yield escape_for_terminal(f"  Reason: {reason}")
+    if reason:
+        yield escape_for_terminal(f"  Reason: {reason}")
     if public_reason:
         yield escape_for_terminal(f"  Public reason: {public_reason}")
 

@@ -1,5 +1,7 @@
-"""The commands ``fivenines downtime record|idle|undo|list`` (shell)."""
+"""The commands ``fivenines downtime record|idle|holiday|undo|list`` (shell)."""
 
+import re
+from datetime import datetime, timedelta
 from typing import Annotated
 from zoneinfo import ZoneInfo
 
@@ -21,7 +23,7 @@ from fivenines.commands.shared.flag_kinds import Time, names_argument, names_opt
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines.commands.shared.times import read_past_range
-from fivenines_core.wire.recorded_times import RecordBody
+from fivenines_core.wire.recorded_times import OwnTime, RecordBody
 
 app = typer.Typer()
 FromOption = Annotated[
@@ -31,6 +33,12 @@ ToOption = Annotated[
     Time, time_option("--to", "The end, written like --from. 11:40 means the first such time after it.")
 ]
 ReasonOption = Annotated[str, typer.Option("--reason", help="The reason, which no customer sees.")]
+OwnTimeOption = Annotated[
+    list[str] | None,
+    typer.Option("--own-time", metavar="NAME=FROM..TO", help="Another time for one of the names. It may be repeated."),
+]
+_OWN_TIME = re.compile(r"(.+)=(.+)\.\.(.+)")
+_DAY = ["%Y-%m-%d"]
 
 
 @app.callback(invoke_without_command=True)
@@ -51,11 +59,12 @@ def downtime(
 
 @app.command()
 def record(
-    names: Annotated[list[str], names_argument("NAME...", "One service, or some of its tenants, such as api/acme.")],
+    names: Annotated[list[str], names_argument("NAME...", "Services, or some of their tenants, such as api/acme.")],
     start: FromOption,
     end: ToOption,
     reason: ReasonOption = "",
     public_reason: Annotated[str, typer.Option("--public-reason", help="A reason for customers.")] = "",
+    own_times: OwnTimeOption = None,
     yes: YesOption = False,
     by: ByOption = None,
     config: ConfigOption = None,
@@ -66,7 +75,7 @@ def record(
 
     It first shows whose figures change, and asks. A service's downtime counts for all its tenants too. Nobody is paged.
 
-    Example: fivenines downtime record api --from '2026-12-22 10:15' --to 11:40 --reason "nginx was down"
+    Example: fivenines downtime record api shop --from '2026-12-22 10:15' --to 11:40 --reason "nginx was down"
 
     Example: fivenines downtime record api/acme api/elm --from 'yesterday 2pm' --to 3pm --reason "expired certificate" --public-reason "Connections were refused."
     """
@@ -79,6 +88,7 @@ def record(
         services=tuple(map(escape_invalid_utf8, names)),
         start=first,
         end=last,
+        own_times=tuple(_read_own_time(text, instance.time_zone) for text in own_times or ()),
     )
     client = operator_client(instance, cfa, COMPUTING_TIMEOUT_SECONDS)
     with exit_on_error("downtime record"):
@@ -87,21 +97,22 @@ def record(
 
 @app.command()
 def idle(
-    service: Annotated[str, typer.Argument(help="The service.")],
+    services: Annotated[list[str], names_argument("SERVICE...", "The services.")],
     start: FromOption,
     end: ToOption,
     reason: ReasonOption = "",
+    own_times: OwnTimeOption = None,
     yes: YesOption = False,
     by: ByOption = None,
     config: ConfigOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """Mark a past time as idle, so that it is no longer a gap.
+    """Mark a time as idle, so that it is no gap.
 
-    This changes no figure.
+    This changes no figure. The time may lie in the future.
 
-    Example: fivenines downtime idle api --from '2026-12-25 00:00' --to '2026-12-27 00:00' --reason Christmas
+    Example: fivenines downtime idle api shop --from '2026-12-18 13:00' --to 18:00 --reason "office party"
     """
     instance = find_instance(config)
     first, last = read_past_range(start, end, ZoneInfo(instance.time_zone))
@@ -109,11 +120,57 @@ def idle(
         kind="idle",
         by=operator_name(by),
         reason=escape_invalid_utf8(reason),
-        services=(escape_invalid_utf8(service),),
+        services=tuple(map(escape_invalid_utf8, services)),
         start=first,
         end=last,
+        own_times=tuple(_read_own_time(text, instance.time_zone) for text in own_times or ()),
     )
     with exit_on_error("downtime idle"):
+        record_idle(operator_client(instance, cfa), body, instance.time_zone, yes=yes, as_json=as_json)
+
+
+def _read_own_time(text: str, zone: str) -> OwnTime:
+    match = _OWN_TIME.fullmatch(escape_invalid_utf8(text))
+    if match is None:
+        fail(f"--own-time: {text!r} needs a name, a start and an end; write it like 'api=2026-12-22 10:15..11:40'")
+    name, start, end = match.groups()
+    span = read_past_range(Time("the start of --own-time", start), Time("the end of --own-time", end), ZoneInfo(zone))
+    return OwnTime(name, *span)
+
+
+@app.command()
+def holiday(
+    first_day: Annotated[datetime, typer.Argument(metavar="DAY", formats=_DAY, help="Its date, such as 2026-12-25.")],
+    last_day: Annotated[
+        datetime | None, typer.Argument(metavar="[LAST_DAY]", formats=_DAY, help="Its last day, if it has several.")
+    ] = None,
+    reason: ReasonOption = "",
+    yes: YesOption = False,
+    by: ByOption = None,
+    config: ConfigOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """Mark whole days as idle for all services, also in advance.
+
+    This changes no figure. The days are those of time_zone.
+
+    Example: fivenines downtime holiday 2026-12-24 2026-12-26 --reason Christmas
+    """
+    instance = find_instance(config)
+    zone = ZoneInfo(instance.time_zone)
+    day_after = (last_day or first_day) + timedelta(days=1)
+    if day_after <= first_day:
+        fail("fivenines downtime holiday: the last day must not be before the first")
+    body = RecordBody(
+        kind="idle",
+        by=operator_name(by),
+        reason=escape_invalid_utf8(reason),
+        services=(),
+        start=first_day.replace(tzinfo=zone).timestamp(),
+        end=day_after.replace(tzinfo=zone).timestamp(),
+    )
+    with exit_on_error("downtime holiday"):
         record_idle(operator_client(instance, cfa), body, instance.time_zone, yes=yes, as_json=as_json)
 
 
@@ -127,7 +184,7 @@ def undo(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """Take back recorded downtime, or an idle time.
+    """Take back recorded downtime, an idle time or an explanation.
 
     It first shows whose figures change, and asks.
 
@@ -150,7 +207,7 @@ def list_(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """List the recorded downtime and idle times, the latest first.
+    """List the recorded downtime, idle times and explanations, the latest first.
 
     Example: fivenines downtime list api
     """

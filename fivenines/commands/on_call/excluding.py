@@ -14,7 +14,7 @@ from fivenines.commands.display.recorded_lines import recorded_in_full
 from fivenines.commands.display.views import exclusion_lines, format_timestamp
 from fivenines.commands.on_call.correcting import computed, print_outcome, print_public_text
 from fivenines.commands.shared.confirming import confirm_or_exit
-from fivenines.commands.shared.gap_lines import MAX_LISTED, gaps_with_commands
+from fivenines.commands.shared.gap_commands import events_with_commands
 from fivenines.commands.shared.output import fail, print_json
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.part_name import counted_form
@@ -35,7 +35,7 @@ def print_outages(response: dict[str, Any], *, as_json: bool) -> None:
         return f"{format_timestamp(start, found.time_zone)} to {format_timestamp(end, found.time_zone)}"
 
     typer.echo(one_line(f"{found.service}, {times(found.since, found.until)}: {outage_wording.total(found)}"))
-    for line in gaps_with_commands(found.about.service, found.gaps, found.time_zone, MAX_LISTED):
+    for line in events_with_commands({found.about.service: found.gaps}, found.time_zone):
         typer.echo(line)
     for outage in found.outages:
         typer.echo(f"\n{times(outage.began_at, outage.ended_at)}: {one_line(part_wording.cause(outage))}")

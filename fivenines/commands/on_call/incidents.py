@@ -6,6 +6,7 @@ import typer
 
 from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.commands.on_call.excluding import exclude_incident, print_outages, undo_exclusion
+from fivenines.commands.on_call.explaining import explain_outage, withdraw_explanation
 from fivenines.commands.on_call.incident_actions import (
     act_on_incident,
     failing_services,
@@ -93,7 +94,7 @@ def incidents(
 
     With exclude, the incident's downtime no longer counts. It first shows whose figures change, and asks.
 
-    With outages, it lists the downtime of one --service, also where there was no incident, and its gaps. Show and exclude take these ids too.
+    With outages, it lists the downtime of one --service, also where there was no incident, and its gaps. Show, exclude, publish and retract take these ids too. The text of publish is then the outage's public reason.
 
     Example: fivenines incidents ack i-20261124-090000-service-shop --comment "looking at it"
 
@@ -139,6 +140,13 @@ def incidents(
                 print_outages(patient_client.outage_json(name), as_json=as_json)
             case ["show", name]:
                 show_incident(client, name, as_json=as_json)
+            case ["note", name, *_] if parse_outage_id(name):
+                remedy = f"To explain it to customers: fivenines incidents publish {name} TEXT"
+                fail(f"fivenines incidents: only an incident has a timeline for notes. {remedy}")
+            case ["publish", name, *text] if text and (outage := parse_outage_id(name)):
+                explain_outage(patient_client, outage, by=by, text=" ".join(text), to=to or [], as_json=as_json)
+            case ["retract", name] if outage := parse_outage_id(name):
+                withdraw_explanation(client, outage, by=by, names=services, as_json=as_json)
             case ["note", name, *text] if text:
                 act_on_incident(client, name, "note", by=by, text=" ".join(text), as_json=as_json)
             case ["publish", name, *text] if text:

@@ -2,7 +2,8 @@
 
 A window mutes the pages for its scope, such as ``service=shop``. Downtime within it still counts, unless it has
 ``--exclude``. If such a window does not repeat and covers exactly one service, zone or host, the command also records
-an exclusion in the ledger, the collector's database of request counts. Its failed requests then do not count either.
+an exclusion in the ledger, the collector's database of request counts. Its failed requests are then left out of the
+counts of requests too.
 """
 
 import asyncio
@@ -191,7 +192,9 @@ def _print_window(created: Mute, scope: dict[str, str], zone: ZoneInfo) -> None:
     else:
         typer.echo("It pages nobody in that time. Without --exclude, its downtime still counts against uptime.")
     if created.exclude and not created.exclusion:
-        typer.echo("Failed requests still count in figures that are based on requests; see fivenines ledger exclude.")
+        typer.echo(
+            "Its failed requests cost no downtime, but stay in the counts of requests; see fivenines ledger exclude."
+        )
     typer.echo(f"To end it early: fivenines maintenance expire {created.id}")
 
 

@@ -18,7 +18,7 @@ from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.part import Part, parts_among
-from fivenines_core.wire.recorded_times import RecordBody, RecordedTimes
+from fivenines_core.wire.recorded_times import OwnTime, RecordBody, RecordedTimes
 
 
 def record_downtime(client: AlarmEngineClient, body: RecordBody, zone: str, *, yes: bool, as_json: bool) -> None:
@@ -34,13 +34,17 @@ def record_downtime(client: AlarmEngineClient, body: RecordBody, zone: str, *, y
         for part in parts_among(map(typed_name, body.services))
         if not _is_known(part, preview, client)
     )
+    print_warnings(
+        one_line(f"{service} reads the same log and was silent too; name it as well if it was down")
+        for service in client.silent_too(body)
+    )
     _confirm_and_record(client, body, preview, yes=yes, as_json=as_json)
 
 
 def record_idle(client: AlarmEngineClient, body: RecordBody, zone: str, *, yes: bool, as_json: bool) -> None:
     """Say what marking a time as idle means, ask, and do it."""
     if not body.reason.strip():
-        fail("fivenines downtime idle: say why with --reason")
+        fail("fivenines downtime: say why with --reason")
     typer.echo(_time_of(body, zone), err=as_json)
     typer.echo("This changes no figure. The time is no longer a gap, and holds back no statement.", err=as_json)
     _confirm_and_record(client, body, Preview(changes=()), yes=yes, as_json=as_json)
@@ -64,11 +68,12 @@ def _confirm_and_record(
     client: AlarmEngineClient, body: RecordBody, preview: Preview, *, yes: bool, as_json: bool
 ) -> None:
     if not yes:
-        confirm_or_exit(f"Record it as {body.kind} for {_whom(body.services)}?")
+        confirm_or_exit(f"Record it as {body.kind} for {_whom(body.services) or 'all services that count requests'}?")
     response = client.record_time(body)
-    record_id = msgspec.convert(response, RecordedTimes).recorded[0].id
-    done = f"It is recorded as {body.kind} for {_whom(body.services)}."
-    way_back = f"To take it back: {undo_command(record_id, body.services)}"
+    recorded = msgspec.convert(response, RecordedTimes).recorded
+    names = body.services or [each.service for each in recorded if each.kind == body.kind]
+    done = f"It is recorded as {body.kind} for {_whom(names)}."
+    way_back = f"To take it back: {undo_command(recorded[0].id, names)}"
     print_outcome(response, preview, done, way_back, as_json=as_json)
 
 
@@ -87,7 +92,11 @@ def _is_known(part: Part, preview: Preview, client: AlarmEngineClient) -> bool:
 
 
 def _time_of(body: RecordBody, zone: str) -> str:
-    return f"The time is {duration(body.end - body.start)}, {format_time_range(body.start, body.end, ZoneInfo(zone))}."
+    def described(time: RecordBody | OwnTime) -> str:
+        return f"{duration(time.end - time.start)}, {format_time_range(time.start, time.end, ZoneInfo(zone))}"
+
+    exceptions = (one_line(f"For {own.service} it is {described(own)}.") for own in body.own_times)
+    return "\n".join([f"The time is {described(body)}.", *exceptions])
 
 
 def _whom(names: Sequence[str]) -> str:

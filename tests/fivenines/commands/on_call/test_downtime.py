@@ -3,13 +3,17 @@
 import asyncio
 import json
 import re
+import shlex
+from datetime import date, datetime, timedelta
 from types import SimpleNamespace
+from zoneinfo import ZoneInfo
 
 import pytest
 from msgspec import structs
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
-from fivenines.commands.shared.gap_lines import gaps_by_service, gaps_with_commands
+from fivenines.commands.shared.gap_commands import events_with_commands
+from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines_core.wire.part import parse_name
 from tests.cfa.customers.closed_month import DAY, closed_month
 from tests.cfa.excluding.logged_month import LoggedMonth, starting_month
@@ -27,7 +31,7 @@ def test_gaps_are_named_once_for_each_service_and_many_are_summed_up():
     ]
     assert gaps_by_service(judged) == {"api": gaps}
 
-    text = "\n".join(gaps_with_commands("api", gaps, "Europe/Berlin"))
+    text = "\n".join(events_with_commands({"api": gaps}, "Europe/Berlin", most=3))
     assert re.findall(r"--from (\S+)", text) == [f"2024-03-0{day}T13:00:00+01:00" for day in (6, 7, 8)]
     assert "and 2 more, of 30 min in all" in text
     assert max(map(len, text.splitlines())) <= 80
@@ -92,6 +96,10 @@ async def test_a_mistake_is_pointed_out(tmp_path):
             ("record api --from '21 Dec' --to 11:40 --reason x", "write it like"),
             (f"idle api/acme {times} --reason x --yes", "name api alone"),
             (f"idle api {times} --reason x --yes", "undo that first"),
+            (f"record api {times} --reason x --own-time api", "write it like"),
+            (f"record api {times} --reason x --own-time 'shop=2h ago..1h ago'", "is not named"),
+            ("holiday 2026-12-26 2026-12-24 --reason x", "must not be before"),
+            ("holiday 2926-12-26 --reason x --yes", "check its year"),
             ("--json list", "Write the options after the command"),
         ):
             assert remedy in (await run(site, f"downtime {words}", status=2)).stderr
@@ -131,3 +139,31 @@ async def test_each_view_of_a_gap_has_the_command_that_settles_it(tmp_path, monk
         listed = (await run(site, f"customers {month}")).stdout
         assert "Recorded as idle for api" in listed
         assert "downtime record" not in listed
+
+
+@pytest.mark.slow
+async def test_the_command_for_a_row_records_each_service_with_its_own_times_and_is_undone_at_once(tmp_path):
+    async with closed_month(tmp_path) as site:
+        start = site.month.start + 20 * DAY
+        gaps = {"api": [(start, start + 3_300)], "shop": [(start + 77, start + 3_001)]}
+        (offered,) = (line for line in events_with_commands(gaps, "UTC") if "downtime record" in line)
+        done = await run(site, shlex.join(shlex.split(offered.replace("\\\n", ""))[1:]), answer="y\n")
+        assert "For shop it is 48 min 44 s" in done.stdout
+        recorded = json.loads((await run(site, "downtime list shop --json")).stdout)
+        assert {each["service"]: [(each["start"], each["end"])] for each in recorded} == gaps
+
+        (undo,) = re.findall(r"back: fivenines (.*)", (await run(site, "downtime list shop")).stdout)
+        await run(site, undo, answer="y\n")
+        assert "Nothing is recorded" in (await run(site, "downtime")).stdout
+
+
+@pytest.mark.slow
+async def test_a_holiday_is_marked_in_advance_for_all_services_that_count_requests(tmp_path):
+    async with closed_month(tmp_path, time_zone="Europe/Berlin") as site:
+        first, last, after = (date.today() + timedelta(days) for days in (30, 31, 32))  # noqa: DTZ011 -- any day will do
+        done = await run(site, f"downtime holiday {first} {last} --reason Easter", answer="y\n")
+        assert "recorded as idle for api." in done.stdout
+        (record,) = json.loads((await run(site, "downtime list --json")).stdout)
+        times = [datetime.fromtimestamp(record[edge], ZoneInfo("Europe/Berlin")) for edge in ("start", "end")]
+        assert [f"{at:%F %R}" for at in times] == [f"{first} 00:00", f"{after} 00:00"]
+        assert "Easter" in (await site.console("GET", "/maintenance")).text

@@ -1,0 +1,50 @@
+"""List gaps in the terminal, with one command that records each event for all its services (shell)."""
+
+import shlex
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+from fivenines.commands.display.plain_lines import wrapped
+from fivenines.commands.shared.gap_lines import MAX_LISTED
+from fivenines.commands.shared.times import format_time
+from fivenines_core.model.formatting import duration
+from fivenines_core.model.gap_events import GapEvent, gap_events
+from fivenines_core.model.gap_wording import no_requests
+from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.spans import Span, length
+
+_REMEDY = (
+    "A gap does not count as downtime. If the service was down, record that with the command below. "
+    "If it was only idle, write idle instead of record. For whole days, see: fivenines downtime holiday --help"
+)
+
+
+def events_with_commands(by_service: Mapping[str, Sequence[Span]], zone: str, most: int = MAX_LISTED) -> Iterator[str]:
+    """Yield a sentence on each service's gaps, and then the commands for the ``most`` weightiest events, by time."""
+    events = gap_events(by_service)
+    if not events:
+        return
+    for service, gaps in by_service.items():
+        yield from wrapped(no_requests(service, gaps, zone))
+    yield from wrapped(_REMEDY)
+    # An outage is shorter than a holiday, but it silences its services at the same moment.
+    weightiest = sorted(events, key=lambda event: (-len(event.gaps), -length([event.span])))
+    for event in sorted(weightiest[:most], key=lambda event: event.span):
+        yield f"  {_command(event, ZoneInfo(zone))}"
+    if rest := weightiest[most:]:
+        yield f"  and {len(rest):,} more, of {duration(length(event.span for event in rest))} in all"
+        month = f"{datetime.fromtimestamp(rest[0].span[0], ZoneInfo(zone)):%Y-%m}"
+        if most < MAX_LISTED:
+            yield f"To list more: fivenines incidents outages --service {rest[0].services[0]} --month {month}"
+
+
+def _command(event: GapEvent, zone: ZoneInfo) -> str:
+    """Return the command on several lines. The screen of ``status`` would break a wide one where a shell cannot."""
+    start, end = (format_time(at, zone) for at in event.span)
+    names = shlex.join(map(one_line, event.services))
+    lines = [f"fivenines downtime record {names} --reason 'no requests'", f"--from {start} --to {end}"]
+    for service, gap in event.own_times.items():
+        times = "..".join(format_time(at, zone) for at in gap)
+        lines.append(shlex.join(["--own-time", f"{one_line(service)}={times}"]))
+    return " \\\n    ".join(lines)
