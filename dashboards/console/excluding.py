@@ -11,6 +11,7 @@ from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import Addressee
 from fivenines_core.wire.part import Part, parse_name, parse_part
+from fivenines_core.wire.recorded_times import RecordingChoices
 
 FOR_EVERYBODY = "the whole service, for everybody"
 
@@ -41,8 +42,12 @@ def line_choices(name: str) -> dict[str, str]:
     return {name: "" if parse_part(name) else FOR_EVERYBODY}
 
 
-def recording_choices(name: str, published: Iterable[str]) -> dict[str, str]:
-    """Return the choices for recording: the whole service, the part whose page this is, and the customers' parts."""
-    service = parse_name(name).service
-    parts = sorted(each for each in published if parse_name(each).service == service)
-    return dict.fromkeys([service, name, *parts], "") | {service: FOR_EVERYBODY}
+def recording_choices(names: Sequence[str], choices: RecordingChoices, published: Iterable[str]) -> dict[str, str]:
+    """Return the choices for recording downtime.
+
+    The ``names`` and their services come first, then the other services, and then their parts that customers have.
+    """
+    services = [parse_name(name).service for name in names]
+    parts = sorted(each for each in published if parse_name(each).service in services)
+    options = dict.fromkeys((*services, *names, *choices.silent_too, *choices.services, *parts), "")
+    return options | dict.fromkeys((*services, *choices.services), FOR_EVERYBODY)

@@ -14,6 +14,7 @@ from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
+from fivenines_core.wire.recorded_times import OwnTime, RecordBody, RecordingChoices
 
 
 class ExcludingPages:
@@ -56,28 +57,46 @@ class ExcludingPages:
         return await self._preview(path, action="include" if request.query.get("undo") == "true" else "exclude")
 
     async def _recording_choices(self, request: web.Request) -> View:
-        name = request.query.get("service", "")
-        pages = (await self._engine.read("/v1/status-pages", PageList, LONG_TIMEOUT_SECONDS)).pages
-        options = recording_choices(name, {each for page in pages for each in page.services})
-        return View("recording_choices.html", {"options": options, "chosen": name})
+        names = request.query.getall("service", [])
+        # A form that was not opened for a gap has no times yet.
+        query = urlencode({key: request.query.getall(key, []) for key in ("service", "start", "end")}, doseq=True)
+        choices = await self._engine.read_computed(f"/v1/recorded-times/choices?{query}", RecordingChoices)
+        if request.query.get("kind") == "idle":
+            legend = "Which services were idle?"
+            options = dict.fromkeys((*names, *choices.silent_too, *choices.with_requests), "")
+        else:
+            legend = "Who was down?"
+            pages = (await self._engine.read("/v1/status-pages", PageList, LONG_TIMEOUT_SECONDS)).pages
+            options = recording_choices(names, choices, {each for page in pages for each in page.services})
+        # Only the form for a holiday names nobody, and it is for all.
+        values = {"legend": legend, "options": options, "chosen": names or options, "silent_too": choices.silent_too}
+        return View("recording_choices.html", values)
 
     async def _recording_preview(self, request: web.Request) -> View:
         zone = request.query.get("time_zone") or "UTC"
         try:
             start, end = parse_times(request.query.get("start", ""), request.query.get("end", ""), zone)
-            recorded_time = f"{wording.exact_span(start, end, zone)} ({wording.duration(end - start)})"
+            own_times = tuple(map(OwnTime.parse, request.query.getall("own_time", [])))
+            recorded_time = _with_length(start, end, zone)
+            exceptions = {own.service: _with_length(own.start, own.end, zone) for own in own_times}
         except (ValueError, OverflowError) as error:
             return View("preview.html", {"problem": str(error)})
-        query = urlencode({"service": request.query.getall("service", []), "start": start, "end": end}, doseq=True)
-        return await self._preview(f"/v1/recorded-times/preview?{query}", action="record", recorded_time=recorded_time)
+        names = tuple(request.query.getall("service", []))
+        query = RecordBody(by="", reason="", services=names, start=start, end=end, own_times=own_times).query()
+        path = f"/v1/recorded-times/preview?{query}"
+        return await self._preview(path, action="record", recorded_time=recorded_time, own_times=exceptions)
 
     async def _undo_preview(self, request: web.Request) -> View:
         query = urlencode(list(request.query.items()))
         path = f"/v1/recorded-times/{segment(request.match_info['id'])}/preview?{query}"
         return await self._preview(path, action="undo_record")
 
-    async def _preview(self, path: str, **values: str) -> View:
+    async def _preview(self, path: str, **values: object) -> View:
         response = await self._engine.get(path, COMPUTING_TIMEOUT_SECONDS)
         if response.status != 200:
             return View("preview.html", {"problem": response.failure_reason()})
         return View("preview.html", {"problem": None, "preview": decode(response, Preview, path), **values})
+
+
+def _with_length(start: float, end: float, zone: str) -> str:
+    return f"{wording.exact_span(start, end, zone)} ({wording.duration(end - start)})"

@@ -4,43 +4,44 @@
 of that time may still arrive.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from dashboards.console.wording import plural
+from fivenines_core.model.gap_events import GapEvent, gap_events
 from fivenines_core.model.gap_wording import no_requests
-from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.model.spans import Span, clip, length, union
 from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.part import parse_name
 
 
-class Gap(NamedTuple):
-    """A gap of a service. In the customers' list, ``customers`` counts those whose verdict or credit it could change."""
+class GapRow(NamedTuple):
+    """A row of gaps. In the customers' list, ``customers`` counts those whose verdict or credit it could change."""
 
-    service: str
-    start: float
-    end: float
+    event: GapEvent
     customers: int | None = None
 
     @property
     def seconds(self) -> float:
         """Its length."""
-        return self.end - self.start
+        return length([self.event.span])
 
 
-def of_subject(name: str, spans: Iterable[Span]) -> list[Gap]:
+def of_subject(name: str, spans: Iterable[Span]) -> list[GapRow]:
     """Return the gaps that concern a service or one of its parts."""
-    return [Gap(parse_name(name).service, start, end) for start, end in union(spans)]
+    return [GapRow(event) for event in gap_events({parse_name(name).service: union(spans)})]
 
 
-def of_customers(rows: Sequence[CustomerRow], reading_past: Collection[str]) -> list[Gap]:
-    """Return each gap once. Customers may have different pieces of it, because their hours and outages differ."""
-    gaps = []
-    for service, by_customer in _by_service(rows, reading_past).items():
-        for start, end in _joined(by_customer):
-            concerned = sum(bool(clip(own, start, end)) for own in by_customer)
-            gaps.append(Gap(service, start, end, concerned))
-    return gaps
+def of_customers(rows: Sequence[CustomerRow], reading_past: Collection[str]) -> list[GapRow]:
+    """Return each event once. Customers may have different pieces of it, because their hours and outages differ."""
+    by_service = _by_service(rows, reading_past)
+    found = []
+    for event in gap_events({service: _joined(by_customer) for service, by_customer in by_service.items()}):
+        concerned: set[str] = set()
+        for service, gap in event.gaps.items():
+            concerned.update(customer for customer, own in by_service[service].items() if clip(own, *gap))
+        found.append(GapRow(event, len(concerned)))
+    return found
 
 
 def sentences(rows: Sequence[CustomerRow], zone: str, reading_past: Collection[str]) -> list[str]:
@@ -55,16 +56,16 @@ def sentences(rows: Sequence[CustomerRow], zone: str, reading_past: Collection[s
     return texts
 
 
-def _by_service(rows: Iterable[CustomerRow], reading_past: Collection[str]) -> dict[str, list[list[Span]]]:
+def _by_service(rows: Iterable[CustomerRow], reading_past: Collection[str]) -> dict[str, dict[str, list[Span]]]:
     """Return for each service the gaps of each customer who has any."""
-    found: dict[str, list[list[Span]]] = {}
+    found: dict[str, dict[str, list[Span]]] = {}
     for row in rows:
         services_with_gaps = {line.about.service for line in row.single_lines if line.gaps}
         for service in sorted(services_with_gaps.difference(reading_past)):
             own = union(gap for line in row.single_lines if line.about.service == service for gap in line.gaps)
-            found.setdefault(service, []).append(own)
+            found.setdefault(service, {})[row.name] = own
     return found
 
 
-def _joined(by_customer: Iterable[list[Span]]) -> list[Span]:
-    return union(gap for own in by_customer for gap in own)
+def _joined(by_customer: Mapping[str, list[Span]]) -> list[Span]:
+    return union(gap for own in by_customer.values() for gap in own)

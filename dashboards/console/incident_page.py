@@ -10,7 +10,6 @@ from dataclasses import dataclass, replace
 from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio, is_acute
 from dashboards.console.incident_traffic import (
-    RecordableStop,
     WorstPart,
     parts_heading,
     recordable_stops,
@@ -20,6 +19,7 @@ from dashboards.console.incident_traffic import (
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.faults import fault_text, start_before_page
 from fivenines_core.model.formatting import budget_percent
+from fivenines_core.model.gap_events import GapEvent
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
@@ -102,7 +102,7 @@ class IncidentPage:
     contacts: tuple[Service, ...]
     responses: tuple[Response, ...]
     traffic: tuple[tuple[str, str], ...]
-    stops: tuple[RecordableStop, ...]
+    stops: tuple[GapEvent, ...]
     parts_heading: str
     parts: tuple[WorstPart, ...]
     services: tuple[Related, ...]

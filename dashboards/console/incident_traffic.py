@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from dashboards.console import wording
+from fivenines_core.model.gap_events import GapEvent, gap_events
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.part import Part
@@ -28,15 +29,6 @@ class WorstPart:
     def name(self) -> str:
         """Its full name, such as ``api/acme``."""
         return str(Part(self.service, self.part))
-
-
-@dataclass(frozen=True, slots=True)
-class RecordableStop:
-    """A time in which a service or part had too few good requests, and which an operator may record as downtime."""
-
-    name: str
-    start: int
-    end: int
 
 
 def worst_parts(incident: Incident) -> list[WorstPart]:
@@ -116,17 +108,17 @@ def _stop_findings(stop: FailingTraffic) -> Iterator[tuple[str, str]]:
     yield "Not seen by", wording.listing(stop.healthy_sources)
 
 
-def recordable_stops(incident: Incident, now: float) -> list[RecordableStop]:
-    """Return the times without good requests. One that goes on reaches to the last full minute."""
-    stops = []
+def recordable_stops(incident: Incident, now: float) -> list[GapEvent]:
+    """Return the times without good requests, which an operator may record. One that goes on reaches to the last minute."""
+    stops = {}
     for each in incident.affected[:SERVICES_MAX]:
         stop = each.traffic
         # The requests of a lost writer are only uncounted, and may all have succeeded.
         if stop and stop.has_stopped and stop.stop_kind != "lost_writer":
             name = str(Part(each.service, stop.only_part)) if stop.only_part and stop.part_label else each.service
             end = each.until or each.recovered_at or incident.ended_at or now // 60 * 60
-            stops.append(RecordableStop(name, int(stop.since), int(end)))
-    return stops
+            stops[name] = [(int(stop.since), int(end))]
+    return gap_events(stops)
 
 
 def _traffic_by_service(incident: Incident) -> list[tuple[str, FailingTraffic]]:

@@ -27,6 +27,7 @@ from fivenines_core.wire.api_services import Service, ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
+from fivenines_core.wire.recorded_times import RecordedTimes
 
 PAGE_SIZE = 20
 SEARCH_LENGTH_MAX = 200
@@ -260,7 +261,10 @@ class OperatorPages:
         silences = await self._read("/v1/silences", Mutes)
         response = await self._read(f"/v1/services?{_encode_query(limit=200)}", Services)
         notices = await self._read_optional("/v1/notices", Mutes) or Mutes()
+        has_requests = any(row.traffic for row in response.services)
+        recorded = await self._read_optional("/v1/recorded-times", RecordedTimes) if has_requests else None
         choices = {
+            "recorded_times": recorded,
             "notices": notices.notices,
             "names": sorted(row.name for row in response.services if row.kind == "service"),
             "teams": response.teams,

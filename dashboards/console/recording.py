@@ -1,12 +1,10 @@
-"""Convert the console's form that records a time as downtime or as idle, and group what was recorded (pure)."""
-
-from collections.abc import Iterable, Sequence
+"""Convert the console's forms that record downtime, an idle time or an explanation (pure)."""
 
 import msgspec
 
 from dashboards.console.local_times import parse_field, parse_zone
 from fivenines_core.model.spans import Span
-from fivenines_core.wire.recorded_times import RecordBody, RecordedKind, RecordedTime
+from fivenines_core.wire.recorded_times import OwnTime, RecordBody, RecordedKind
 
 
 class RecordForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -18,8 +16,9 @@ class RecordForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     start: str
     end: str
     time_zone: str
-    reason: str
+    reason: str = ""
     public_reason: str = ""
+    own_times: tuple[OwnTime, ...] = ()
 
     def to_request_body(self) -> RecordBody:
         """Return the request for the alarm engine. Raises ``ValueError`` with a hint."""
@@ -32,6 +31,7 @@ class RecordForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
             end=end,
             reason=self.reason,
             public_reason=self.public_reason,
+            own_times=self.own_times,
         )
 
 
@@ -39,11 +39,3 @@ def parse_times(start: str, end: str, time_zone: str) -> Span:
     """Return the time that the form's fields name. Raises ``ValueError`` with a hint."""
     zone = parse_zone(time_zone)
     return parse_field(start, zone), parse_field(end, zone)
-
-
-def recorded_together(recorded: Iterable[RecordedTime]) -> Sequence[list[RecordedTime]]:
-    """Group the records that one action made for several tenants, so that they are shown and undone as one."""
-    groups: dict[tuple[str, float], list[RecordedTime]] = {}
-    for each in recorded:
-        groups.setdefault((each.id, each.at), []).append(each)
-    return list(groups.values())

@@ -43,7 +43,6 @@ from dashboards.console import (
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.extension import Extension
 from dashboards.console.local_times import field_text
-from dashboards.console.recording import recorded_together
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
 from fivenines_core.model import customer_wording, gap_wording, uptime_wording
@@ -52,6 +51,7 @@ from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.model.unbroken import with_unbroken_values
 from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
+from fivenines_core.wire.recorded_times import recorded_together
 
 if TYPE_CHECKING:
     import jinja2

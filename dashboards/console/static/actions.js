@@ -2,7 +2,7 @@
 import { exclusionBody, prepareExclusion, previewExclusion, previewUndo } from "./excluding.js";
 import { refresh } from "./live.js";
 import { noticeBody, prepareUpdate, showWindowReaders, updateBody } from "./publishing.js";
-import { prepareRecord, previewRecord, previewRecordUndo, recordBody } from "./recording.js";
+import { isRecording, prepareRecord, previewRecord, previewRecordUndo, recordBody } from "./recording.js";
 
 const KEY = "fivenines.operator";
 const TOAST_MS = 8000;
@@ -121,8 +121,7 @@ document.addEventListener("click", ({ target }) => {
     if (data.dialog === "publish") prepareUpdate(data.incident);
     if (data.dialog === "exclude") prepareExclusion(data.incident);
     if (data.dialog === "include") previewUndo(data.incident, JSON.parse(data.body).services);
-    if (data.dialog === "record") prepareRecord("downtime", data);
-    if (data.dialog === "mark-idle") prepareRecord("idle", data);
+    if (isRecording(data.dialog)) prepareRecord(data);
     if (data.dialog === "undo-record") previewRecordUndo(data.record, JSON.parse(data.body).services);
     if (data.quote) element(data.dialog).querySelector(".quote").textContent = data.quote;
     if (data.dialog === "send") showWarnings(data.warning);
@@ -139,9 +138,8 @@ document.addEventListener("submit", (event) => {
   else if (form.closest("#publish")) act(() => post(chosen.post, updateBody()), chosen.done, form);
   else if (form.closest("#exclude")) previewExclusion(chosen.incident);
   else if (form.closest("#confirm-exclusion")) act(() => post(chosen.post, exclusionBody()), chosen.done, form);
-  else if (form.closest("#record")) previewRecord();
-  else if (form.closest("#confirm-record")) act(() => post(chosen.post, recordBody("downtime")), chosen.done, form);
-  else if (form.closest("#mark-idle")) act(() => post(chosen.post, recordBody("idle")), chosen.done, form);
+  else if (form.closest("#record")) previewRecord(chosen);
+  else if (isRecording(chosen.dialog)) act(() => post(chosen.post, recordBody(chosen)), chosen.done, form);
   else if (chosen.body) act(() => post(chosen.post, JSON.parse(chosen.body)), chosen.done, form);
   else act(() => post(chosen.post, { ...fields(form), scope: chosen.scope && JSON.parse(chosen.scope), severity: chosen.severity }), chosen.done, form);
 });

@@ -54,6 +54,14 @@ class OfficeMonth(LoggedMonth):
                     request = f"GET /{TENANTS[minute % len(TENANTS)]} HTTP/1.1"
                     log.write(f'192.0.2.1 - - [{at:%d/%b/%Y:%H:%M:%S %z}] "{request}" 200 5 "-" "curl"\n')
 
+    def watch(self, log: dict[str, str]) -> None:
+        """Configure the services that read the log, and their customers."""
+        customers = {
+            name: each | {"services": [f"api/{name}"], "since": "2025-10-01"} for name, each in CUSTOMERS.items()
+        }
+        services = {"api": {"clients": log | {"part": "path"}}}
+        self.configure(time_zone=BERLIN.key, services=services, slas=SLAS, customers=customers)
+
     async def start_collector(self) -> None:
         """Start the collector. It does not seal the idle intervals or roll up the hours, which changes no figure."""
         self._running.enter_context(patch.object(Ledger, "fill_gaps", return_value=0))
@@ -68,18 +76,14 @@ class OfficeMonth(LoggedMonth):
 
 
 @contextlib.asynccontextmanager
-async def office_month(folder: Path) -> AsyncIterator[OfficeMonth]:
+async def office_month(folder: Path, kind: type[OfficeMonth] = OfficeMonth) -> AsyncIterator[OfficeMonth]:
     """Start the installation, and wait until it has read the log."""
     mailbox = Mailbox()
     async with mail_server(mailbox, folder) as (host, port), aiohttp.ClientSession() as client:
-        site = OfficeMonth(folder, settings_for(folder, f"{host}:{port}"), mailbox, client)
+        site = kind(folder, settings_for(folder, f"{host}:{port}"), mailbox, client)
         site.month = Period.parse("2025-10", BERLIN.key)
         site.write_log(folder / "access.log")
-        log = {"log": str(folder / "access.log"), "part": "path", "past": "35d"}
-        customers = {
-            name: each | {"services": [f"api/{name}"], "since": "2025-10-01"} for name, each in CUSTOMERS.items()
-        }
-        site.configure(time_zone=BERLIN.key, services={"api": {"clients": log}}, slas=SLAS, customers=customers)
+        site.watch({"log": str(folder / "access.log"), "past": "35d"})
         try:
             await site.start()
             async with asyncio.timeout(300):

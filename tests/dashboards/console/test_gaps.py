@@ -1,5 +1,7 @@
 """What the console says about gaps, runs of failures that do not count, and recorded times."""
 
+import re
+
 import aiohttp
 import msgspec
 import pytest
@@ -8,9 +10,10 @@ from dashboards.console.customers import credit_changes, sending_warnings
 from dashboards.console.excluding import recording_choices
 from fivenines_core.wire.api_customers import CustomerList
 from fivenines_core.wire.api_exclusions import Change, Figures
+from fivenines_core.wire.recorded_times import RecordingChoices
 from tests.dashboards import sample_traffic, samples
 from tests.dashboards.conftest import console
-from tests.dashboards.console.page_support import missing, pages, text_of
+from tests.dashboards.console.page_support import missing, pages
 from tests.dashboards.sample_customers import DOWNTIME_PAGE, START, customer_list, report
 
 DAY = 86_400
@@ -46,13 +49,21 @@ async def test_a_gap_is_named_once_although_customers_have_different_pieces_of_i
     assert 'data-start="2026-10-01 10:15" data-end="2026-10-01 11:40"' in page
 
 
-async def test_of_many_gaps_the_longest_are_shown_and_the_others_summed_up():
-    gaps = [(START + day * DAY, START + day * DAY + day * 3_600) for day in range(1, 6)]
+async def test_of_many_gaps_none_is_folded_away_and_they_are_in_order_of_time():
+    gaps = [(START + day * DAY, START + day * DAY + hours * 3_600) for day, hours in enumerate((9, 8, 1, 7, 6), 1)]
     page = await list_page(with_lines({"gaps": gaps}))
-    shown, _, folded = text_of(page).partition("2 more gaps, 3 h in all")
-    assert "5 gaps in the requests, 15 h in all" in shown
-    assert "Tue 6 Oct" in shown
-    assert folded.count("Record as downtime…") == 2
+    panel = page.partition('id="gaps"')[2].partition("</section>")[0]
+    assert re.findall(r"had no requests for (\d) h", panel.replace("\xa0", " ")) == ["9", "8", "1", "7", "6"]
+    assert "<details" not in panel
+
+
+async def test_the_gaps_of_two_services_are_one_row_that_counts_each_customer_once():
+    listed = with_lines({"gaps": [GAP]}, {"gaps": [GAP]})
+    first = listed["customers"][0]
+    first["lines"] = [*first["lines"], first["lines"][0] | {"service": "shop", "gaps": [(GAP[0] + 77, GAP[1] - 200)]}]
+    page = await list_page(listed)
+    assert page.count("Record as downtime…") == 1
+    assert not missing(page, "api and shop had no requests", "the verdict or credit of 2 customers")
 
 
 async def test_a_past_that_is_still_being_read_offers_no_gaps():
@@ -90,8 +101,10 @@ def test_a_preview_names_the_first_customers_whose_credit_changes():
     assert credit_changes([change(name, 10) for name in "ABCDEFG"]).endswith("A, B, C, D, E and 2 others.")
 
 
-def test_downtime_can_be_recorded_for_the_service_or_its_own_tenants():
-    assert list(recording_choices("api/zebra", ["shop/acme", "api/birch", "api"])) == ["api", "api/zebra", "api/birch"]
+def test_downtime_can_be_recorded_for_the_service_those_that_were_silent_too_any_other_or_its_own_tenants():
+    choices = RecordingChoices(services=("api", "blog", "shop"), with_requests=(), silent_too=("shop",))
+    options = recording_choices(["api/zebra"], choices, ["shop/acme", "api/birch", "api"])
+    assert list(options) == ["api", "api/zebra", "shop", "blog", "api/birch"]
 
 
 async def test_the_outages_show_gaps_and_undo_what_was_recorded_together_as_one():

@@ -62,6 +62,7 @@ async def undo_the_record(page):
 async def mark_the_gap_as_idle(page):
     await press(page, "Mark as idle…")
     await page.get_by_label("Why were there no requests?").fill("Everybody was at a meeting")
+    await expect(page.locator("#mark-idle").get_by_role("checkbox", name="api")).to_be_checked()
     await press(page, "Mark as idle")
     await expect(page.locator("#gaps")).to_have_count(0)
 

@@ -88,6 +88,6 @@ async def test_the_incident_offers_to_record_its_stop_as_downtime(tmp_path, tena
     async with readers_of(story.evaluator, tmp_path) as readers:
         readers.engine.now = lambda: story.evaluator.at
         page, _ = await readers.incident(story.incident_id)
-    button = re.search(r'data-service="(.*?)"[^>]*data-start="(.*?)" data-end="(.*?)"[^>]*>Record as downtime', page)
+    button = re.search(r'data-names=.\["(.*?)"\][^>]*data-start="(.*?)" data-end="(.*?)"[^>]*>Record as downtime', page)
     assert button[1] == name
     assert parse_times(button[2], button[3], "UTC") == pytest.approx((START + 360, START + 600), abs=11)

@@ -1,0 +1,98 @@
+"""An operator settles a dead proxy and two holidays of four services on one log, in a browser and with real components."""
+
+from datetime import date, datetime, timedelta
+
+import pytest
+from playwright.async_api import expect
+
+from tests.cfa.customers.closed_month import CUSTOMERS
+from tests.dashboards.browser import browser, violations
+from tests.dashboards.console.browser_steps import press, sign_in
+from tests.dashboards.console.office_month import BERLIN, FIRST_DAY, NOW, OfficeMonth, office_month
+
+pytestmark = [pytest.mark.slow, pytest.mark.peer("chromium")]
+
+HOLIDAYS = {date(2025, 10, 3): "Fri 3 Oct", date(2025, 10, 20): "Mon 20 Oct"}
+DEAD_FROM = datetime(2025, 10, 28, 10, 12, tzinfo=BERLIN)
+DEAD_UNTIL = datetime(2025, 10, 28, 11, 7, tzinfo=BERLIN)
+SLA = {"target": "99.9 %", "down_at": "over 5 %", "credits": {"99.9 %": "10 %", "99 %": "25 %"}}
+"""The outage earns the first credit, and a holiday would earn the second."""
+TRAFFIC = {
+    "api": (range(7, 19), 1),
+    "app": (range(8, 18), 1),
+    "hooks": (range(8, 18), 4),
+    "exports": (range(8, 18), 90),
+}
+"""Each service's hours on working days, and the minutes between its requests."""
+
+
+class FourServices(OfficeMonth):
+    """The installation. The service exports is too quiet to have a gap."""
+
+    def write_log(self, path):
+        """Write the requests of all services into one log."""
+        with path.open("w") as log:
+            for minute in range((NOW - FIRST_DAY) // timedelta(minutes=1)):
+                at = FIRST_DAY + timedelta(minutes=minute)
+                if at.weekday() > 4 or at.date() in HOLIDAYS or DEAD_FROM <= at < DEAD_UNTIL:
+                    continue
+                for service, (hours, pause) in TRAFFIC.items():
+                    if at.hour in hours and minute % pause == 0:
+                        line = f'192.0.2.1 - - [{at:%d/%b/%Y:%H:%M:%S %z}] "GET /{service} HTTP/1.1" 200 5 "-" "curl"\n'
+                        log.write(line * 3 * min(pause, 3))
+
+    def watch(self, log):
+        """Configure the services, and one customer of them all."""
+        services = {name: {"clients": log | {"total": f'path="/{name}"'}} for name in TRAFFIC}
+        acme = CUSTOMERS["acme"] | {"services": list(TRAFFIC), "since": "2025-10-01"}
+        self.configure(time_zone=BERLIN.key, services=services, slas={"standard": SLA}, customers={"acme": acme})
+
+
+async def record_the_outage(page):
+    outage = page.locator("#gaps li", has_text="Tue 28 Oct")
+    await expect(outage).to_contain_text(["api, app and hooks had no requests"])
+    await expect(outage).to_be_visible()
+    assert await violations(page) == []
+    await press(outage, "Record as downtime…")
+    form = page.locator("#record")
+    await expect(form).to_contain_text("On the same log, exports was silent too")
+    await form.get_by_role("checkbox", name="exports").check()
+    await form.get_by_label("Reason, which").fill("nginx was dead")
+    await press(form, "Preview")
+    await expect(page.locator("#confirm-record tr", has_text="Acme")).to_contain_text(["none → 10 %"] * 4)
+    await press(page.locator("#confirm-record"), "Record downtime")
+    await expect(outage).to_have_count(0)
+
+
+async def mark_as_a_holiday(page, day):
+    rows = page.locator("#gaps li", has_text=HOLIDAYS[day])
+    form = page.locator("#mark-holiday")
+    await press(rows.first, "Holiday…")
+    await expect(form.get_by_label("First day")).to_have_value(str(day))
+    await expect(form.get_by_role("checkbox", checked=True)).to_have_count(4)
+    await form.get_by_label("Which holiday?").fill("A day off")
+    assert await violations(page) == []
+    await press(form, "Mark as idle")
+    await expect(rows).to_have_count(0)
+
+
+async def test_the_outage_and_each_holiday_take_one_action_and_then_no_gap_is_left(tmp_path):
+    async with office_month(tmp_path, FourServices) as site, browser() as page:
+        await sign_in(page, site, "ada", "operator")
+        await page.goto(f"{site.console_url}/customers?period={site.month.name}")
+        await record_the_outage(page)
+        recorded = (await site.call("GET", "/v1/recorded-times"))["recorded"]
+        assert sorted(each["service"] for each in recorded) == sorted(TRAFFIC)
+
+        for day in HOLIDAYS:
+            await mark_as_a_holiday(page, day)
+        await expect(page.locator("#gaps")).to_have_count(0)
+        await expect(page.locator("#customers")).not_to_contain_text("gap")
+        assert len((await site.call("GET", "/v1/actions"))["actions"]) == 3
+
+        # The page of any of the services undoes the record for all of them.
+        await page.goto(f"{site.console_url}/outages?service=exports&period={site.month.name}")
+        await press(page.locator("#recorded li", has_text="nginx was dead"), "Undo…")
+        await press(page, "Undo record")
+        await expect(page.locator("#recorded li")).to_have_count(2)
+        assert {each["kind"] for each in (await site.call("GET", "/v1/recorded-times"))["recorded"]} == {"idle"}
