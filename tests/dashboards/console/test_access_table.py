@@ -53,6 +53,7 @@ readers    GET       /v1/status-pages /v1/status-pages/for-update /v1/status-pag
 readers    GET       /v1/status-pages/for-maintenance
 readers    GET       /v1/incidents/{id}/exclusions /v1/incidents/{id}/exclusions/preview /v1/outages /v1/outages/{id}
 readers    GET       /v1/recorded-times /v1/recorded-times/preview /v1/recorded-times/{id}/preview
+readers    GET       /v1/recorded-times/choices
 readers    GET       /v1/customers /v1/customers/report /v1/customers/export
 programs   POST      /v1/subscriptions/request /v1/subscriptions/confirm /v1/subscriptions/cancel
 signed-in  GET       /v1/session
