@@ -20,7 +20,7 @@ SLA = {"target": "99.9 %", "down_at": "over 5 %", "credits": {"99.9 %": "10 %", 
 TRAFFIC = {
     "api": (range(7, 19), 1),
     "app": (range(8, 18), 1),
-    "hooks": (range(8, 18), 4),
+    "hooks": (range(8, 18), 2),
     "exports": (range(8, 18), 90),
 }
 """Each service's hours on working days, and the minutes between its requests."""
@@ -39,7 +39,7 @@ class FourServices(OfficeMonth):
                 for service, (hours, pause) in TRAFFIC.items():
                     if at.hour in hours and minute % pause == 0:
                         line = f'192.0.2.1 - - [{at:%d/%b/%Y:%H:%M:%S %z}] "GET /{service} HTTP/1.1" 200 5 "-" "curl"\n'
-                        log.write(line * 3 * min(pause, 3))
+                        log.write(line * 3 * min(pause, 2))
 
     def watch(self, log):
         """Configure the services, and one customer of them all."""
