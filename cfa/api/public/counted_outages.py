@@ -3,6 +3,8 @@
 from collections.abc import Iterable
 from itertools import islice
 
+from msgspec import UNSET, UnsetType
+
 from cfa.api.public.days import Calendar
 from cfa.api.public.entries import moment
 from cfa.uptime.rows import DowntimeRow
@@ -18,6 +20,16 @@ def outages_on(calendar: Calendar, timeline: Timeline) -> tuple[public.CountedOu
     days = (calendar.midnights[0], calendar.midnights[-1])
     latest = islice(latest_outages(timeline, days, counted=[days]), MAX_OUTAGES)
     return outage_entries(outage.row for outage in latest)
+
+
+def explained_on(calendar: Calendar, timeline: Timeline | None) -> tuple[public.CountedOutage, ...] | UnsetType:
+    """Return the outages that operators have explained, for a page without a contract, which lists no others.
+
+    A page shows its outages in place of its recorded downtime, so that is among them.
+    """
+    if timeline is None or not timeline.evidence.explanations:
+        return UNSET
+    return tuple(each for each in outages_on(calendar, timeline) if each.public_reason or each.is_recorded) or UNSET
 
 
 def outage_entries(rows: Iterable[DowntimeRow]) -> tuple[public.CountedOutage, ...]:

@@ -9,9 +9,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from math import ceil, inf
 
-from msgspec import UNSET
-
-from cfa.api.public.counted_outages import outages_on
+from cfa.api.public.counted_outages import explained_on, outages_on
 from cfa.api.public.days import service_days
 from cfa.api.public.exclusions import exclusion_entries
 from cfa.api.public.impact import (
@@ -103,7 +101,9 @@ class PartLineBuilder:
             recorded_downtime=recorded_on(situation.calendar, timeline) if timeline else (),
             watched_since=first_day_if_recent(days, [day for day in days if day.uptime is not None]),
             days=days,
-            outages=outages_on(situation.calendar, timeline) if timeline and target is not None else UNSET,
+            outages=outages_on(situation.calendar, timeline)
+            if timeline and target is not None
+            else explained_on(situation.calendar, timeline),
         )
         return Line(service, impacts)
 

@@ -10,9 +10,7 @@ from math import ceil, inf
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from msgspec import UNSET
-
-from cfa.api.public.counted_outages import outages_on
+from cfa.api.public.counted_outages import explained_on, outages_on
 from cfa.api.public.days import CountsByDay, service_days
 from cfa.api.public.exclusions import exclusion_entries
 from cfa.api.public.impact import Impact, impact_of
@@ -104,7 +102,9 @@ def service_line(
         meets_objective=None if row.availability is None else row.availability >= objective,
         watched_since=_watched_since(row, days, situation.config.inventory.time_zone),
         days=days,
-        outages=outages_on(situation.calendar, timeline) if row.has_uptime and has_contract else UNSET,
+        outages=outages_on(situation.calendar, timeline)
+        if row.has_uptime and has_contract
+        else explained_on(situation.calendar, of_everybody),
     )
     return Line(service, impacts)
 

@@ -18,7 +18,8 @@ from cfa.reports.model.report import Report
 from cfa.reports.publishing.schedule import period_at
 from fivenines.commands.reporting import log_options, period_options
 from fivenines.commands.shared.flag_kinds import names_option, warn
-from fivenines.commands.shared.gap_lines import gaps_by_service, gaps_with_commands
+from fivenines.commands.shared.gap_commands import events_with_commands
+from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.writing import writing_to
@@ -294,8 +295,8 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services:
 
 
 def _print_gaps_and_records(content: Report) -> None:
-    for service, gaps in gaps_by_service(content.uptime).items():
-        typer.echo("\n".join(gaps_with_commands(service, gaps, content.time_zone)), err=True)
+    for line in events_with_commands(gaps_by_service(content.uptime), content.time_zone):
+        typer.echo(line, err=True)
     recorded = [row for row in content.downtime if row.kind == "recorded"]
     for row in recorded[:MAX_NAMED]:
         times = time_range((row.began_at, row.ended_at), content.time_zone)
