@@ -147,5 +147,6 @@ def _events_of(name: str, members: Sequence[UptimeEvidence]) -> UptimeEvidence:
         service=name,
         outages=[outage for evidence in members for outage in evidence.outages],
         failing_times=[time for evidence in members for time in evidence.failing_times],
+        explanations=[explanation for evidence in members for explanation in evidence.explanations],
         excuses=excuses,
     )
