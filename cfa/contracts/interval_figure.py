@@ -90,13 +90,12 @@ class IntervalFigure:
         return round(float((costs.unexcused[rows] * self._costs.is_counted[rows]).sum()))
 
     def unexplained(self, gaps: Sequence[Span]) -> list[Span]:
-        """Return the pieces of some gaps that are neither downtime nor excused, and are long enough to count."""
+        """Return the pieces of some gaps that are neither downtime nor excused."""
         if not gaps:
             return []
         is_down = self._stages.everything.seconds >= self.grid.seconds
         down = zip(self.grid.start[is_down].tolist(), self.grid.end[is_down].tolist(), strict=True)
-        pieces = unexplained(gaps, self.evidence, down)
-        return [piece for piece in pieces if length([piece]) >= self._counting.min_outage_seconds]
+        return unexplained(gaps, self.evidence, down)
 
     def lasting_runs(self) -> Iterator[tuple[SourceRequests, list[Span]]]:
         """Yield each source with its lasting runs of failures in the period."""

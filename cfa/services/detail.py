@@ -28,9 +28,10 @@ from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
 from cfa.statistics.windows import BAD
 from cfa.uptime.burn_down import budget_spent_by_day
-from cfa.uptime.service_gaps import decisive_gaps
+from cfa.uptime.gap_edges import overlapping
+from cfa.uptime.service_gaps import could_miss, unexplained_gaps
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
-from fivenines_core.model.spans import Span
+from fivenines_core.model.spans import length
 from fivenines_core.wire.api_services import Blip, Check, CheckResult, ServiceComponent, ServiceDetail
 from fivenines_core.wire.api_status import Cell
 
@@ -66,7 +67,7 @@ def service_detail(
     zones = zone_grid(evaluator, _own_scopes(evaluator, catalogue, number), board.at) if row.kind == "store" else ()
     counts_by_window = board.counts[:, number]
     spent = [] if row.downtime_seconds is None else budget_spent_by_day(board.book.timeline(row.name), ceil(board.at))
-    return ServiceDetail(
+    detail = ServiceDetail(
         **msgspec.structs.asdict(row),
         at=board.at,
         windows=windows_view(counts_by_window),
@@ -79,17 +80,23 @@ def service_detail(
         blips=[_blip(blip, evaluator.config.inventory) for blip in blips[:MAX_LISTED_BLIPS]],
         blips_total=len(blips),
         budget_spent_seconds=spent,
-        gaps=[] if row.downtime_seconds is None else _gaps(board, row.name, row.objective),
     )
+    return _with_gaps(detail, board)
 
 
-def _gaps(board: ServiceBoard, service: str, objective: float) -> list[Span]:
+def _with_gaps(detail: ServiceDetail, board: ServiceBoard) -> ServiceDetail:
+    """Name all gaps if they could use up the budget, and otherwise those that are longer than all of it."""
     book = board.book
-    if not book.counts_traffic(service):
-        return []
+    if detail.downtime_seconds is None or not book.counts_traffic(detail.name):
+        return detail
     period = (ceil(board.at) - BUDGET_SECONDS, ceil(board.at))
-    timeline = book.timeline(service)
-    return decisive_gaps(book, timeline, period, book.inventory.time_zone, [timeline.uptime(*period, objective)])
+    timeline = book.timeline(detail.name)
+    figures = timeline.uptime(*period, detail.objective)
+    gaps = unexplained_gaps(book, timeline, period, book.inventory.time_zone)
+    decisive = list(gaps.likely) if could_miss(figures, length(gaps.longest)) else []
+    long = [] if decisive else gaps.longer_than(figures.downtime_allowed_seconds or 0.0)
+    left_out = overlapping(decisive or long, gaps.left_out)
+    return msgspec.structs.replace(detail, gaps=decisive, long_gaps=long, left_out_gaps=left_out)
 
 
 def _blip(blip: Incident, inventory: Inventory) -> Blip:

@@ -12,7 +12,7 @@ second test cuts the usual nights and weekends out of a long silence, and the fi
 """
 
 import datetime as dt
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
@@ -21,8 +21,8 @@ import numpy as np
 
 from cfa.uptime.requests.downtime import Array
 from cfa.uptime.requests.runs import DAY_SECONDS, HOUR_SECONDS
-from fivenines_core.model.spans import Span, clip, insert, length
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.model.spans import Span, insert, length, subtract, union
+from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 
 HOUR = HOUR_SECONDS // INTERVAL_SECONDS
 DAY = 24 * HOUR
@@ -57,8 +57,11 @@ class Traffic(NamedTuple):
     known: Array
 
 
-def find_gaps(traffic: Traffic, period: Span, zones: Collection[str]) -> list[Span]:
-    """Return the gaps in a period. One that crosses its edge is judged as a whole.
+def find_gaps(traffic: Traffic, period: Span, zones: Collection[str], recorded: Iterable[Span]) -> list[Span]:
+    """Return the gaps, in whole intervals, of the silences that reach into a period.
+
+    ``recorded`` are the times that operators have recorded as downtime or as idle. What they leave of a gap is judged by
+    itself, because where a gap is trimmed depends on the weeks that are known, and so differs from view to view.
 
     The service's users may live in any of the time ``zones``. By a wrong one, each change of clocks would give a week of
     gaps, so the zone that explains the most silence is taken.
@@ -68,9 +71,18 @@ def find_gaps(traffic: Traffic, period: Span, zones: Collection[str]) -> list[Sp
     is_inside = (firsts < end) & (stops > start)
     if not is_inside.any():
         return []
-    by_zone = [_Clock(traffic, zone).gaps(firsts[is_inside], stops[is_inside]) for zone in sorted(zones)]
-    gaps = min(by_zone, key=length)
-    return clip([(_time_of(traffic, first), _time_of(traffic, stop)) for first, stop in gaps], *period)
+    clocks = [_Clock(traffic, zone) for zone in sorted(zones)]
+    by_clock = {clock: clock.gaps(firsts[is_inside], stops[is_inside]) for clock in clocks}
+    clock = min(clocks, key=lambda each: length(by_clock[each]))
+    gaps = subtract(by_clock[clock], union(_numbers_of(traffic, span) for span in recorded))
+    if gaps and gaps != by_clock[clock]:
+        gaps = clock.gaps(*np.array(gaps, int).T)
+    return [(_time_of(traffic, first), _time_of(traffic, stop)) for first, stop in gaps]
+
+
+def _numbers_of(traffic: Traffic, span: Span) -> Span:
+    start, end = whole_intervals(*span)
+    return (start - traffic.start) // INTERVAL_SECONDS, (end - traffic.start) // INTERVAL_SECONDS
 
 
 def _time_of(traffic: Traffic, number: float) -> float:
@@ -106,7 +118,7 @@ class _OtherTimes:
         numbers = numbers.clip(0, last)
         self._known = _running_sums(is_known)
         self._active = _running_sums(traffic.requests[numbers] > 0)
-        self._requests = _running_sums(traffic.requests[numbers])
+        self._requests = _running_sums(traffic.requests.clip(max=BUSY_REQUESTS)[numbers])
         self.compared = is_known.sum(axis=0)
         times_in_use = (_is_in_use(traffic.requests)[numbers] & is_known).sum(axis=0)
         self.is_usually_in_use = times_in_use >= self.compared / 2
@@ -129,6 +141,7 @@ class _Clock:
         offsets = _offsets(traffic, zone)
         self._weeks = _OtherTimes(traffic, offsets, WEEK)
         self._days = _OtherTimes(traffic, offsets, DAY)
+        self._has_any_traffic = np.count_nonzero(traffic.requests) >= ACTIVE_INTERVALS
         has_enough_weeks = self._weeks.compared >= ENOUGH_WEEKS
         self._is_usually_in_use = np.where(
             has_enough_weeks, self._weeks.is_usually_in_use, self._days.is_usually_in_use
@@ -147,10 +160,11 @@ class _Clock:
         for number in np.flatnonzero(is_unusual | is_long).tolist():
             first, stop = int(firsts[number]), int(stops[number])
             pieces = self._unusual_pieces(first, stop)
-            if pieces:
+            if pieces and stop - first <= WEEK:
                 gaps += pieces
-            elif is_unusual[number]:
-                # A quiet service may have no usual hours, although it never has a day without requests.
+            elif pieces or is_unusual[number]:
+                # A silence of over a week is not watched as a whole, and so is not trimmed. And a quiet service may have
+                # no usual hours, although it never has a day without requests.
                 gaps.append((first, stop))
         return gaps
 
@@ -167,8 +181,9 @@ class _Clock:
     def _are_unusual(self, firsts: Array, stops: Array) -> Array:
         weeks = self._weeks.votes(firsts, stops)
         days = self._days.votes(firsts, stops)
-        # With nothing to compare it with, only a very long silence is remarkable.
-        can_be_judged = (weeks.compared + days.compared > 0) | (stops - firsts > WEEK)
+        # With nothing to compare it with, only a very long silence is remarkable, and only if the rest has traffic.
+        is_remarkable = (stops - firsts > WEEK) & self._has_any_traffic
+        can_be_judged = (weeks.compared + days.compared > 0) | is_remarkable
         has_enough_weeks = weeks.compared >= ENOUGH_WEEKS  # otherwise the days must agree too
         return np.asarray(can_be_judged & weeks.agree & (has_enough_weeks | days.agree))
 

@@ -10,12 +10,14 @@ import numpy as np
 
 from cfa.uptime.book import DOWN_SHARE, UptimeBook
 from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.gap_edges import Gaps, with_edges
 from cfa.uptime.gaps import Traffic, find_gaps
 from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.requests.runs import DAY_SECONDS, REACH_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
-from fivenines_core.model.spans import Span, clip, length, subtract, union
+from cfa.uptime.usual_pauses import is_short, is_usual_pause, pauses_among
+from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.part import WholeService
 from fivenines_core.wire.traffic import EvidenceSource
@@ -37,20 +39,20 @@ def compared_time(period: Span, now: float) -> tuple[int, int]:
 
 def gaps_of(
     book: UptimeBook, service: str, period: Span, zone: str, sources: Sequence[EvidenceSource] | None = None
-) -> list[Span]:
-    """Return the gaps of a service's requests at the sources that count, unless an operator has marked them as idle."""
+) -> Gaps:
+    """Return the gaps of a service's requests at the sources that count, unless an operator has recorded their time."""
     sources = sources or book.sources_of(service)
     counted = book.counts_of_requests(service, sources)
     with_requests = union(span for counts in counted for span in counts.watched)
     if not with_requests:
-        return []
-    known = union([*with_requests, *book.evidence(service, sources).read_time])
+        return Gaps()
+    evidence = book.evidence(service, sources)
+    known = union([*with_requests, *evidence.read_time])
     since, until = compared_time(period, book.at)
     start = interval_of(max(since, with_requests[0][0]))
     end = interval_of(min(until, known[-1][1]))
-    silences = subtract(clip([period], start, end), with_requests)
-    if not silences:
-        return []
+    if not subtract(clip([period], start, end), with_requests):
+        return Gaps()
 
     # Both arrays have an entry for each interval. A silence means something only where the source could be read.
     requests = np.max([counts.activity.between(start, end) for counts in counted], axis=0)
@@ -58,9 +60,39 @@ def gaps_of(
     # The silence since the latest request may be an outage that still lasts, and must not make an earlier one seem usual.
     last_with_requests = np.flatnonzero(requests).max(initial=-1)
     is_known[last_with_requests + 1 :] = False
-    gaps = find_gaps(Traffic(start, requests, is_known), period, {zone, book.inventory.time_zone, "UTC"})
-    idle = ((each.start, each.end) for each in book.recorded_times(WholeService(service), "idle"))
-    return _without(gaps, idle)
+    traffic = Traffic(start, requests, is_known)
+    recorded = [*idle_times(book, service), *evidence.recorded_downtime]
+    gaps = find_gaps(traffic, period, {zone, book.inventory.time_zone, "UTC"}, recorded)
+
+    if any(map(is_short, gaps)):
+        ordinary = unexplained_in(Timeline(evidence), clip(known, start, end))
+        pauses = pauses_among(subtract([(start, end)], with_requests), ordinary)
+        gaps = [gap for gap in gaps if not is_usual_pause(gap, pauses, zone)]
+
+    with_lines = _times_with_lines(book, service, sources)
+    left_out = union(span for counts in counted for span in counts.only_left_out)
+    dated = Gaps.united(with_edges(gap, traffic, with_lines, left_out) for gap in gaps)
+    return dated.within(subtract([period], union(recorded)))
+
+
+def idle_times(book: UptimeBook, service: str) -> list[Span]:
+    """Return the times that operators have marked as idle."""
+    return union((each.start, each.end) for each in book.recorded_times(WholeService(service), "idle"))
+
+
+def _times_with_lines(book: UptimeBook, service: str, sources: Sequence[EvidenceSource]) -> list[Span]:
+    """Return when a service's log has lines, or nothing if the record mixes those times with another source's."""
+    settings = book.inventory.services.get(service)
+    if settings is None or not settings.logged_sources.intersection(sources).issuperset(settings.part_labels):
+        return []
+    names = book.inventory.renames.all_names(service)
+    return union(span for name in names for span in book.record.watched.traffic.get(name, ()))
+
+
+def unexplained_gaps(book: UptimeBook, timeline: Timeline, period: Span, zone: str) -> Gaps:
+    """Return the gaps that remain for a service or part under fivenines' own figure."""
+    gaps = gaps_of(book, timeline.service, period, zone)
+    return gaps.within(unexplained_in(timeline, gaps.longest))
 
 
 def unexplained(gaps: Sequence[Span], evidence: UptimeEvidence, down: Iterable[Span]) -> list[Span]:
@@ -68,7 +100,7 @@ def unexplained(gaps: Sequence[Span], evidence: UptimeEvidence, down: Iterable[S
     excused = times_masked_for_all(evidence.masks_of(evidence.excuses))
     stretches = [stretch for outage in evidence.outages for stretch in outage.stretches]
     stretches += evidence.estimated.stretches([(-inf, inf)])
-    return _without(gaps, [*excused, *(each.span for each in stretches if each.share >= DOWN_SHARE), *down])
+    return subtract(gaps, union([*excused, *(each.span for each in stretches if each.share >= DOWN_SHARE), *down]))
 
 
 def unexplained_in(timeline: Timeline, gaps: Sequence[Span]) -> list[Span]:
@@ -83,23 +115,3 @@ def could_miss(figures: Uptime, more_seconds: float) -> bool:
     """Return whether so much more downtime would turn a verdict into a miss."""
     down = (figures.downtime_seconds or 0.0) + more_seconds
     return figures.uptime_verdict != "missed" and down > (figures.downtime_allowed_seconds or 0.0)
-
-
-def decisive_gaps(book: UptimeBook, timeline: Timeline, period: Span, zone: str, lines: Iterable[Uptime]) -> list[Span]:
-    """Return a service's gaps if they could change the verdict of any of the ``lines``, such as it and its parts."""
-    gaps = unexplained_in(timeline, gaps_of(book, timeline.service, period, zone))
-    return gaps if gaps and any(could_miss(line, length(gaps)) for line in lines) else []
-
-
-def unwatched_seconds(timeline: Timeline, gaps: Sequence[Span]) -> float:
-    """Return the time in some gaps that counts as neither up nor down."""
-    return length(subtract(gaps, timeline.watched))
-
-
-def _without(gaps: Sequence[Span], explained: Iterable[Span]) -> list[Span]:
-    """Return the gaps without the ``explained`` times.
-
-    Gaps consist of whole intervals, so those times are widened to whole intervals too. Otherwise an outage that is
-    known to the second would leave slivers of a gap at its ends.
-    """
-    return subtract(gaps, union(whole_intervals(start, end) for start, end in explained if start < end))

@@ -293,6 +293,10 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     blips_total: int = 0
     budget_spent_seconds: list[float | None] = []
     gaps: list[tuple[float, float]] = []
+    long_gaps: list[tuple[float, float]] = []
+    """If the budget is used up anyway, the gaps that may each be longer than all of it."""
+    left_out_gaps: list[tuple[float, float]] = []
+    """Those of ``gaps`` or ``long_gaps`` in which requests did arrive, but only left-out ones, such as with 403."""
 
 
 class Services(msgspec.Struct, frozen=True, kw_only=True):

@@ -6,14 +6,17 @@ from msgspec import structs
 
 from cfa.contracts.combined_figure import CombinedFigure
 from cfa.contracts.figure import Figure
+from cfa.contracts.gap_costs import counted_as_down
 from cfa.contracts.interval_figure import IntervalFigure
 from cfa.contracts.own_figure import OwnFigure
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.figures.named_gaps import with_named_gaps
 from cfa.reports.model.report import ServiceUptime
+from cfa.uptime.gap_edges import Gaps, overlapping
 from cfa.uptime.service_gaps import could_miss
 from fivenines_core.model.spans import Span, intersect, length, union
-from fivenines_core.wire.part import WholeService
+from fivenines_core.wire.part import ServiceOrPart, WholeService
 
 
 def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, lines: Lines) -> ServiceUptime:
@@ -24,10 +27,7 @@ def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, l
       downtime to it.
     * ``uncounted_run``: a contract by intervals is not missed, although runs of failures lasted longer than it allows.
     """
-    gaps = figure.unexplained(lines.gaps(line.about, contract))
-    if _could_change(line, length(gaps), contract):
-        watched_seconds = sum(figure.uptime(*gap, line.objective).watched_seconds for gap in gaps)
-        line = replace(line, gaps=tuple(gaps), unwatched_gap_seconds=length(gaps) - watched_seconds)
+    line = with_judged_gaps(line, gaps_of_line(line.about, figure, contract, lines), figure, contract)
 
     if isinstance(figure, OwnFigure):
         now = lines.book.at
@@ -77,6 +77,21 @@ def _with_uncounted_run(line: ServiceUptime, figure: IntervalFigure, allowed_sec
     if run and isinstance(line.about, WholeService):  # the number would tell a customer how busy the others are
         run = structs.replace(run, failed_requests=None)
     return replace(line, uncounted_run=run)
+
+
+def gaps_of_line(name: ServiceOrPart, figure: Figure, contract: ContractPeriod, lines: Lines) -> Gaps:
+    """Return the gaps of a line that are neither downtime nor excused."""
+    gaps = lines.gaps(name, contract)
+    return gaps.within(figure.unexplained(gaps.longest))
+
+
+def with_judged_gaps(line: ServiceUptime, gaps: Gaps, figure: Figure, contract: ContractPeriod) -> ServiceUptime:
+    """Return a line with those of the ``gaps`` that matter, by the most downtime that its contract could make of them."""
+    if not gaps.likely:
+        return line
+    down = counted_as_down(tuple(gaps.longest), contract.customer.sla.counting, contract.time.start)
+    counted = gaps._replace(likely=overlapping(gaps.likely, down), longest=down)
+    return with_named_gaps(line, counted, figure.watched, are_decisive=_could_change(line, length(down), contract))
 
 
 def _could_change(line: ServiceUptime, more_seconds: float, contract: ContractPeriod) -> bool:

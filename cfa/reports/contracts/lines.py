@@ -13,10 +13,11 @@ from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.period import Period
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.evidence import UptimeEvidence
+from cfa.uptime.gap_edges import Gaps
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
-from cfa.uptime.service_gaps import gaps_of
+from cfa.uptime.service_gaps import gaps_of, idle_times
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import Span, clip, intersect, length, subtract, union
@@ -101,10 +102,10 @@ class Lines:
         sources = self.sources(part, counting)
         return max((count for number, count in by_source.items() if TRAFFIC_SOURCES[number] in sources), default=None)
 
-    def gaps(self, line: ServiceOrPart, contract: ContractPeriod) -> list[Span]:
+    def gaps(self, line: ServiceOrPart, contract: ContractPeriod) -> Gaps:
         """Return the gaps of a line's service, in the time that a contract counts."""
         sources = tuple(self.sources(line, contract.customer.sla.counting))
-        return intersect(self._gaps(line.service, sources=sources), contract.time.spans)
+        return self._gaps(line.service, sources=sources).within(contract.time.spans)
 
     def longest_silence(self, line: ServiceOrPart, contract: ContractPeriod) -> Span | None:
         """Return the longest time that a contract takes to be up, only because the whole service had no requests."""
@@ -119,8 +120,12 @@ class Lines:
         with_requests = union(span for counts in counted for span in counts.watched)
         evidence = self.book.evidence(service, sources)
         watched = intersect(time.spans, union([*evidence.watched_time, *evidence.read_time]))
+        # A silence that is a gap has the same times here as in the list of gaps.
+        with_requests = subtract(with_requests, self._gaps(service, sources=tuple(sources)).likely)
         silences = subtract(clip(watched, time.start, self.book.at), with_requests)
-        silences = subtract(silences, evidence.recorded_downtime)
+        # An operator has explained a silence that has idle time. If its rest is unusual, that is a gap.
+        idle = idle_times(self.book, service)
+        silences = subtract((each for each in silences if not clip(idle, *each)), evidence.recorded_downtime)
         return max(silences, key=lambda span: length([span]), default=None)
 
     def _part_book(self, service: str, sources: tuple[EvidenceSource, ...] | None) -> PartBook:

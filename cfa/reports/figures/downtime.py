@@ -12,12 +12,13 @@ from functools import cache
 from itertools import pairwise
 from math import inf
 
+from cfa.reports.figures.named_gaps import with_own_gaps
 from cfa.reports.figures.sources import source_histories
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.rows import DowntimeRow
-from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
+from cfa.uptime.service_gaps import unexplained_gaps
 from cfa.uptime.timeline import ExclusionRow, worst_first
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -124,16 +125,14 @@ class _Join:
     def uptime(self, service: str, objective: float) -> ServiceUptime:
         timeline = self._timeline(service)
         figures = timeline.uptime(*self._span, objective)
-        gaps = decisive_gaps(self._book, timeline, self._span, self._zone, [figures])
-        return ServiceUptime(
+        line = ServiceUptime(
             **asdict(figures),
             service=service,
             objective=objective,
             removed=self._is_removed(service),
             planned=tuple(clip(timeline.planned, *self._span)),
-            gaps=tuple(gaps),
-            unwatched_gap_seconds=unwatched_seconds(timeline, gaps),
         )
+        return with_own_gaps(line, unexplained_gaps(self._book, timeline, self._span, self._zone), timeline.watched)
 
     def exclusions(self, service: str) -> list[ExclusionRow]:
         return self._timeline(service).exclusions(*self._span)

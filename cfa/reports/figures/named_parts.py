@@ -9,6 +9,7 @@ from dataclasses import asdict, replace
 
 from cfa.reports.figures.accounting import UPTIME_NOTES
 from cfa.reports.figures.downtime import least_budget_first
+from cfa.reports.figures.named_gaps import with_own_gaps
 from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
@@ -17,7 +18,7 @@ from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook
 from cfa.uptime.rows import DowntimeRow
-from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
+from cfa.uptime.service_gaps import unexplained_gaps
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import clip
 from fivenines_core.wire.part import ServiceOrPart, WholeService
@@ -40,18 +41,14 @@ def add_named_parts(
         timeline = parts.timeline(part.name)
         objective = book.inventory.services[part.service].objective
         figures = timeline.uptime(*span, objective)
-        gaps = decisive_gaps(book, timeline, span, report.time_zone, [figures])
-        lines.append(
-            ServiceUptime(
-                **asdict(figures),
-                service=str(part),
-                objective=objective,
-                planned=tuple(clip(timeline.planned, *span)),
-                has_requests=parts.has_requests(part.name),
-                gaps=tuple(gaps),
-                unwatched_gap_seconds=unwatched_seconds(timeline, gaps),
-            )
+        line = ServiceUptime(
+            **asdict(figures),
+            service=str(part),
+            objective=objective,
+            planned=tuple(clip(timeline.planned, *span)),
+            has_requests=parts.has_requests(part.name),
         )
+        lines.append(with_own_gaps(line, unexplained_gaps(book, timeline, span, report.time_zone), timeline.watched))
         rows += own_rows(part, timeline.rows(*span), by_id)
         exclusions += [replace(row, service=str(part)) for row in timeline.exclusions(*span)]
     missing = (

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import asdict, replace
 
 from cfa.reports.figures.failing_parts import with_failing_parts
+from cfa.reports.figures.named_gaps import with_own_gaps
 from cfa.reports.figures.named_parts import own_rows
 from cfa.reports.figures.summary import ReportBins, TimeBins
 from cfa.reports.model.report import Report, ReportedDowntime, ReportedPart, ServiceUptime
@@ -17,7 +18,7 @@ from cfa.services.part_reading import read_part_counts
 from cfa.uptime.book import UptimeBook
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_book import PartBook, divided_services, part_uptimes
-from cfa.uptime.service_gaps import decisive_gaps, unwatched_seconds
+from cfa.uptime.service_gaps import unexplained_gaps
 from cfa.uptime.timeline import ExclusionRow, Timeline
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import small_parts_of
@@ -64,8 +65,8 @@ def _with_gaps_of_parts(
     if line.gaps or not own:
         return line
     timeline = book.timeline(line.service)
-    gaps = decisive_gaps(book, timeline, (report.start, report.end), report.time_zone, own)
-    return replace(line, gaps=tuple(gaps), unwatched_gap_seconds=unwatched_seconds(timeline, gaps))
+    gaps = unexplained_gaps(book, timeline, (report.start, report.end), report.time_zone)
+    return with_own_gaps(line, gaps, timeline.watched, own)
 
 
 def _recorded_for_parts(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[ReportedDowntime]:

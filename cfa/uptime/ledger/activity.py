@@ -1,4 +1,4 @@
-"""Keep how many requests a service had in each five minutes, in a byte for each (pure)."""
+"""Keep how many requests a service had in each five minutes, in two bytes for each (pure)."""
 
 import numpy as np
 
@@ -6,8 +6,9 @@ from cfa.uptime.requests.downtime import Array
 from cfa.uptime.requests.runs import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
-MAX_REQUESTS = 255
-"""Counts are capped to fit a byte. They serve only to find gaps, whose thresholds are lower."""
+_UNIT = 1_024
+"""Counts are kept in this unit, as floats of two bytes. They are exact up to 2,048, and keep three digits beyond."""
+_MAX_UNITS = float(np.finfo(np.float16).max)
 _INTERVALS_PER_DAY = DAY_SECONDS // INTERVAL_SECONDS
 
 
@@ -21,8 +22,8 @@ class Activity:
         """Add the requests of the intervals with these starts."""
         days, columns = np.divmod(starts // INTERVAL_SECONDS, _INTERVALS_PER_DAY)
         for day in np.unique(days).tolist():
-            counts = np.zeros(_INTERVALS_PER_DAY, np.uint8)
-            counts[columns[days == day]] = requests[days == day].clip(max=MAX_REQUESTS)
+            counts = np.zeros(_INTERVALS_PER_DAY, np.float16)
+            counts[columns[days == day]] = (requests[days == day] / _UNIT).clip(max=_MAX_UNITS)
             self._add_day(day, counts)
 
     def merge(self, other: "Activity") -> None:
@@ -39,8 +40,8 @@ class Activity:
 
     def between(self, start: int, end: int) -> Array:
         """Return the requests of each interval from ``start`` to ``end``, which are the edges of intervals."""
-        nothing = np.zeros(_INTERVALS_PER_DAY, np.uint8)
+        nothing = np.zeros(_INTERVALS_PER_DAY, np.float16)
         days = range(start // DAY_SECONDS, end // DAY_SECONDS + 1)
         counts = np.concatenate([self._by_day.get(day, nothing) for day in days])
         first = start % DAY_SECONDS // INTERVAL_SECONDS
-        return counts[first : first + (end - start) // INTERVAL_SECONDS]
+        return np.asarray(counts[first : first + (end - start) // INTERVAL_SECONDS].astype(float) * _UNIT)

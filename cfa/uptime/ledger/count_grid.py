@@ -9,8 +9,11 @@ import numpy as np
 
 from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.interval_shares import Floats
-from fivenines_core.wire.observation import Level
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.totals import Ints, Totals
+
+_LEFT_OUT = [OUTCOMES.index(Outcome.CUSTOMER_FAULT), OUTCOMES.index(Outcome.THROTTLED)]
 
 
 def count_grids(totals: Totals, rows: Ints, columns: Ints, height: int) -> tuple[Floats, Floats]:
@@ -30,6 +33,13 @@ def count_grids(totals: Totals, rows: Ints, columns: Ints, height: int) -> tuple
         return np.bincount(cells, counts, height * width).reshape(height, width).astype(np.float64, copy=False)
 
     return to_grid(good + excluded), to_grid(bad - excluded)
+
+
+def left_out_grid(totals: Totals, rows: Ints, columns: Ints, height: int) -> Floats:
+    """Return a grid as :func:`count_grids` does, of the requests that are neither good nor bad, such as those with 403."""
+    width = int(columns.max()) + 1
+    left_out = totals.counts[_LEFT_OUT].sum(axis=0)
+    return np.bincount(rows * width + columns, left_out, height * width).reshape(height, width).astype(np.float64)
 
 
 def shares_at_quorum(totals: Totals, step: int, probe_seconds: float, quorum: int | None) -> list[tuple[int, float]]:

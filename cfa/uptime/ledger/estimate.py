@@ -23,13 +23,13 @@ from numpy.typing import NDArray
 
 from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.activity import Activity
-from cfa.uptime.ledger.count_grid import count_grids, shares_at_quorum
+from cfa.uptime.ledger.count_grid import count_grids, left_out_grid, shares_at_quorum
 from cfa.uptime.ledger.interval_shares import NO_FAILURES, START, Failures, are_inside, worst_shares
 from cfa.uptime.ledger.request_rows import Counted, request_rows, successful_intervals
 from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import spans_of
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.spans import Span, Stretch, clip, insert
+from fivenines_core.model.spans import Span, Stretch, clip, insert, union
 from fivenines_core.model.subject import is_check, service_of_key, without_owner
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Vantage
@@ -78,6 +78,8 @@ class SourceCounts:
     has_parts: bool = False
     activity: Activity = field(default_factory=Activity)
     """The number of requests in each interval, from which gaps are found."""
+    only_left_out: list[Span] = field(default_factory=list)
+    """The intervals that had requests, but none that counts as good or as failed."""
 
     @property
     def requests(self) -> Requests:
@@ -103,6 +105,7 @@ class SourceCounts:
         self.request_chunks += other.request_chunks
         self.has_parts |= other.has_parts
         self.activity.merge(other.activity)
+        self.only_left_out = union([*self.only_left_out, *other.only_left_out])
         for place, requests in other.places.items():
             self.add_place(place, requests)
         for start, end in other.watched:
@@ -112,6 +115,7 @@ class SourceCounts:
         """Forget everything outside ``[start, end)``."""
         self.watched = clip(self.watched, start, end)
         self.activity.forget_before(start)
+        self.only_left_out = clip(self.only_left_out, start, end)
         self.chunks = [_beginning_in(self.failures, start, end)]
         if self.request_chunks:
             self.request_chunks = [self.requests.between(start, end)]
@@ -197,6 +201,11 @@ class LedgerShares:
         for row, series in enumerate(all_series):
             if series.source in TRAFFIC_SOURCES and has_data[row].any():
                 self._counts(*series).activity.add(starts, good[row] + bad[row])
+        has_left_out = left_out_grid(totals, rows, columns, height=unused_row + 1)[:unused_row] > 0
+        is_of_traffic = np.array([[series.source in TRAFFIC_SOURCES] for series in all_series])
+        for row, first, stop in _runs_of_true(is_of_traffic & has_left_out & ~has_data):
+            end = int(starts[stop - 1]) + INTERVAL_SECONDS
+            insert(self._counts(*all_series[row]).only_left_out, int(starts[first]), end)
 
         has_failed = has_data & (bad[:unused_row] > 0)
         for row in np.flatnonzero(is_of_checks & has_failed.any(axis=1)).tolist():

@@ -19,8 +19,8 @@ CREDITS = {"target": "99.9 %", "every": "week", "credits": {"99.9 %": "10 %", "9
 BY_MINUTES = {"down_at": "5 %", "uptime_from": ["requests"]}
 
 
-def requests_of_oak(dead=(0, 0), until=WEEK.end + HOUR):
-    return [(at, "oak", True) for at in range(WEEK.start - DAY, until, 150) if not dead[0] <= at < dead[1]]
+def requests_of_oak(dead=(0, 0), until=WEEK.end + HOUR, pause=150):
+    return [(at, "oak", True) for at in range(WEEK.start - DAY, until, pause) if not dead[0] <= at < dead[1]]
 
 
 async def row_of(tenant, requests, terms, *recorded_times):
@@ -58,10 +58,38 @@ async def test_what_a_contract_would_not_count_is_neither_a_gap_nor_downtime(ter
     assert (await row_of("oak", requests_of_oak(DEAD), terms, recorded("api", *DEAD))).lines[0].downtime_seconds == 0
 
 
-@pytest.mark.parametrize(("minutes", "is_named"), [(50, True), (20, False)])
-async def test_after_a_miss_a_gap_is_named_only_if_it_could_raise_the_credit(minutes, is_named):
+@pytest.mark.parametrize(("minutes", "is_decisive"), [(50, True), (20, False)])
+async def test_after_a_miss_a_long_gap_is_named_but_holds_a_statement_back_only_for_the_credit(minutes, is_decisive):
     earlier = recorded("api", WEEK.start, WEEK.start + minutes * 60)
-    assert bool((await row_of("oak", requests_of_oak(DEAD), BY_MINUTES, earlier)).lines[0].gaps) == is_named
+    row = await row_of("oak", requests_of_oak(DEAD), BY_MINUTES, earlier)
+    (line,) = row.lines
+    assert (line.gaps, line.long_gaps) == (((DEAD,), ()) if is_decisive else ((), (DEAD,)))
+    assert (needs_review(row), row.longest_silence) == (is_decisive, None)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("terms", "seconds", "is_decisive"),
+    [
+        pytest.param({}, 620, True, id="longer than its empty interval"),
+        pytest.param({}, 580, False, id="within the allowed 605 s"),
+        pytest.param(BY_MINUTES, 580, True, id="eleven minutes are touched"),
+        pytest.param(BY_MINUTES | {"down_at": "100 %"}, 620, False, id="nine minutes are whole"),
+        pytest.param(BY_MINUTES | {"min_outage": "11m"}, 580, True, id="long enough"),
+        pytest.param(BY_MINUTES | {"min_outage": "12m"}, 580, False, id="too short"),
+    ],
+)
+async def test_a_gap_is_judged_by_the_most_that_the_contract_could_count(terms, seconds, is_decisive):
+    dead = (DEAD[0] + 32, DEAD[0] + 32 + seconds)
+    hours = [each for each in requests_of_oak(dead, pause=2) if 9 * HOUR <= each[0] % DAY < 11 * HOUR]
+    row = await row_of("oak", [*hours, (WEEK.end + HOUR, "oak", True)], terms)
+    assert row.lines[0].gaps == ((dead,) if is_decisive else ())
+
+
+@pytest.mark.parametrize("idle", [DEAD, (WEEK.start + DAY, DEAD[1] - 300)])
+async def test_a_silence_with_idle_time_is_not_the_longest_one(idle):
+    row = await row_of("oak", requests_of_oak(DEAD), BY_MINUTES, recorded("api", *idle, "idle"))
+    assert (row.lines[0].gaps, row.longest_silence) == ((), None)
 
 
 async def test_the_operator_is_told_of_a_long_run_that_a_contract_by_minutes_does_not_count():
