@@ -144,7 +144,7 @@ def silence(row: CustomerRow) -> str:
     # last, so passing it always gives the date.
     began = local_time(longest.start, row.time_zone or "UTC", now=row.end)
     return (
-        f"Longest silence: {longest.service} had no requests for {duration(longest.end - longest.start)} from {began}. "
+        f"Longest silence: {longest.service} had no counted requests for {duration(longest.end - longest.start)} from {began}. "
         "The contract counts idle time as up, but a dead server logs nothing either."
     )
 

@@ -2,12 +2,30 @@
 
 import datetime as dt
 from collections.abc import Sequence
+from typing import Protocol
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model.formatting import duration, join_names
-from fivenines_core.model.spans import Span, length
+from fivenines_core.model.spans import Span, length, subtract, union
 
 MAX_NAMED = 3
+
+
+class WithGaps(Protocol):
+    """A line of a report or of the list of customers, or a service's details."""
+
+    @property
+    def gaps(self) -> Sequence[Span]:
+        """The gaps that could change a result."""
+
+    @property
+    def long_gaps(self) -> Sequence[Span]:
+        """Those that could not, but are longer than the allowed downtime."""
+
+
+def named_gaps(line: WithGaps) -> Sequence[Span]:
+    """Return the gaps that a reader is told of. A line has only one of the two kinds."""
+    return line.gaps or line.long_gaps
 
 
 def time_range(span: Span, time_zone: str) -> str:
@@ -23,14 +41,23 @@ def _zone_of(moment: dt.datetime) -> str:
     return name if name.isalpha() else f"UTC{name}"
 
 
-def no_requests(subject: str, gaps: Sequence[Span], time_zone: str) -> str:
+def what_arrived(gaps: Sequence[Span], left_out: Sequence[Span]) -> str:
+    """Return ``no requests``, unless some of the gaps are among those with ``left_out`` requests."""
+    silent = subtract(gaps, union(left_out))
+    if silent == list(gaps):
+        return "no requests"
+    only_left_out = "only left-out requests (such as 4xx or health checks)"
+    return f"no requests, or {only_left_out}," if silent else only_left_out
+
+
+def no_requests(subject: str, gaps: Sequence[Span], time_zone: str, left_out: Sequence[Span] = ()) -> str:
     """Return a sentence on the gaps of a ``subject``, such as a service. Of many gaps, it names the longest."""
     total = duration(length(gaps))
+    had = f"{subject} had {what_arrived(gaps, left_out)}"
+    usually = "when it usually has some that count" if left_out else "when it usually has some"
     if len(gaps) == 1:
-        return (
-            f"{subject} had no requests for {total}, from {time_range(gaps[0], time_zone)}, when it usually has some."
-        )
+        return f"{had} for {total}, from {time_range(gaps[0], time_zone)}, {usually}."
     longest = sorted(sorted(gaps, key=lambda gap: -length([gap]))[:MAX_NAMED])
     named = join_names(time_range(gap, time_zone) for gap in longest)
-    summary = f"{subject} had no requests in {len(gaps):,} gaps of {total} in all, when it usually has some"
+    summary = f"{had} in {len(gaps):,} gaps of {total} in all, {usually}"
     return f"{summary}: {named}." if len(gaps) <= MAX_NAMED else f"{summary}. The longest are {named}."

@@ -130,7 +130,7 @@ def services_table(report: Report) -> Table:
     rows = []
     for line in report.uptime:
         remarks = [wording.uptime_verdict(line, report)]
-        if doubt := doubt_about([line], line.gaps):
+        if doubt := doubt_about([line], line):
             remarks.append(doubt)
         if line.uptime_estimated:
             remarks.append("estimated")

@@ -237,6 +237,9 @@ TABLES = {
             "uptime_from",
             "gaps_utc",
             "unwatched_gap_seconds",
+            "possible_gap_seconds",
+            "long_gaps_utc",
+            "left_out_gaps_utc",
         ),
     ),
     "runs": ExportedTable(

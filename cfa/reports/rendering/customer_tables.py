@@ -17,7 +17,7 @@ from cfa.reports.rendering.tables import Table, TableRow
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.formatting import join_names
-from fivenines_core.model.gap_wording import time_range
+from fivenines_core.model.gap_wording import named_gaps, time_range
 from fivenines_core.model.spans import intersect, union
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
 from fivenines_core.wire.part import Part
@@ -96,7 +96,8 @@ def customer_doubt_lines(report: Report) -> Iterator[tuple[str, str]]:
     if gaps:
         affected = [entry for entry in entries if intersect(entry.line.gaps, gaps)]
         times = wording.some(time_range(gap, report.time_zone) for gap in gaps)
-        yield "No requests", f"{times}. If that was an outage, it could change the result for {_count(affected)} below."
+        label = "No counted requests" if any(entry.line.left_out_gaps for entry in affected) else "No requests"
+        yield label, f"{times}. If that was an outage, it could change the result for {_count(affected)} below."
     if estimated := [entry for entry in entries if entry.line.uptime_estimated]:
         yield "Estimated", f"some of the downtime of {_count(estimated)} below."
 
@@ -154,8 +155,8 @@ def _remarks(entry: CustomerEntry, report: Report) -> Iterator[str]:
         yield uptime_wording.all_failed(line.failed_requests)
     if line.uptime_estimated:
         yield uptime_wording.estimated(line.estimated_downtime_seconds, line.downtime_seconds)
-    if line.gaps:
-        yield f"not counting {gaps_in_brief(line.gaps)}"
+    if gaps := named_gaps(line):
+        yield f"not counting {gaps_in_brief(gaps)}"
 
 
 def _title(entry: CustomerEntry, report: Report) -> str:

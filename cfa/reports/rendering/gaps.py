@@ -1,6 +1,6 @@
 """Word the gaps of a report's lines, and what they could change (pure).
 
-A line has only the gaps that matter to it.
+A line has only the gaps that matter to it: its ``gaps`` could change a result, and its ``long_gaps`` could not.
 """
 
 from collections import defaultdict
@@ -10,7 +10,7 @@ from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering import wording
 from cfa.uptime.service_gaps import could_miss
 from cfa.uptime.timeline import Uptime
-from fivenines_core.model.gap_wording import no_requests
+from fivenines_core.model.gap_wording import named_gaps, no_requests
 from fivenines_core.model.part_wording import common_label, plural_label
 from fivenines_core.model.spans import Span, length, union
 from fivenines_core.wire.part import Part
@@ -24,9 +24,10 @@ def gaps_in_brief(gaps: Sequence[Span]) -> str:
     return f"a gap of {total}" if len(gaps) == 1 else f"{len(gaps):,} gaps of {total} in all"
 
 
-def doubt_about(verdicts: Sequence[Uptime], gaps: Sequence[Span]) -> str:
-    """Return the words to put after some verdicts, or "" if the gaps could change none of them."""
-    if not gaps or not any(could_miss(each, length(gaps)) for each in verdicts):
+def doubt_about(verdicts: Sequence[Uptime], line: ServiceUptime) -> str:
+    """Return the words to put after some verdicts, or "" if the gaps of a line could change none of them."""
+    gaps = line.gaps
+    if not gaps or not any(could_miss(each, _possible_seconds(line)) for each in verdicts):
         return ""
     if any(each.uptime_verdict == "missed" for each in verdicts):  # no gap can undo a miss
         return f"{gaps_in_brief(gaps)} could make more of them miss"
@@ -34,25 +35,27 @@ def doubt_about(verdicts: Sequence[Uptime], gaps: Sequence[Span]) -> str:
 
 
 def gaps_outcome(report: Report) -> str:
-    """Return the clause on gaps for a headline or a subject, or "" if the report has none."""
+    """Return the clause on gaps for a headline or a subject, or "" if none could change a result."""
     lines = [line for line in report.uptime if line.gaps]
     if not lines:
         return ""
-    return f"{gaps_in_brief(_gaps_of(lines))} without requests could change {_at_stake(lines, report)}"
+    requests = "counted requests" if any(line.left_out_gaps for line in lines) else "requests"
+    return f"{gaps_in_brief(_gaps_of(lines))} without {requests} could change {_at_stake(lines, report)}"
 
 
 def gap_lines(report: Report) -> Iterator[tuple[str, str]]:
     """Yield the operator's labelled lines on gaps. The parts of a service share its gaps, and so share a line."""
     by_service = defaultdict(list)
     for line in report.uptime:
-        if line.gaps:
+        if named_gaps(line):
             by_service[line.about.service].append(line)
-    services = list(by_service)
+    # The gaps that could change a result come first.
+    services = sorted(by_service, key=lambda service: not any(line.gaps for line in by_service[service]))
     for service in services[:MAX_SERVICES]:
         lines = by_service[service]
         subject = "The service as a whole" if report.judges_tenants else report.title_of(service)
         label = "Gap" if len(_gaps_of(lines)) == 1 else "Gaps"
-        advice = f"Ask the team whether it was an outage, which could change {_at_stake(lines, report)}."
+        advice = f"Ask the team whether it was an outage, which {_effect(lines, report)}."
         yield label, f"{_described(subject, lines, report)} {advice}"
     if more := services[MAX_SERVICES:]:
         yield "Other services with gaps", f"{len(more):,}"
@@ -60,19 +63,35 @@ def gap_lines(report: Report) -> Iterator[tuple[str, str]]:
 
 def gap_note(line: ServiceUptime, report: Report) -> str:
     """Return what a customer reads of a line's gaps, or "" if it has none."""
-    if not line.gaps:
+    if not named_gaps(line):
         return ""
     subject = "The service as a whole" if isinstance(line.about, Part) else "The service"
-    return f"{_described(subject, [line], report)} If it was an outage, it could change {_at_stake([line], report)}."
+    return f"{_described(subject, [line], report)} If it was an outage, it {_effect([line], report)}."
 
 
 def _gaps_of(lines: Iterable[ServiceUptime]) -> list[Span]:
-    return union(gap for line in lines for gap in line.gaps)
+    return union(gap for line in lines for gap in named_gaps(line))
 
 
 def _described(subject: str, lines: Sequence[ServiceUptime], report: Report) -> str:
-    silence = no_requests(subject, _gaps_of(lines), report.time_zone)
-    return f"{silence} {_how_counted(lines, report)}"
+    gaps = _gaps_of(lines)
+    left_out = union(gap for line in lines for gap in line.left_out_gaps)
+    sentences = [no_requests(subject, gaps, report.time_zone, left_out), _how_counted(lines, report)]
+    possible_seconds = max(map(_possible_seconds, lines))
+    # The reader would wonder how a gap that is shorter than the remaining budget could cause a miss.
+    if any(could_miss(line, _possible_seconds(line)) and not could_miss(line, length(line.gaps)) for line in lines):
+        sentences.append(f"As downtime, it could count for up to {wording.duration(possible_seconds)}.")
+    return " ".join(sentences)
+
+
+def _possible_seconds(line: ServiceUptime) -> float:
+    return line.possible_gap_seconds or length(line.gaps)  # a sent report of an older release has only its gaps
+
+
+def _effect(lines: Sequence[ServiceUptime], report: Report) -> str:
+    if decisive := [line for line in lines if line.gaps]:
+        return f"could change {_at_stake(decisive, report)}"
+    return "would add to the downtime, but change no result"
 
 
 def _how_counted(lines: Sequence[ServiceUptime], report: Report) -> str:
@@ -94,7 +113,7 @@ def _at_stake(lines: Sequence[ServiceUptime], report: Report) -> str:
     contract, the verdict of one of its parts.
     """
     is_only_line = len(report.uptime) == 1
-    if any(could_miss(line, length(line.gaps)) for line in lines):
+    if any(could_miss(line, _possible_seconds(line)) for line in lines):
         return "the result" if is_only_line else "a result"
     if report.contract:
         return "the credit" if is_only_line else "a credit"

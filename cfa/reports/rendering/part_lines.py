@@ -21,8 +21,8 @@ def parts_line(report: Report, service: str) -> str:
     """Return a line such as ``1 of 140 tenants missed: elm 97.1 %``; empty if the service has no parts."""
     parts = [line for line in report.parts if line.service == service]
     summary = summary_of(parts)
-    gaps = next((line.gaps for line in report.uptime if line.service == service), ()) if summary else ()
-    if doubt := doubt_about(parts, gaps):
+    whole = next((line for line in report.uptime if line.service == service), None)
+    if summary and whole and (doubt := doubt_about(parts, whole)):
         summary += f"; {doubt}"
     return summary
 

@@ -6,7 +6,7 @@ from typing import Protocol
 
 from fivenines.commands.display.plain_lines import wrapped
 from fivenines_core.model.formatting import duration
-from fivenines_core.model.gap_wording import no_requests
+from fivenines_core.model.gap_wording import WithGaps, named_gaps, no_requests
 from fivenines_core.model.spans import Span, length, union
 from fivenines_core.wire.part import ServiceOrPart
 
@@ -14,29 +14,33 @@ MAX_LISTED = 20
 """The most gaps that a command shows when listing them is its purpose. Others show only the ``MAX_NAMED`` longest."""
 
 
-class _WithGaps(Protocol):
+class _Line(WithGaps, Protocol):
     @property
     def about(self) -> ServiceOrPart: ...
 
-    @property
-    def gaps(self) -> Sequence[Span]: ...
 
-
-def gaps_by_service(lines: Iterable[_WithGaps]) -> dict[str, list[Span]]:
+def gaps_by_service(lines: Iterable[_Line]) -> dict[str, list[Span]]:
     """Return the gaps of each service that has any, since the lines of its parts and customers share them."""
     gaps: defaultdict[str, set[Span]] = defaultdict(set)
     for line in lines:
-        gaps[line.about.service].update(line.gaps)
+        gaps[line.about.service].update(named_gaps(line))
     return {service: union(own) for service, own in gaps.items() if own}
 
 
 def gap_lines(
-    service: str, gaps: Sequence[Span], zone: str, *, remedy: str, words_for: Callable[[Span], str], most: int
+    service: str,
+    gaps: Sequence[Span],
+    zone: str,
+    *,
+    remedy: str,
+    words_for: Callable[[Span], str],
+    most: int,
+    left_out: Sequence[Span] = (),
 ) -> Iterator[str]:
     """Yield a sentence on all gaps, the ``remedy``, and what to type for each of the ``most`` longest."""
     if not gaps:
         return
-    yield from wrapped(f"{no_requests(service, gaps, zone)} {remedy}")
+    yield from wrapped(f"{no_requests(service, gaps, zone, left_out)} {remedy}")
     longest_first = sorted(gaps, key=lambda gap: -length([gap]))
     for gap in sorted(longest_first[:most]):
         yield f"  {words_for(gap)}"

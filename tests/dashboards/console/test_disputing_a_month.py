@@ -84,7 +84,7 @@ async def send_the_correction(page):
     await follow(page, "Review the correction")
     await press(page, "Send correction…")
     await expect(page.locator("#send")).to_contain_text("api/acme: down 36 min, missed, credit 3 days")
-    await expect(page.locator("#send")).to_contain_text("Longest silence: api had no requests")
+    await expect(page.locator("#send")).to_contain_text("Longest silence: api had no counted requests")
     await press(page, "Send")
     await expect(page.locator(".customer .state")).to_have_text("corrected")
 

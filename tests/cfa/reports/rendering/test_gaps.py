@@ -68,6 +68,33 @@ async def test_after_a_miss_it_is_named_for_the_tenants_or_the_credit():
     assert one_line_summary(statement).endswith(f"is due; {IN_BRIEF} without requests could change the credit")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("lines", [(), ("api/oak",)])
+async def test_a_long_gap_that_changes_nothing_is_named_without_casting_doubt(lines):
+    report = await report_of(*lines, recorded=[downtime_of("api", (WEEK.start, WEEK.start + 3 * HOUR))])
+    text = " ".join(render_mail_body(report, link="")[0].split())
+    assert SILENCE in text
+    assert "would add to the downtime, but change no result." in text
+    assert "could change" not in f"{one_line_summary(report)} {text}"
+
+
+async def test_a_gap_that_could_cause_a_miss_only_at_its_longest_says_so():
+    report = await report_of("api")
+    line = replace(report.uptime[0], gaps=((DEAD[0], DEAD[0] + 420),), possible_gap_seconds=900)
+    assert gap_note(line, report).endswith("up to 15 min. If it was an outage, it could change the result.")
+
+
+async def test_left_out_requests_are_not_called_none():
+    report = await report_of("api")
+    line = replace(report.uptime[0], left_out_gaps=(DEAD,))
+    assert gap_note(line, report).startswith(
+        "The service had only left-out requests (such as 4xx or health checks) for"
+    )
+    assert "without counted requests" in one_line_summary(replace(report, uptime=(line,)))
+    line = replace(line, gaps=(MONDAY_MORNING, DEAD))
+    assert "had no requests, or only left-out requests" in gap_note(line, report)
+
+
 @pytest.mark.parametrize(
     ("lines", "terms", "counted"),
     [

@@ -86,7 +86,7 @@ async def test_a_cancelled_report_stays_so_until_it_is_sent_to_those_who_lack_it
         month = f"--month {site.month.name}"
         plan = (await run(site, f"customers send {month} --yes --wait 0", status=1)).stdout
         assert "3 days" in plan
-        assert "Longest silence: api had no requests for" in plan
+        assert "Longest silence: api had no counted requests for" in plan
         async with asyncio.timeout(90):
             while not (await site.rows())["acme"]["sent"][0]["delivered"]:
                 await asyncio.sleep(0.05)
