@@ -10,6 +10,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from collector.logs.interval_sums import IntervalSums
 from fivenines.log_report.record import GivenTime, given_downtime
+from fivenines.log_report.unreadable_times import UnreadableTimes
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.part import Part, ServiceOrPart
@@ -37,7 +38,7 @@ class CountedLog:
     sums: IntervalSums
     failure_rule: str
     """The text that tells a report's reader which requests counted as failed."""
-    unreadable_lines: int
+    unreadable: UnreadableTimes
     watched: Sequence[Span]
     """The time that the log itself has watched."""
     given: Sequence[GivenTime]

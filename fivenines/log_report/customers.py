@@ -13,6 +13,7 @@ from fivenines.log_report.terms import contract_for, counts_requests, default_pe
 from fivenines_core.model import customer_wording
 from fivenines_core.model.contracts import Customer
 from fivenines_core.model.formatting import join_names
+from fivenines_core.model.gap_wording import named_gaps
 from fivenines_core.wire.part import parts_among
 from fivenines_core.wire.traffic import ALL_SOURCES
 
@@ -59,7 +60,7 @@ def _combines_several_logs(customer: Customer) -> bool:
 def notes_on(statements: Sequence[Statement], customers: Sequence[Customer]) -> Iterator[str]:
     """Yield what the operator should know before passing the statements on. A note may come more than once."""
     by_name = {each.row.name: each for each in statements}
-    has_gaps = any(line.gaps for each in statements for line in each.row.lines)
+    has_gaps = any(named_gaps(line) for each in statements for line in each.row.lines)
     left_out: list[str] = []
     for customer in customers:
         if customer.name not in by_name:

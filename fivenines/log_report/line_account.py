@@ -82,7 +82,7 @@ def _left_out_by_time(reading: LogReading, period: Period, now: float) -> Iterat
 
 def caveats(reading: LogReading, period: Period) -> Iterator[str]:
     """Yield what the reader should know before trusting the figures."""
-    yield from unreadable_lines(reading.tally.unreadable)
+    yield from unreadable_lines(reading.unreadable.count_in(period))
     yield from describe_gaps(reading.servers.gaps(), (period.start, period.end), period.zone)
     if len(reading.compose_services) > 1:
         yield (
@@ -95,6 +95,9 @@ def caveats(reading: LogReading, period: Period) -> Iterator[str]:
             f"{former:,}. If a service was dead for longer, give that time with --downtime."
         )
     if reading.unnamed_seconds:
-        yield f"The first {duration(reading.unnamed_seconds)} are left out, since no request in them has a part. Without --part, they count."
+        yield (
+            f"The first {duration(reading.unnamed_seconds)} are left out, since requests with a part begin only after "
+            "them, apart from any strays. Without --part, they count."
+        )
     if reading.judge.places.has_overflowed:
         yield f"Parts beyond the first {HIGHEST_PARTS_MAX:,} count as other. Use --part-pattern to match only real ones."

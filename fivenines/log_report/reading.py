@@ -28,6 +28,7 @@ from fivenines.log_report.refusal.excerpt import Excerpt
 from fivenines.log_report.refusal.explaining import as_options, explain
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
 from fivenines.log_report.route_tally import RouteTally
+from fivenines.log_report.unreadable_times import UnreadableTimes
 from fivenines_core.wire.traffic import OTHER
 
 EARLY_VERDICT_LINES = 20_000
@@ -55,6 +56,7 @@ class LogReading(WholeLog):
         self.files = files
         self.routes = RouteTally(log, period)
         self.kinds = KindTally(log, self.judge.parts)
+        self.unreadable = UnreadableTimes()
         self.real_parts: set[int] = set()
         """The numbers of the parts that have a failure, or a success that is no 4xx.
 
@@ -67,7 +69,7 @@ class LogReading(WholeLog):
         self.compose_services: set[str] = set()
         """The names with which ``docker compose logs`` has prefixed requests."""
         self.unnamed_seconds = 0.0
-        """The time at the start that is left out, because none of its requests has a part."""
+        """The time at the start that is left out, because its requests have no part, apart from any strays."""
 
     def read(self, now: float, show_progress: Callable[[float], None]) -> None:
         """Read the files. Raises :class:`~collector.logs.files.LogFileError`."""
@@ -122,6 +124,7 @@ class LogReading(WholeLog):
             self.compose_services |= parsed.services - {""}
             judged = reader.judge(parsed, valid)
             self.add(judged, path)
+            self.unreadable.add(block, judged)
             tally.add(judged.tally)
             excerpt.offer(block, parsed, judged.tally)
             is_all_unreadable = tally.unreadable == tally.possible_requests

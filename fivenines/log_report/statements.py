@@ -52,7 +52,7 @@ def _with_notes(report: Report, log: CountedLog) -> Report:
         report,
         accounting=(source, ONLY_THE_LOG, *report.accounting),
         contract=replace(report.contract, failure_rules=(*report.contract.failure_rules, source)),
-        missing=(*unreadable_lines(log.unreadable_lines), *uncovered, *report.missing),
+        missing=(*unreadable_lines(log.unreadable.count_in(report.span)), *uncovered, *report.missing),
     )
 
 

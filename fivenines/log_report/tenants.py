@@ -12,6 +12,7 @@ from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import contract_for, is_as_long_as
 from fivenines_core.model import customer_wording
 from fivenines_core.model.contracts import Customer, Sla
+from fivenines_core.model.gap_wording import named_gaps
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import OTHER
 
@@ -62,8 +63,9 @@ def _method(log: CountedLog, sla: Sla, report: Report, any_statement: Statement)
     period = report.span
     has_given_downtime = bool(log.downtime_in(period, report.covered))
     # NO_SILENCE claims that every interval has requests. It is not enough that ``longest_silence`` is None, because
-    # that field does not cover gaps, recorded downtime or unwatched time.
-    has_other_silences = has_given_downtime or _has_gaps(report) or any(wording.long_silences(log.watched, period))
+    # that field does not cover gaps, given times or unwatched time.
+    has_given_time = has_given_downtime or any(each.kind == "idle" for each in log.given)
+    has_other_silences = has_given_time or _has_gaps(report) or any(wording.long_silences(log.watched, period))
     if sla.counting.interval and not any_statement.row.longest_silence and not has_other_silences:
         yield wording.NO_SILENCE
     yield wording.origin(has_given_downtime=has_given_downtime)
@@ -71,7 +73,7 @@ def _method(log: CountedLog, sla: Sla, report: Report, any_statement: Statement)
 
 
 def _has_gaps(report: Report) -> bool:
-    return any(line.gaps for line in report.uptime)
+    return any(map(named_gaps, report.uptime))
 
 
 def _as_part(line: ServiceUptime, label: str) -> ReportedPart:

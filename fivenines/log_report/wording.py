@@ -110,11 +110,11 @@ def uncovered_time(log: CountedLog, period: Period, names: Sequence[ServiceOrPar
 
 
 def long_silences(watched: Sequence[Span], period: Period) -> Iterator[str]:
-    """Yield a note on each hole that a log's watched time has in a period."""
+    """Yield a note on each hole that a log's watched time has in a period. Its length is given with the gaps."""
     silences = [(end, start) for (_, end), (start, _) in pairwise(watched)]
     for since, until in clip(silences, period.start, period.end):
         yield (
-            f"The logs have no line for {duration(until - since)}, from {time_range((since, until), period.zone)}. "
+            f"The logs have no line from {time_range((since, until), period.zone)}. "
             "That time was not watched, because a silence of over a week may be missing files."
         )
 

@@ -70,11 +70,11 @@ def describe_given(given: Iterable[GivenTime], period: Period) -> Iterator[str]:
         yield text if clip([span], period.start, period.end) else f"{text} That is outside {period.name}."
 
 
-def gaps_with_options(service: str, gaps: Sequence[Span], zone: str) -> Iterator[str]:
+def gaps_with_options(service: str, gaps: Sequence[Span], zone: str, left_out: Sequence[Span]) -> Iterator[str]:
     """Yield the lines that name a log's gaps, each with the option that counts it as downtime."""
 
     def option(gap: Span) -> str:
         start, end = (format_time(at, ZoneInfo(zone)) for at in gap)
         return shlex.join(["--downtime", f"{start} to {end}"])
 
-    return gap_lines(service, gaps, zone, remedy=_REMEDY, words_for=option, most=MAX_LISTED)
+    return gap_lines(service, gaps, zone, remedy=_REMEDY, words_for=option, most=MAX_LISTED, left_out=left_out)

@@ -56,6 +56,7 @@ from fivenines.log_report.statements import statements_of
 from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
 from fivenines.log_report.terms import default_period
 from fivenines_core.model.contracts import Customer, Sla
+from fivenines_core.model.gap_wording import named_gaps
 from fivenines_core.model.spans import union
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
@@ -140,7 +141,6 @@ def _counted(
     parts = list(reading.judge.parts) if log.part else [WHOLE_LOG]
     require_known_parts(given, parts)
     watched = watched_time(reading.sums)
-    unreadable = reading.tally.unreadable
     of_customers = names_of({customer.name: customer for customer in customers})
     rule = failure_rule(log, tenants=[*reading.judge.parts, *of_customers])
     return CountedLog(
@@ -148,7 +148,7 @@ def _counted(
         parts=parts,
         sums=reading.sums,
         failure_rule=rule,
-        unreadable_lines=unreadable,
+        unreadable=reading.unreadable,
         watched=watched,
         given=given,
         real_parts=reading.real_parts,
@@ -197,8 +197,9 @@ def _with_printed(report: Report, notes: Sequence[str]) -> Report:
 def _print_gaps(report: Report, statements: Sequence[Statement]) -> None:
     """Print each gap once, although the customers' statements may have another name for the service."""
     lines = [*report.uptime, *(line for each in statements for line in each.report.single_lines)]
-    gaps = union(gap for line in lines for gap in line.gaps)
-    for text in gaps_with_options(lines[-1].about.service, gaps, report.time_zone):
+    gaps = union(gap for line in lines for gap in named_gaps(line))
+    left_out = union(gap for line in lines for gap in line.left_out_gaps)
+    for text in gaps_with_options(lines[-1].about.service, gaps, report.time_zone, left_out):
         typer.echo(text, err=True)
 
 

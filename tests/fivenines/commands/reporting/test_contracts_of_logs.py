@@ -39,7 +39,7 @@ def test_a_quiet_log_gives_each_tenant_the_contracts_figure_for_its_last_whole_m
     page = text_of(Path("reports/fivenines-2024-04-log-gold.html"))
     assert "in which at least 5 % of the requests failed counts as downtime" in page
     for text in (page, messages):
-        assert "no requests for 23 h 55 min" in text
+        assert "no counted requests for 23 h 55 min" in text
         assert "1 missed, 1 met; 1 credit due" in text
     workbooks = sorted(path.name for path in Path("reports/statements-log-gold").iterdir())
     assert workbooks == ["SLA-report-acme-2024-04.xlsx", "SLA-report-birch-2024-04.xlsx"]

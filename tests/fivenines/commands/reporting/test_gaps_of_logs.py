@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.collector.logs.sample_lines import line
 from tests.fivenines.commands.reporting.logged_april import DAY, judged, minutes, quiet, run, table
 
 pytestmark = pytest.mark.slow
@@ -47,7 +48,8 @@ def document(pattern):
 def test_a_gap_is_printed_once_with_the_option_that_makes_it_downtime():
     parts, messages = judged(office_log(), "--part host --format csv,json")
     assert [verdict for _, _, verdict, _ in parts] == ["met", "met"]
-    assert re.findall("--downtime '(.*?)'", messages) == [TIME]
+    # The last requests came at 10:10, and there usually is one every 150 seconds.
+    assert re.findall("--downtime '(.*?)'", messages) == [TIME.replace("10:15:00", "10:12:30")]
     assert "Longest silence" not in messages
     report = document("*.json")
     assert "usually has" not in " ".join(report["missing"])
@@ -64,6 +66,30 @@ def test_an_idle_time_is_no_gap_and_changes_no_figure():
     assert [seconds for _, seconds, _, _ in parts] == ["0.0", "0.0"]
     assert "Recorded as idle: 16 Apr 12:15 to 13:40 CEST." in messages
     assert "usually has" not in messages
+
+
+def test_a_gap_in_which_requests_were_refused_says_so():
+    refused = [line(host="acme", time=f"16/Apr/2024:11:{minute}:00 +0000", status=403) for minute in (10, 20)]
+    _, messages = judged(office_log() + refused)
+    assert "service had only left-out requests (such as 4xx or health checks) for 1 h 25 min" in messages
+    assert "no requests" not in messages
+
+
+def test_a_missed_objective_hides_no_long_gap():
+    _, messages = run(office_log() + minutes(9 * 60, 30, failed=20), "--month 2024-04 --format json")
+    assert "had no requests for 1 h 27 min" in messages
+    assert "could change" not in messages
+    (figures,) = document("*.json")["uptime"]
+    assert (figures["gaps"], len(figures["long_gaps"])) == ([], 1)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize(("day", "is_doubted"), [(-5, False), (5, True), (35, False)])
+def test_a_torn_line_puts_only_its_own_month_in_doubt(day, is_doubted, order):
+    lines = [*quiet(range(-9, day)), quiet([day])[0][:40] + "\n", *quiet(range(day, 40))]
+    _, messages = run(lines[::order], "--part host --month 2024-04 --format json", more=CUSTOMERS)
+    for text in (messages, " ".join(document("statements-log/*.json")["missing"])):
+        assert ("Unreadable lines in the logs: 1." in text) == is_doubted
 
 
 def test_a_tenants_downtime_is_in_the_report_and_in_their_statement_alone():
@@ -107,7 +133,7 @@ def test_a_silence_of_over_a_week_is_in_every_statement_and_its_month_is_not_the
     run(lines, "--part host --month 2024-04 --format json", more=CUSTOMERS)
     statement = document("statements-log/*.json")
     assert statement["uptime"][0]["uptime_verdict"] == "not_enough_watched"
-    assert [note for note in statement["missing"] if "no line for 10 d 23 h, from 10 Apr 12:05 to 21 Apr 12:00" in note]
+    assert [note for note in statement["missing"] if "no line from 10 Apr 12:05 to 21 Apr 12:00" in note]
 
     assert "2024-03, " in run(lines, "--sla gold")[1]
     assert run(lines, "--sla gold --month 2024-04", "every: month")[1].count("The logs have no line") == 1

@@ -1,0 +1,45 @@
+"""Date a log's unreadable lines by the lines around them, so that they put only their own period in doubt (pure)."""
+
+from collections import Counter
+from math import inf
+
+import numpy as np
+
+from cfa.reports.model.period import Period
+from collector.logs.lines.streams import Block
+from collector.logs.reader import JudgedBlock
+from fivenines_core.model.spans import Span
+
+
+class UnreadableTimes:
+    """The number of unreadable lines, by the earliest and the latest time that they may have."""
+
+    def __init__(self) -> None:
+        self._lines = Counter[Span]()
+
+    def add(self, block: Block, judged: JudgedBlock) -> None:
+        """Add those of a block."""
+        if not judged.tally.unreadable:
+            return
+        by_format = [requests.ended_at[~np.isnan(requests.ended_at)] for _, requests in judged.requests]
+        all_times = np.concatenate([np.empty(0), *by_format])
+        earliest, latest = (all_times.min(), all_times.max()) if all_times.size else (-inf, inf)
+        # The parser keeps no line numbers, but the requests of one format are in their order. Between ``number - others``
+        # and ``number`` of them come before the line with that number.
+        dated = max(by_format, key=len, default=all_times)
+        times = np.concatenate([[earliest], dated, [latest]])
+        lines = block.text.split("\n")[:-1]
+        others = len(lines) - len(dated)
+        unknown = {line.text for line in judged.unknown}
+        numbers = [number for number, line in enumerate(lines) if line in unknown]
+        for number in numbers:
+            around = times[max(0, number - others) : number + 2]
+            self._lines[around.min(), around.max()] += 1
+        # The rest had a wrapper, or a known format with a wrong time or status.
+        self._lines[earliest, latest] += judged.tally.unreadable - len(numbers)
+
+    def count_in(self, period: Period) -> int:
+        """Return how many lines may be of a period."""
+        return sum(
+            count for (since, until), count in self._lines.items() if since < period.end and period.start <= until
+        )
