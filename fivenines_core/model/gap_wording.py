@@ -6,7 +6,7 @@ from typing import Protocol
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model.formatting import duration, join_names
-from fivenines_core.model.spans import Span, length, subtract, union
+from fivenines_core.model.spans import Span, clip, length
 
 MAX_NAMED = 3
 
@@ -41,20 +41,20 @@ def _zone_of(moment: dt.datetime) -> str:
     return name if name.isalpha() else f"UTC{name}"
 
 
-def what_arrived(gaps: Sequence[Span], left_out: Sequence[Span]) -> str:
-    """Return ``no requests``, unless some of the gaps are among those with ``left_out`` requests."""
-    silent = subtract(gaps, union(left_out))
-    if silent == list(gaps):
+def what_arrived(had_left_out: Sequence[bool]) -> str:
+    """Return ``no requests``, unless some gaps had left-out ones. The argument has an entry for each gap."""
+    if not any(had_left_out):
         return "no requests"
     only_left_out = "only left-out requests (such as 4xx or health checks)"
-    return f"no requests, or {only_left_out}," if silent else only_left_out
+    return only_left_out if all(had_left_out) else f"no requests, or {only_left_out},"
 
 
 def no_requests(subject: str, gaps: Sequence[Span], time_zone: str, left_out: Sequence[Span] = ()) -> str:
     """Return a sentence on the gaps of a ``subject``, such as a service. Of many gaps, it names the longest."""
     total = duration(length(gaps))
-    had = f"{subject} had {what_arrived(gaps, left_out)}"
-    usually = "when it usually has some that count" if left_out else "when it usually has some"
+    had_left_out = [bool(clip(left_out, *gap)) for gap in gaps]
+    had = f"{subject} had {what_arrived(had_left_out)}"
+    usually = "when it usually has some that count" if any(had_left_out) else "when it usually has some"
     if len(gaps) == 1:
         return f"{had} for {total}, from {time_range(gaps[0], time_zone)}, {usually}."
     longest = sorted(sorted(gaps, key=lambda gap: -length([gap]))[:MAX_NAMED])
