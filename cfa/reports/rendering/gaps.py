@@ -91,7 +91,8 @@ def _possible_seconds(line: ServiceUptime) -> float:
 def _effect(lines: Sequence[ServiceUptime], report: Report) -> str:
     if decisive := [line for line in lines if line.gaps]:
         return f"could change {_at_stake(decisive, report)}"
-    return "would add to the downtime, but change no result"
+    # An operator's report may also list customers, whose credits the same gap could change.
+    return f"would add to the downtime, but not change {'this result' if report.contract else 'the missed objective'}"
 
 
 def _how_counted(lines: Sequence[ServiceUptime], report: Report) -> str:

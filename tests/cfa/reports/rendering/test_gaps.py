@@ -74,7 +74,7 @@ async def test_a_long_gap_that_changes_nothing_is_named_without_casting_doubt(li
     report = await report_of(*lines, recorded=[downtime_of("api", (WEEK.start, WEEK.start + 3 * HOUR))])
     text = " ".join(render_mail_body(report, link="")[0].split())
     assert SILENCE in text
-    assert "would add to the downtime, but change no result." in text
+    assert "would add to the downtime, but not change " in text
     assert "could change" not in f"{one_line_summary(report)} {text}"
 
 
