@@ -12,8 +12,9 @@ from cfa.reports.model.period import Period
 from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import read_part_counts
 from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.gap_edges import overlapping
 from cfa.uptime.part_book import divided_services
-from cfa.uptime.service_gaps import gaps_of, unexplained_in
+from cfa.uptime.service_gaps import unexplained_gaps
 from fivenines_core.model.outage_id import OutageTime, outage_id, parse_outage_id
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.api_outages import Outage, Outages
@@ -46,6 +47,7 @@ async def read_outages(
         if row.kind != "counted"
     ]
     objective = config.inventory.services[about.service].objective
+    gaps = unexplained_gaps(book, timeline, (start, end), zone)
     return Outages(
         service=str(about),
         since=start,
@@ -55,7 +57,8 @@ async def read_outages(
         scattered_seconds=sum(row.downtime_seconds for row in rows if row.kind == "counted"),
         outages=outages,
         exclusions=list(_exclusions(asked, outages, book)),
-        gaps=unexplained_in(timeline, gaps_of(book, about.service, (start, end), zone)),
+        gaps=list(gaps.likely),
+        left_out_gaps=overlapping(gaps.likely, gaps.left_out),
         recorded=recorded_for(asked, record.recorded_times, config.inventory.renames),
         has_parts=has_parts,
     )

@@ -64,8 +64,8 @@ class IntervalSums:
 
         The sums have no exact times, so ``first_at`` is taken from these if strays are dropped.
         """
-        self._with_lines: set[int] = set()
-        """The number of each interval in which the service has a line, even one that counts neither way."""
+        self._with_lines: dict[int, Span] = {}
+        """By each interval's number, the seconds from the service's first line through its last, whether they count or not."""
         self._by_day: defaultdict[int, _Ints] = defaultdict(lambda: np.zeros((3, 0), np.int64))
         """By each day's start, a row of sorted cells, one of their good requests and one of their failed requests."""
         self._slots_by_hour: defaultdict[int, list[bytes]] = defaultdict(list)
@@ -77,7 +77,7 @@ class IntervalSums:
     def add(self, requests: Requests) -> None:
         """Add the requests of some lines."""
         is_own = ~have_verdict(requests.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE))
-        self._with_lines.update(np.unique(requests.ended_at[is_own] // INTERVAL_SECONDS).astype(int).tolist())
+        self._add_lines(np.unique(requests.ended_at[is_own].astype(np.int64)))
         is_counted = have_verdict(requests.verdict, COUNTED)
         ended_at = requests.ended_at[is_counted]
         self.first_at = float(ended_at.min(initial=self.first_at))
@@ -91,6 +91,11 @@ class IntervalSums:
         self._pending_requests += len(cells)
         if self._pending_requests >= PENDING_REQUESTS:
             self._settle()
+
+    def _add_lines(self, seconds: _Ints) -> None:
+        for number, inside in _groups(seconds // INTERVAL_SECONDS):
+            since, until = self._with_lines.get(number, (inf, -inf))
+            self._with_lines[number] = (min(since, int(seconds[inside][0])), max(until, int(seconds[inside][-1]) + 1))
 
     def between(self, start: float, end: float) -> Sums:
         """Return the intervals that begin in ``[start, end)``."""
@@ -153,11 +158,19 @@ class IntervalSums:
         return unnamed_seconds
 
     def with_lines(self) -> list[Span]:
-        """Return the intervals that have a line, from the second of the first request through that of the last."""
+        """Return each run of intervals with lines, from its first line through its last.
+
+        The lines before the first request that counts, and those after the last, are left out.
+        """
         if self.last_at < self.first_at:
             return []
         intervals = union((number * INTERVAL_SECONDS, (number + 1) * INTERVAL_SECONDS) for number in self._with_lines)
-        return clip(intervals, floor(self.first_at), floor(self.last_at) + 1)
+        lines = self._with_lines
+        runs = [
+            (lines[int(start) // INTERVAL_SECONDS][0], lines[int(end) // INTERVAL_SECONDS - 1][1])
+            for start, end in intervals
+        ]
+        return clip(runs, floor(self.first_at), floor(self.last_at) + 1)
 
     def _first_real_start(self, without_part: int | None) -> float:
         """Return the start of the first interval after the strays, or ``-inf`` if there is no request.

@@ -50,6 +50,10 @@ class MeasuredLine(msgspec.Struct, frozen=True, kw_only=True):
 
     They are listed only if counting them as downtime could change the verdict or the credit.
     """
+    long_gaps: tuple[tuple[float, float], ...] = ()
+    """If the gaps could change neither, those that may each be longer than the allowed downtime. They hold nothing back."""
+    left_out_gaps: tuple[tuple[float, float], ...] = ()
+    """Those of ``gaps`` or ``long_gaps`` in which requests did arrive, but only left-out ones, such as with 403."""
     uncounted_run: LongRun | None = None
     """The longest run of failures, as a warning under a contract that counts by intervals.
 
@@ -161,7 +165,7 @@ class CustomerRow(msgspec.Struct, frozen=True, kw_only=True):
     longest_silence: Silence | None = None
     """The longest time in which one of the customer's services had no requests. Only the operator sees it.
 
-    It is set only if the contract counts by intervals, and no line has ``gaps``.
+    It is set only if the contract counts by intervals, and no line has ``gaps`` or ``long_gaps``.
     """
     withdrawn: tuple[SentVersion, ...] = ()
     """The versions that were cancelled before they reached anybody. They keep their numbers, and are not in ``sent``."""

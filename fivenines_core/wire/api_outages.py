@@ -35,6 +35,8 @@ class Outages(msgspec.Struct, frozen=True, kw_only=True):
     outages: list[Outage]
     exclusions: list[IncidentExclusion]
     gaps: list[tuple[float, float]] = []
+    left_out_gaps: list[tuple[float, float]] = []
+    """Those of the gaps in which requests did arrive, but only left-out ones, such as with 403."""
     recorded: list[RecordedTime] = []
     has_parts: bool = False
 

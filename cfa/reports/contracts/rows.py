@@ -7,6 +7,7 @@ from msgspec import structs
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import Report, ServiceUptime
+from fivenines_core.model.gap_wording import named_gaps
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, MeasuredLine, Silence
 
 AT_RISK = 0.75
@@ -27,7 +28,7 @@ def customer_row(contract: ContractPeriod, report: Report, lines: Lines) -> Cust
         lines=tuple(map(_line, report.uptime)),
         to=customer.to,
         time_zone=contract.period.zone,
-        longest_silence=None if any(line.gaps for line in report.uptime) else _longest_silence(contract, lines),
+        longest_silence=None if any(map(named_gaps, report.uptime)) else _longest_silence(contract, lines),
     )
 
 
@@ -67,6 +68,8 @@ def _measured(line: ServiceUptime) -> MeasuredLine:
         has_only_failures=line.has_only_failures,
         requests=line.requests,
         gaps=line.gaps,
+        long_gaps=line.long_gaps,
+        left_out_gaps=line.left_out_gaps,
         uncounted_run=line.uncounted_run,
         has_open_run=line.has_open_run,
     )

@@ -94,6 +94,6 @@ def _state(day: Period, seconds: float, counted: list[Span], report: Report, lin
     if seconds >= LONG_SECONDS:
         return "long"
     watched = subtract(elapsed, line.unwatched or ())
-    if clip(line.gaps, day.start, day.end) or length(watched) < MIN_WATCHED * length(elapsed):
+    if clip(line.gaps or line.long_gaps, day.start, day.end) or length(watched) < MIN_WATCHED * length(elapsed):
         return "unknown"
     return "short" if seconds else "up"

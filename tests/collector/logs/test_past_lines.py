@@ -30,7 +30,7 @@ def test_the_past_is_summed_by_interval_and_only_intervals_with_requests_are_wat
     append(path, lines("a", SINCE + 910) + lines("scan", SINCE + 910, status=404))
     past = past_of(follow(path))
     assert rows_of(past) == [(0, "shop/a", 1, 1), (0, "shop/b", 1, 0), (900, "shop/a", 1, 0)]
-    assert past.watched == [(SINCE, SINCE + 300), (SINCE + 900, SINCE + 911)]
+    assert past.watched == [(SINCE, SINCE + 300), (SINCE + 910, SINCE + 911)]
 
 
 @pytest.mark.parametrize(("share", "tables"), [(0.05, set()), (0.01, {"shop/", "shop/a"})])

@@ -26,7 +26,7 @@ NOON = 1_709_553_600
 def test_gaps_are_named_once_for_each_service_and_many_are_summed_up():
     gaps = [(NOON + day * DAY, NOON + day * DAY + 600 * (day + 1)) for day in range(5)]
     judged = [
-        SimpleNamespace(about=parse_name(name), gaps=gaps[first:])
+        SimpleNamespace(about=parse_name(name), gaps=gaps[first:], long_gaps=())
         for name, first in (("api/a", 0), ("api", 2), ("shop", 5))
     ]
     assert gaps_by_service(judged) == {"api": gaps}
