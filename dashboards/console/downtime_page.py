@@ -63,6 +63,7 @@ class DowntimePage:
             "exclusions": outages.exclusions if outages else [],
             "recorded": outages.recorded if outages else [],
             "gap_times": gap_times,
+            "left_out_gaps": [*line.left_out_gaps, *(outages.left_out_gaps if outages else ())],
             "options": line_choices(line.service),
             "offset": offset_param(request),
             "size": PAGE_SIZE,

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from dashboards.console.wording import plural
 from fivenines_core.model.gap_events import GapEvent, gap_events
-from fivenines_core.model.gap_wording import no_requests
+from fivenines_core.model.gap_wording import left_out_by_service, named_gaps, no_requests, what_arrived
 from fivenines_core.model.spans import Span, clip, length, union
 from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.part import parse_name
@@ -19,6 +19,8 @@ class GapRow(NamedTuple):
     """A row of gaps. In the customers' list, ``customers`` counts those whose verdict or credit it could change."""
 
     event: GapEvent
+    left_out: Sequence[Span]
+    """The gaps of its services in which only left-out requests arrived."""
     customers: int | None = None
 
     @property
@@ -26,31 +28,42 @@ class GapRow(NamedTuple):
         """Its length."""
         return length([self.event.span])
 
+    @property
+    def arrived(self) -> str:
+        """The words for what its services had, such as ``no requests``."""
+        return what_arrived([bool(clip(self.left_out, *gap)) for gap in self.event.gaps.values()])
 
-def of_subject(name: str, spans: Iterable[Span]) -> list[GapRow]:
+
+def of_subject(name: str, spans: Iterable[Span], left_out: Sequence[Span] = ()) -> list[GapRow]:
     """Return the gaps that concern a service or one of its parts."""
-    return [GapRow(event) for event in gap_events({parse_name(name).service: union(spans)})]
+    return [GapRow(event, union(left_out)) for event in gap_events({parse_name(name).service: union(spans)})]
 
 
 def of_customers(rows: Sequence[CustomerRow], reading_past: Collection[str]) -> list[GapRow]:
     """Return each event once. Customers may have different pieces of it, because their hours and outages differ."""
-    by_service = _by_service(rows, reading_past)
+    lines = [line for row in rows for line in row.single_lines if line.about.service not in reading_past]
+    named: dict[str, list[Span]] = {}
+    for line in lines:
+        named.setdefault(line.about.service, []).extend(named_gaps(line))
+    decisive = _by_service(rows, reading_past)
+    left_out = left_out_by_service(lines)
     found = []
-    for event in gap_events({service: _joined(by_customer) for service, by_customer in by_service.items()}):
+    for event in gap_events({service: union(gaps) for service, gaps in named.items()}):
         concerned: set[str] = set()
         for service, gap in event.gaps.items():
-            concerned.update(customer for customer, own in by_service[service].items() if clip(own, *gap))
-        found.append(GapRow(event, len(concerned)))
+            concerned.update(customer for customer, own in decisive.get(service, {}).items() if clip(own, *gap))
+        found.append(GapRow(event, union(gap for service in event.gaps for gap in left_out[service]), len(concerned)))
     return found
 
 
 def sentences(rows: Sequence[CustomerRow], zone: str, reading_past: Collection[str]) -> list[str]:
     """Describe the gaps of each service to an operator who is about to send these customers' reports."""
+    left_out = left_out_by_service(line for row in rows for line in row.single_lines)
     texts = []
     for service, by_customer in _by_service(rows, reading_past).items():
         whose = f" of {plural(len(by_customer), 'customer')}" if len(rows) > 1 else ""
         texts.append(
-            f"{no_requests(service, _joined(by_customer), zone)} "
+            f"{no_requests(service, _joined(by_customer), zone, left_out[service])} "
             f"That time is not counted as downtime. If it were, it could change the verdict or credit{whose}."
         )
     return texts

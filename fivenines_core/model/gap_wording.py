@@ -1,12 +1,13 @@
 """Word a service's gaps the same way in every view (pure)."""
 
 import datetime as dt
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Protocol
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.model.spans import Span, clip, length
+from fivenines_core.wire.part import ServiceOrPart
 
 MAX_NAMED = 3
 
@@ -21,6 +22,26 @@ class WithGaps(Protocol):
     @property
     def long_gaps(self) -> Sequence[Span]:
         """Those that could not, but are longer than the allowed downtime."""
+
+
+class GapLine(WithGaps, Protocol):
+    """A line of a report or of the list of customers."""
+
+    @property
+    def about(self) -> ServiceOrPart:
+        """Its service or part."""
+
+    @property
+    def left_out_gaps(self) -> Sequence[Span]:
+        """The gaps in which only left-out requests arrived."""
+
+
+def left_out_by_service(lines: Iterable[GapLine]) -> dict[str, list[Span]]:
+    """Return each service's gaps in which only left-out requests arrived."""
+    found: dict[str, list[Span]] = {}
+    for line in lines:
+        found[line.about.service] = union([*found.get(line.about.service, ()), *line.left_out_gaps])
+    return found
 
 
 def named_gaps(line: WithGaps) -> Sequence[Span]:

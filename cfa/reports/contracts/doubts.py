@@ -43,12 +43,9 @@ def with_combined_doubts(
     line: ServiceUptime, figure: CombinedFigure, contract: ContractPeriod, lines: Lines
 ) -> ServiceUptime:
     """Return a combined line whose members have their doubts, if those of one kind together could change its result."""
-    members = {each.about: each for each in line.members}
-    gaps = {name: own.unexplained(lines.gaps(name, contract)) for name, own in figure.members.items()}
-    all_gaps = union(gap for own in gaps.values() for gap in own)
-    if _could_change(line, figure.seconds_up_in(all_gaps), contract):
-        members = {name: replace(member, gaps=tuple(gaps[name])) for name, member in members.items()}
-        line = replace(line, gaps=tuple(all_gaps))
+    gaps = {name: gaps_of_line(name, own, contract, lines) for name, own in figure.members.items()}
+    line = with_judged_gaps(line, Gaps.united(gaps.values()), figure, contract)
+    members = {each.about: _with_own_gaps(each, gaps[each.about], line) for each in line.members}
 
     now = lines.book.at
     runs = {name: _doubtful_runs(own, now) for name, own in figure.members.items()}
@@ -57,6 +54,16 @@ def with_combined_doubts(
             if figure.seconds_up_in(runs[name]) > 0:
                 members[name] = _with_run(members[name], own)
     return replace(line, members=tuple(members.values()))
+
+
+def _with_own_gaps(member: ServiceUptime, gaps: Gaps, combined: ServiceUptime) -> ServiceUptime:
+    """Return a member with those of its gaps that the combined line names."""
+    return replace(
+        member,
+        gaps=tuple(overlapping(gaps.likely, combined.gaps)),
+        long_gaps=tuple(overlapping(gaps.likely, combined.long_gaps)),
+        left_out_gaps=tuple(overlapping(gaps.left_out, combined.left_out_gaps)),
+    )
 
 
 def _doubtful_runs(figure: Figure, now: float) -> list[Span]:
@@ -85,13 +92,17 @@ def gaps_of_line(name: ServiceOrPart, figure: Figure, contract: ContractPeriod, 
     return gaps.within(figure.unexplained(gaps.longest))
 
 
-def with_judged_gaps(line: ServiceUptime, gaps: Gaps, figure: Figure, contract: ContractPeriod) -> ServiceUptime:
+def with_judged_gaps(
+    line: ServiceUptime, gaps: Gaps, figure: Figure | CombinedFigure, contract: ContractPeriod
+) -> ServiceUptime:
     """Return a line with those of the ``gaps`` that matter, by the most downtime that its contract could make of them."""
     if not gaps.likely:
         return line
     down = counted_as_down(tuple(gaps.longest), contract.customer.sla.counting, contract.time.start)
     counted = gaps._replace(likely=overlapping(gaps.likely, down), longest=down)
-    return with_named_gaps(line, counted, figure.watched, are_decisive=_could_change(line, length(down), contract))
+    # One service's gap adds nothing where another is down already.
+    more_seconds = figure.seconds_up_in(down) if isinstance(figure, CombinedFigure) else length(down)
+    return with_named_gaps(line, counted, figure.watched, are_decisive=_could_change(line, more_seconds, contract))
 
 
 def _could_change(line: ServiceUptime, more_seconds: float, contract: ContractPeriod) -> bool:

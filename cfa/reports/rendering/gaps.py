@@ -65,7 +65,12 @@ def gap_note(line: ServiceUptime, report: Report) -> str:
     """Return what a customer reads of a line's gaps, or "" if it has none."""
     if not named_gaps(line):
         return ""
-    subject = "The service as a whole" if isinstance(line.about, Part) else "The service"
+    if line.members:
+        subject = "At least one of the services"
+    elif isinstance(line.about, Part):
+        subject = "The service as a whole"
+    else:
+        subject = "The service"
     return f"{_described(subject, [line], report)} If it was an outage, it {_effect([line], report)}."
 
 

@@ -35,7 +35,8 @@ def print_outages(response: dict[str, Any], *, as_json: bool) -> None:
         return f"{format_timestamp(start, found.time_zone)} to {format_timestamp(end, found.time_zone)}"
 
     typer.echo(one_line(f"{found.service}, {times(found.since, found.until)}: {outage_wording.total(found)}"))
-    for line in events_with_commands({found.about.service: found.gaps}, found.time_zone):
+    service = found.about.service
+    for line in events_with_commands({service: found.gaps}, {service: found.left_out_gaps}, found.time_zone):
         typer.echo(line)
     for outage in found.outages:
         typer.echo(f"\n{times(outage.began_at, outage.ended_at)}: {one_line(part_wording.cause(outage))}")

@@ -23,7 +23,7 @@ from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.gap_commands import events_with_commands
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
-from fivenines_core.model.gap_wording import MAX_NAMED
+from fivenines_core.model.gap_wording import MAX_NAMED, named_gaps
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_services import ServiceDetail
@@ -137,7 +137,7 @@ def render_screen(
 
 
 def _gaps_and_records(client: AlarmEngineClient, row: ServiceDetail) -> list[Text]:
-    gaps = events_with_commands({row.name: row.gaps}, row.time_zone, MAX_NAMED)
+    gaps = events_with_commands({row.name: named_gaps(row)}, {row.name: row.left_out_gaps}, row.time_zone, MAX_NAMED)
     recorded = client.recorded_between(row.at - BUDGET_SECONDS, row.at, row.name)
     return [*(Text(line, "yellow") for line in gaps), *map(Text, recorded_in_short(recorded, row.time_zone))]
 

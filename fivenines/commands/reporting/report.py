@@ -25,7 +25,7 @@ from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.writing import writing_to
 from fivenines.config import Config
 from fivenines.config.status_pages import name_problem, part_doubt
-from fivenines_core.model.gap_wording import MAX_NAMED, time_range
+from fivenines_core.model.gap_wording import MAX_NAMED, left_out_by_service, time_range
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.plain_text import one_line
@@ -295,7 +295,9 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services:
 
 
 def _print_gaps_and_records(content: Report) -> None:
-    for line in events_with_commands(gaps_by_service(content.uptime), content.time_zone):
+    for line in events_with_commands(
+        gaps_by_service(content.single_lines), left_out_by_service(content.single_lines), content.time_zone
+    ):
         typer.echo(line, err=True)
     recorded = [row for row in content.downtime if row.kind == "recorded"]
     for row in recorded[:MAX_NAMED]:

@@ -20,13 +20,18 @@ _REMEDY = (
 )
 
 
-def events_with_commands(by_service: Mapping[str, Sequence[Span]], zone: str, most: int = MAX_LISTED) -> Iterator[str]:
-    """Yield a sentence on each service's gaps, and then the commands for the ``most`` weightiest events, by time."""
+def events_with_commands(
+    by_service: Mapping[str, Sequence[Span]], left_out: Mapping[str, Sequence[Span]], zone: str, most: int = MAX_LISTED
+) -> Iterator[str]:
+    """Yield a sentence on each service's gaps, and then the commands for the ``most`` weightiest events, by time.
+
+    ``left_out`` has the gaps in which only left-out requests arrived.
+    """
     events = gap_events(by_service)
     if not events:
         return
     for service, gaps in by_service.items():
-        yield from wrapped(no_requests(service, gaps, zone))
+        yield from wrapped(no_requests(service, gaps, zone, left_out.get(service, ())))
     yield from wrapped(_REMEDY)
     # An outage is shorter than a holiday, but it silences its services at the same moment.
     weightiest = sorted(events, key=lambda event: (-len(event.gaps), -length([event.span])))

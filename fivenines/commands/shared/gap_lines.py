@@ -2,24 +2,17 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Protocol
 
 from fivenines.commands.display.plain_lines import wrapped
 from fivenines_core.model.formatting import duration
-from fivenines_core.model.gap_wording import WithGaps, named_gaps, no_requests
+from fivenines_core.model.gap_wording import GapLine, named_gaps, no_requests
 from fivenines_core.model.spans import Span, length, union
-from fivenines_core.wire.part import ServiceOrPart
 
 MAX_LISTED = 20
 """The most gaps that a command shows when listing them is its purpose. Others show only the ``MAX_NAMED`` longest."""
 
 
-class _Line(WithGaps, Protocol):
-    @property
-    def about(self) -> ServiceOrPart: ...
-
-
-def gaps_by_service(lines: Iterable[_Line]) -> dict[str, list[Span]]:
+def gaps_by_service(lines: Iterable[GapLine]) -> dict[str, list[Span]]:
     """Return the gaps of each service that has any, since the lines of its parts and customers share them."""
     gaps: defaultdict[str, set[Span]] = defaultdict(set)
     for line in lines:

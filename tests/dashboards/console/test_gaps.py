@@ -66,6 +66,12 @@ async def test_the_gaps_of_two_services_are_one_row_that_counts_each_customer_on
     assert not missing(page, "api and shop had no requests", "the verdict or credit of 2 customers")
 
 
+async def test_a_long_gap_is_listed_without_a_word_of_credits_and_says_what_arrived():
+    page = await list_page(with_lines({"long_gaps": [GAP], "left_out_gaps": [GAP]}))
+    assert not missing(page, "api had only left-out requests", "Record as downtime…")
+    assert "the verdict or credit of" not in page
+
+
 async def test_a_past_that_is_still_being_read_offers_no_gaps():
     page = await list_page(with_lines({"gaps": [GAP]}) | {"reading_past": ["api"]})
     for text in ("Record as downtime…", "in a gap", "usually has some"):

@@ -83,6 +83,10 @@ async def test_the_outage_and_each_holiday_take_one_action_and_then_no_gap_is_le
         await record_the_outage(page)
         recorded = (await site.call("GET", "/v1/recorded-times"))["recorded"]
         assert sorted(each["service"] for each in recorded) == sorted(TRAFFIC)
+        for each in recorded:
+            assert (each["start"], each["end"]) == pytest.approx(
+                (DEAD_FROM.timestamp(), DEAD_UNTIL.timestamp()), abs=180
+            ), each
 
         for day in HOLIDAYS:
             await mark_as_a_holiday(page, day)

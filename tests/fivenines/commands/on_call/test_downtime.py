@@ -31,7 +31,7 @@ def test_gaps_are_named_once_for_each_service_and_many_are_summed_up():
     ]
     assert gaps_by_service(judged) == {"api": gaps}
 
-    text = "\n".join(events_with_commands({"api": gaps}, "Europe/Berlin", most=3))
+    text = "\n".join(events_with_commands({"api": gaps}, {}, "Europe/Berlin", most=3))
     assert re.findall(r"--from (\S+)", text) == [f"2024-03-0{day}T13:00:00+01:00" for day in (6, 7, 8)]
     assert "and 2 more, of 30 min in all" in text
     assert max(map(len, text.splitlines())) <= 80
@@ -146,7 +146,7 @@ async def test_the_command_for_a_row_records_each_service_with_its_own_times_and
     async with closed_month(tmp_path) as site:
         start = site.month.start + 20 * DAY
         gaps = {"api": [(start, start + 3_300)], "shop": [(start + 77, start + 3_001)]}
-        (offered,) = (line for line in events_with_commands(gaps, "UTC") if "downtime record" in line)
+        (offered,) = (line for line in events_with_commands(gaps, {}, "UTC") if "downtime record" in line)
         done = await run(site, shlex.join(shlex.split(offered.replace("\\\n", ""))[1:]), answer="y\n")
         assert "For shop it is 48 min 44 s" in done.stdout
         recorded = json.loads((await run(site, "downtime list shop --json")).stdout)
