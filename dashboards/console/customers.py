@@ -79,7 +79,8 @@ def waiting_addresses(row: CustomerRow) -> list[str]:
 
 def sending_facts(row: CustomerRow, reading_past: Collection[str]) -> list[str]:
     """Return the lines of the confirmation of "Send"."""
-    return [f"{line.service}: {figures_text(line, reading_past)}" for line in row.lines]
+    figures = [f"{line.service}: {figures_text(line, reading_past)}" for line in row.lines]
+    return [*figures, *silence_lines([row], reading_past)]
 
 
 def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
@@ -108,7 +109,7 @@ def sending_warnings(rows: Sequence[CustomerRow], zone: str, reading_past: Colle
     if unnamed := runs[NAMED_RUNS_MAX:]:
         runs = [*runs[:NAMED_RUNS_MAX], f"The list has {wording.plural(len(unnamed), 'more such warning')}."]
     inexact = customer_wording.inexact_figures(rows, reading_past)
-    return [*inexact, *gaps.sentences(rows, zone, reading_past), *runs, *silence_lines(rows, reading_past)]
+    return [*inexact, *gaps.sentences(rows, zone, reading_past), *runs]
 
 
 def run_sentences(row: CustomerRow, lines: Sequence[MeasuredLine]) -> list[str]:

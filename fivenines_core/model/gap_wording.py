@@ -6,7 +6,7 @@ from typing import Protocol
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model.formatting import duration, join_names
-from fivenines_core.model.spans import Span, clip, length
+from fivenines_core.model.spans import Span, clip, length, union
 from fivenines_core.wire.part import ServiceOrPart
 
 MAX_NAMED = 3

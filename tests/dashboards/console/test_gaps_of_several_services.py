@@ -1,21 +1,28 @@
 """An operator settles a dead proxy and two holidays of four services on one log, in a browser and with real components."""
 
+import asyncio
+import re
+import subprocess
 from datetime import date, datetime, timedelta
 
 import pytest
 from playwright.async_api import expect
 
+from fivenines_core.model.formatting import duration
 from tests.cfa.customers.closed_month import CUSTOMERS
+from tests.cfa.reports.spreadsheets import recalculated
+from tests.cfa.shell_world import eventually
 from tests.dashboards.browser import browser, violations
 from tests.dashboards.console.browser_steps import press, sign_in
 from tests.dashboards.console.office_month import BERLIN, FIRST_DAY, NOW, OfficeMonth, office_month
+from tests.dashboards.peers import program
 
-pytestmark = [pytest.mark.slow, pytest.mark.peer("chromium")]
+pytestmark = [pytest.mark.slow, pytest.mark.peer("chromium"), pytest.mark.peer("libreoffice")]
 
 HOLIDAYS = {date(2025, 10, 3): "Fri 3 Oct", date(2025, 10, 20): "Mon 20 Oct"}
 DEAD_FROM = datetime(2025, 10, 28, 10, 12, tzinfo=BERLIN)
 DEAD_UNTIL = datetime(2025, 10, 28, 11, 7, tzinfo=BERLIN)
-SLA = {"target": "99.9 %", "down_at": "over 5 %", "credits": {"99.9 %": "10 %", "99 %": "25 %"}}
+SLA = {"target": "99.9 %", "down_at": "over 5 %", "combined": True, "credits": {"99.9 %": "10 %", "99 %": "25 %"}}
 """The outage earns the first credit, and a holiday would earn the second."""
 TRAFFIC = {
     "api": (range(7, 19), 1),
@@ -59,7 +66,7 @@ async def record_the_outage(page):
     await form.get_by_role("checkbox", name="exports").check()
     await form.get_by_label("Reason, which").fill("nginx was dead")
     await press(form, "Preview")
-    await expect(page.locator("#confirm-record tr", has_text="Acme")).to_contain_text(["none → 10 %"] * 4)
+    await expect(page.locator("#confirm-record tr", has_text="Acme")).to_contain_text(["none → 10 %"])
     await press(page.locator("#confirm-record"), "Record downtime")
     await expect(outage).to_have_count(0)
 
@@ -74,6 +81,40 @@ async def mark_as_a_holiday(page, day):
     assert await violations(page) == []
     await press(form, "Mark as idle")
     await expect(rows).to_have_count(0)
+
+
+async def compare_all_views(page, site, folder):
+    """Send the report, and check that every view has the same downtime and one credit."""
+    (line,) = (await site.rows(site.month))["acme"]["lines"]
+    downtime = duration(line["downtime_seconds"])
+    assert (line["downtime_seconds"], line["credit_percent"]) == (pytest.approx(55 * 60, abs=180), 10)
+    await expect(page.locator("#customer-acme .credit")).to_have_text(["10 %"])
+    await expect(page.locator("#customer-acme tr").first).to_contain_text(f"down {downtime}")
+    assert await violations(page) == []
+
+    await site.send()
+    (mail,) = await eventually(lambda: site.mails_to("it@acme.example"), 300)
+    files = {part.get_filename().rpartition(".")[2]: part.get_content() for part in mail.iter_attachments()}
+    (folder / "letter.pdf").write_bytes(files["pdf"])
+    printed = await asyncio.to_thread(subprocess.check_output, [program("pdftotext"), folder / "letter.pdf", "-"])
+    for text in (mail.get_body("plain").get_content(), printed.decode()):
+        assert re.findall(r"credit of \d+ %", " ".join(text.split())) == ["credit of 10 %"]
+        assert downtime in " ".join(text.split())
+    cells = (await asyncio.to_thread(recalculated, {"book": files["xlsx"]}, folder))["book"]["Summary"]
+    labelled = [(label, cells.get(address.replace("A", "B"))) for address, label in cells.items()]
+    assert [value for label, value in labelled if label == "Credit (% of the fee)"] == [10]
+    assert next(value for label, value in labelled if label == "Downtime (min)") == line["downtime_seconds"] / 60
+
+    await page.goto(site.console_url + (await site.rows(site.month))["acme"]["page_path"])
+    last_period = page.locator("#last-period article")
+    while not await page.locator("#combined").count():  # its figures come from a process of low priority
+        await asyncio.sleep(0.5)
+        await page.reload()
+    await expect(last_period).to_contain_text(["All services together"])
+    for text in ("Target missed", f"down {downtime}"):
+        await expect(last_period).to_contain_text(text)
+    await expect(page.locator("#combined")).to_contain_text(downtime)
+    assert await violations(page) == []
 
 
 async def test_the_outage_and_each_holiday_take_one_action_and_then_no_gap_is_left(tmp_path):
@@ -92,7 +133,9 @@ async def test_the_outage_and_each_holiday_take_one_action_and_then_no_gap_is_le
             await mark_as_a_holiday(page, day)
         await expect(page.locator("#gaps")).to_have_count(0)
         await expect(page.locator("#customers")).not_to_contain_text("gap")
+        await expect(page.locator("main .warn")).to_have_count(0)
         assert len((await site.call("GET", "/v1/actions"))["actions"]) == 3
+        await compare_all_views(page, site, tmp_path)
 
         # The page of any of the services undoes the record for all of them.
         await page.goto(f"{site.console_url}/outages?service=exports&period={site.month.name}")
