@@ -39,6 +39,7 @@ STATUS_BY_REASON = {
     "too_many": 429,
     "bad_value": 422,
     "catching_up": 503,
+    "cannot_store": 503,
 }
 
 

@@ -43,6 +43,7 @@ from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_monitoring import Delivery, FailedTask, Health
+from fivenines_core.wire.api_requests import WARNING_HEADER
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.api_subscriptions import VISITOR_PATHS
 from fivenines_core.wire.ping import PING_PATH
@@ -53,6 +54,9 @@ MAX_CONCURRENT_REQUESTS = 64
 MAX_REQUEST_BYTES = 16 * 1024
 STATUS_CACHE_SECONDS = 0.25
 """Lifetime of the cached status, which many viewers request at once."""
+ONLY_IN_MEMORY = (
+    "The alarm engine cannot write to its disk. If it restarts before it can, your latest changes are lost."
+)
 
 HealthT = TypeVar("HealthT", bound=Health)
 
@@ -144,12 +148,16 @@ class Api:
                 return await handler(request)
             await self._people.authorize(request)
             # A request that matches no route has an ``http_exception``, and does not count against the rate limit.
-            if request.method not in READ_METHODS and request.match_info.http_exception is None:
+            is_change = request.method not in READ_METHODS and request.match_info.http_exception is None
+            if is_change:
                 await self.operators.admit(request)
-            return await handler(request)
+            response = await handler(request)
         except RequestRejected as refused:
             self.refused[refused.code] += 1
             raise
+        if is_change and self._database.is_in_memory:
+            response.headers[WARNING_HEADER] = ONLY_IN_MEMORY
+        return response
 
     @web.middleware
     async def _limit(self, request: web.Request, handler: Handler) -> web.StreamResponse:

@@ -1,4 +1,8 @@
-"""At the end of a period, release the reports that go automatically, and count the drafts that wait (shell)."""
+"""At the end of a period, release the reports that go automatically, and count the drafts that wait (shell).
+
+A report goes by itself only once its counts are in. What has been read must have been stored, and what is unread must
+be unable to change the result. A report that stayed a draft is judged anew whenever further counts have arrived.
+"""
 
 import asyncio
 import contextlib
@@ -6,14 +10,18 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from functools import partial
 from math import inf
+from typing import NamedTuple
 
 from cfa.config import CfaConfig
 from cfa.customers.desk import Desk
+from cfa.customers.drafts import Computed
 from cfa.customers.releasing import needs_review
 from cfa.customers.sent import SentReports
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.contracts.periods import ContractPeriod, period_at
+from cfa.reports.contracts.unread import sources_of
 from cfa.reports.model.period import SEALED_SECONDS, Period
+from cfa.state.file import NotStoredError
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.contracts import Customer
 from fivenines_core.wire.api_customers import CustomerRow
@@ -22,7 +30,18 @@ CATCH_UP_PERIODS = 3
 """How many of a customer's finished periods are searched for reports that have not been sent."""
 POLL_SECONDS = 10.0
 START_DELAY_SECONDS = 60.0
-"""After a stop, the collector must first have read the missed time from logs or Prometheus."""
+"""After a stop, the results that canaries and shippers have kept must arrive first."""
+PATIENCE_SECONDS = 3_600.0
+"""While an automatic report waits for its counts, the ticket about drafts is put off for this long after it was due."""
+START_PATIENCE_SECONDS = 600.0
+"""After a stop, the report may long have been due. The collector then gets this long to read the missed time."""
+
+
+class _Turn(NamedTuple):
+    """What an automatic report was last judged by. ``computed`` is without its drafts, which would take much memory."""
+
+    computed: Computed
+    awaits_counts: bool
 
 
 def finished_periods(customer: Customer, history: TermsHistory, now: float, zone: str) -> Iterator[ContractPeriod]:
@@ -43,20 +62,29 @@ class Closing:
     """The background task. It compares what is owed with what was sent, so a stop over the month's end loses nothing."""
 
     def __init__(
-        self, config: CfaConfig, history: TermsHistory, desk: Desk, sent: SentReports, clock: Callable[[], float]
+        self,
+        config: CfaConfig,
+        history: TermsHistory,
+        desk: Desk,
+        sent: SentReports,
+        clock: Callable[[], float],
+        *,
+        has_new_counts: Callable[[Computed, ContractPeriod], bool],
     ) -> None:
         self._config = config
         self._history = history
         self._desk = desk
         self._sent = sent
         self._clock = clock
+        self._has_new_counts = has_new_counts
+        self._started_at = clock()
         self._finished: dict[tuple[str, str], ContractPeriod] = {}
         """The latest finished periods, by the names of the customer and the period."""
         self._found_at = -inf
         self._next_end = -inf
         """``_finished`` is valid from ``_found_at`` until this time, at which the next period of any customer ends."""
-        self._tried: set[ContractPeriod] = set()
-        """The automatic reports that have had their turn. Those that were not released need a review."""
+        self._turns: dict[ContractPeriod, _Turn] = {}
+        """The automatic reports that have had their turn. Those that were not released need a review, or more counts."""
 
     async def run(
         self,
@@ -70,8 +98,7 @@ class Closing:
         await self.set_baselines()
         while True:
             await self.release_automatic()
-            # Until the automatic reports have been released, they would be counted as waiting drafts.
-            if not self._automatic():
+            if not self._may_soon_release():
                 await announce(self.waiting_drafts(), self.ready_at())
             await sleep(POLL_SECONDS)
 
@@ -96,28 +123,62 @@ class Closing:
         return {contract.period.name: final_at(contract) for contract in oldest_first}
 
     async def release_automatic(self) -> None:
-        """Release the reports under ``send: automatically`` that need no review."""
-        for period, contracts in self._automatic().items():
+        """Release the reports under ``send: automatically`` that have their counts, and need no review."""
+        by_period: dict[str, list[ContractPeriod]] = {}
+        for contract in filter(self._has_turn, self._automatic()):
+            by_period.setdefault(contract.period.name, []).append(contract)
+        for period, contracts in by_period.items():
             computed = await self._desk.drafts(Period.parse(period, self._config.report_zone))
-            # The desk may return drafts that it computed for the console before the period's counts were final.
-            if final := [contract for contract in contracts if final_at(contract) <= computed.at]:
-                names = {contract.customer.name for contract in final}
-                await self._desk.release(computed, partial(_goes_automatically, names), by=None)
-                self._tried.update(final)
+            with contextlib.suppress(NotStoredError):  # the reports keep their turn until the disk has room
+                await self._release(
+                    computed, [contract for contract in contracts if self._is_final(computed, contract)]
+                )
 
-    def _automatic(self) -> dict[str, list[ContractPeriod]]:
-        """Return the reports that have yet to be released automatically, by the name of their period."""
-        contracts: dict[str, list[ContractPeriod]] = {}
+    def _has_turn(self, contract: ContractPeriod) -> bool:
+        """Return whether a report has yet to be judged, or to be judged anew."""
+        if contract not in self._turns:
+            return True
+        computed = self._turns[contract].computed
+        # Waiting for the drafts to expire keeps a long backlog from causing one computation after another.
+        return self._clock() >= computed.expires_at and self._has_new_counts(computed, contract)
+
+    def _is_final(self, computed: Computed, contract: ContractPeriod) -> bool:
+        """Return whether a draft has all counts that had been read. The desk may have kept it from an earlier time."""
+        lacks_counts = computed.unstored.concerns(sources_of(contract, self._config.inventory))
+        return final_at(contract) <= computed.at and not lacks_counts
+
+    async def _release(self, computed: Computed, contracts: list[ContractPeriod]) -> None:
+        if not contracts:
+            return
+        unread = {draft.row.name for draft in computed.drafts if any(line.unread for line in draft.row.lines)}
+        # Even if unread requests can no longer change a credit, no report should go while they are coming in.
+        with_unread = [contract for contract in contracts if contract.customer.name in unread]
+        catching_up = {contract.customer.name for contract in with_unread if self._has_new_counts(computed, contract)}
+        names = {contract.customer.name for contract in contracts} - catching_up
+        await self._desk.release(computed, partial(_goes_automatically, names), by=None)
+        basis = computed._replace(drafts=[])
+        self._turns |= {
+            contract: _Turn(basis, awaits_counts=contract.customer.name in unread) for contract in contracts
+        }
+
+    def _may_soon_release(self) -> bool:
+        """Return whether the ticket about drafts should wait, because it would count a report that is about to go."""
+        for contract in self._automatic():
+            is_waiting = self._has_turn(contract) or self._turns[contract].awaits_counts
+            patient_until = max(final_at(contract) + PATIENCE_SECONDS, self._started_at + START_PATIENCE_SECONDS)
+            if is_waiting and self._clock() < patient_until:
+                return True
+        return False
+
+    def _automatic(self) -> list[ContractPeriod]:
+        """Return the unsent reports that are meant to go by themselves."""
         if self._config.customer_mail_server is None:
-            return contracts
+            return []
         # ``send: automatically`` must be set both now and in the period's contract. So turning it off holds back a
         # finished period's reports too, and turning it on sends no old drafts.
         still_automatic = {customer.name for customer in self._config.customers if customer.sla.send == "automatically"}
-        for contract in self._unsent():
-            is_automatic = contract.customer.sla.send == "automatically" and contract.customer.name in still_automatic
-            if is_automatic and contract not in self._tried:
-                contracts.setdefault(contract.period.name, []).append(contract)
-        return contracts
+        were_automatic = [contract for contract in self._unsent() if contract.customer.sla.send == "automatically"]
+        return [contract for contract in were_automatic if contract.customer.name in still_automatic]
 
     def _unsent(self) -> list[ContractPeriod]:
         now = self._clock()

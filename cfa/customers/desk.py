@@ -25,6 +25,11 @@ class Desk:
         self._pages = {page.customer: page for page in config.status_pages}
         self._releasing = asyncio.Lock()
 
+    @property
+    def storage_problem(self) -> str:
+        """Why no report can be released or mailed now, or ""."""
+        return self._sent.storage_problem
+
     async def drafts(self, period: Period) -> Computed:
         """Return the drafts with their states and pages. Raises ``ReportFailed`` or ``FeedUnavailable``."""
         computed = await self._drafts.get(period)
@@ -49,7 +54,10 @@ class Desk:
         return Draft(replace(row, state=state, credit_differs=credit_differs(row)), draft.document)
 
     async def release(self, computed: Computed, is_wanted: Callable[[CustomerRow], bool], by: str | None) -> SendResult:
-        """Release the wanted drafts and corrections. An unchanged report goes only to the addresses that lack it."""
+        """Release the wanted drafts and corrections. An unchanged report goes only to the addresses that lack it.
+
+        Raises ``NotStoredError`` while the database is only in memory.
+        """
         # A caller that hangs up must not leave reports in the database that the sender does not know of.
         return await asyncio.shield(self._release(computed, is_wanted, by))
 

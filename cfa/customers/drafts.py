@@ -4,14 +4,17 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 from math import inf
+from types import MappingProxyType
 from typing import NamedTuple
 
 import msgspec
 
 from cfa.customers.documents import Draft
 from cfa.engine.engine import Engine
-from cfa.reports.contracts.periods import periods_for
+from cfa.reports.contracts.periods import ContractPeriod, periods_for
 from cfa.reports.contracts.rows import worst_first
+from cfa.reports.contracts.unread import unread_sources
+from cfa.reports.generating.collectors import fetch_unstored
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.generating.job_process import run_in_child
 from cfa.reports.generating.stored_incidents import load_incidents
@@ -20,7 +23,9 @@ from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
+from cfa.uptime.unread import ProgressByService
 from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.progress import Unstored
 
 MIN_KEPT_SECONDS = 30.0
 KEPT_FACTOR = 10
@@ -36,6 +41,10 @@ class Computed(NamedTuple):
     expires_at: float
     reading_past: frozenset[str] = frozenset()
     """The services whose past was still being read when the computation began."""
+    progress: ProgressByService = MappingProxyType({})
+    """How far the requests had been read by then."""
+    unstored: Unstored = Unstored()
+    """The counts that had been read by then, but may be missing from the figures."""
 
 
 class _DraftBasis(NamedTuple):
@@ -100,6 +109,13 @@ class Drafts:
         is_fresh = computed.at <= self._clock() < computed.expires_at
         return is_fresh and not has_late_counts and computed.reading_past == self._uptime.reading_past()
 
+    def has_new_counts(self, computed: Computed, contract: ContractPeriod) -> bool:
+        """Return whether a source has caught up with a contract's period, or late counts have come, since its draft."""
+        inventory = self._engine.config.inventory
+        unread_then = unread_sources(contract, computed.progress, inventory)
+        unread_now = unread_sources(contract, self._engine.evaluator.recorder.watched.progress, inventory)
+        return unread_now != unread_then or self._uptime.counts_valid_until(computed.at) < contract.period.end
+
     def _forget_oldest(self) -> None:
         finished = [period for period, computation in self._computations.items() if computation.task.done()]
         if len(finished) >= MAX_PERIODS:
@@ -115,10 +131,14 @@ class Drafts:
             reading_past = self._uptime.reading_past()
             since = min(contract.period.start for contract in contracts) - SURROUNDING_SECONDS
             incidents = await load_incidents(self._database, config.inventory, since, now, titled_from=inf)
-            figures = CustomerFigures(config, await self._uptime.record(since), now, incidents)
+            # The order matters. What the record says has been read is then either in the figures, or ``unstored``.
+            record = await self._uptime.record(since)
+            unstored = await fetch_unstored(config, since, max(contract.period.end for contract in contracts))
+            figures = CustomerFigures(config, record, now, incidents)
             output = await run_in_child("drafts", figures, contracts, program="cfa.customers.jobs")
         drafts = sorted(msgspec.msgpack.decode(output, type=list[Draft]), key=lambda draft: worst_first(draft.row))
-        return Computed(now, drafts, now + max(MIN_KEPT_SECONDS, KEPT_FACTOR * (self._clock() - now)), reading_past)
+        expires_at = now + max(MIN_KEPT_SECONDS, KEPT_FACTOR * (self._clock() - now))
+        return Computed(now, drafts, expires_at, reading_past, record.watched.progress, unstored)
 
     async def close(self) -> None:
         """Cancel the computations that are in progress."""

@@ -83,6 +83,8 @@ def needs_review(row: CustomerRow) -> bool:
     singles = row.single_lines
     if any(line.lacks_requests or line.has_only_failures or line.estimated_downtime_seconds for line in singles):
         return True
+    if any(line.is_unread_decisive for line in row.lines):
+        return True
     if any(line.gaps or line.uncounted_run or line.has_open_run for line in singles):
         return True
     return any(line.credit_is_minimum or line.uptime_verdict == "not_enough_watched" for line in row.lines)

@@ -17,6 +17,7 @@ from cfa.incidents.actions import MAX_AUTHOR_CHARACTERS
 from cfa.reports.contracts.periods import periods_for
 from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.model.period import Period
+from cfa.state.file import NotStoredError
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.wire.api_customers import SENDABLE, CustomerList, SendBody
@@ -55,6 +56,8 @@ class CustomersApi:
             drafts=self._closing.waiting_drafts(),
             has_mail_server=self._config.customer_mail_server is not None,
             reading_past=tuple(sorted(computed.reading_past & services)),
+            cannot_store=self._desk.storage_problem,
+            unstored_counts=computed.unstored.problem,
         )
         return json_response(customers)
 
@@ -69,10 +72,13 @@ class CustomersApi:
         computed = await self.drafts(period)
         if body.digest not in (None, digest_of(draft.row for draft in computed.drafts)):
             raise RequestRejected(409, "changed", "figures or addresses have changed; look at the list again")
-        if body.customers:
-            result = await self._desk.release(self.only(body.customers, computed, period), lambda _: True, body.by)
-        else:
-            result = await self._desk.release(computed, lambda row: row.state in SENDABLE, body.by)
+        try:
+            if body.customers:
+                result = await self._desk.release(self.only(body.customers, computed, period), lambda _: True, body.by)
+            else:
+                result = await self._desk.release(computed, lambda row: row.state in SENDABLE, body.by)
+        except NotStoredError as error:
+            raise RequestRejected(503, "cannot_store", str(error)) from error
         return json_response(result)
 
     async def cancel(self, request: web.Request) -> web.Response:

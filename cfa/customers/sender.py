@@ -1,6 +1,7 @@
 """Mail the released reports, one mail for each address (shell).
 
-Each result is stored before the next mail leaves, so a crash repeats at most one mail.
+Each result is stored before the next mail leaves, so a crash repeats at most one mail. For the same reason, no
+mail leaves while the database is only in memory.
 """
 
 import asyncio
@@ -69,7 +70,7 @@ class ReportSender:
     async def send_due(self) -> None:
         """Send all that can be sent now."""
         self._forget_finished()
-        while self._account.may_send():
+        while self._may_send():
             # One time for the whole batch, or an address's wait could end between a report and its correction.
             now = self._clock()
             reports = self._next_batch(now)
@@ -77,6 +78,9 @@ class ReportSender:
                 return
             await self._send_batch(reports, now)
             self._forget_finished()
+
+    def _may_send(self) -> bool:
+        return self._account.may_send() and not self._sent.storage_problem
 
     def _forget_finished(self) -> None:
         """Drop the waits of what was sent or cancelled, so that a later report starts afresh."""
@@ -125,7 +129,7 @@ class ReportSender:
         return editions
 
     async def _send_report(self, report: SentReport, edition: Edition, folder: Path, now: float) -> bool:
-        """Mail a report to its due addresses. Return False if the account may not go on."""
+        """Mail a report to its due addresses. Return False if sending has to pause."""
         for address in self._due_addresses(report, now):
             if self._is_removed(report.customer, address):
                 await self._finish(report.key, address, REMOVED)
@@ -157,9 +161,9 @@ class ReportSender:
         return mail
 
     async def _send(self, key: ReportKey, mail: EmailMessage, address: str) -> bool:
-        """Send one mail and store the result. Return False if the account may not send now."""
+        """Send one mail and store the result. Return False if no mail may leave now."""
         async with self._account.connection() as connection:
-            if not self._account.may_send():
+            if not self._may_send():
                 return False
             if not self._sent.is_waiting(key, address):  # it was cancelled while the mail was composed
                 return True

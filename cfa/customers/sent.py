@@ -75,6 +75,11 @@ class SentReports:
         """Cancellations that have yet to be stored. If a full disk fails the request, repeating it stores them."""
         self.has_work = asyncio.Event()
 
+    @property
+    def storage_problem(self) -> str:
+        """Why nothing can be released or mailed now, or "". A restart would forget who has got their report."""
+        return self._database.problem
+
     async def load(self) -> None:
         """Read the records. The documents stay in the database."""
         decoder = msgspec.json.Decoder(SentReport)
@@ -125,17 +130,18 @@ class SentReports:
         return await self._database.run(self._database.customer_document, key.id)
 
     async def add(self, released: Sequence[tuple[SentReport, bytes]]) -> None:
-        """Store new reports with their documents. No mail leaves before that."""
+        """Store new reports with their documents. No mail leaves before that. Raises ``NotStoredError``."""
         rows = [(report.key.id, msgspec.json.encode(report), document) for report, document in released]
-        await self._database.run(self._database.add_customer_reports, rows)
+        await self._database.run_on_disk(self._database.add_customer_reports, rows)
         self._reports |= {report.key: report for report, _ in released}
         self.has_work.set()
 
     async def send_again(self, key: ReportKey, addresses: Sequence[str]) -> None:
-        """Let further addresses, or those that were refused or cancelled, wait for a report."""
-        sent = self._reports[key].sent
-        sent = replace(sent, waiting=(*sent.waiting, *addresses), refused={}, cancelled=())
-        await self.update(replace(self._reports[key], sent=sent))
+        """Let further addresses, or those that were refused or cancelled, wait for a report. Raises ``NotStoredError``."""
+        body = msgspec.json.encode(_waiting_again(self._reports[key], addresses))
+        await self._database.run_on_disk(self._database.update_customer_report, key.id, body)
+        # Another address may have got the report meanwhile, so its record is read again.
+        await self.update(_waiting_again(self._reports[key], addresses))
         self.has_work.set()
 
     async def cancel(self, keys: Collection[ReportKey], by: str, now: float) -> list[SentReport]:
@@ -185,6 +191,11 @@ class SentReports:
         """Replace a record. Its document stays as it is."""
         self._reports[report.key] = report
         await self._database.run(self._database.update_customer_report, report.key.id, msgspec.json.encode(report))
+
+
+def _waiting_again(report: SentReport, addresses: Sequence[str]) -> SentReport:
+    sent = replace(report.sent, waiting=(*report.sent.waiting, *addresses), refused={}, cancelled=())
+    return replace(report, sent=sent)
 
 
 def _without(addresses: Sequence[str], unwanted: Collection[str]) -> tuple[str, ...]:

@@ -32,7 +32,7 @@ from cfa.engine.counter_pipeline import CounterPipelinePort
 from cfa.engine.current_incidents import CurrentIncidents
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.feed_status import FeedStatus
-from cfa.engine.operator_actions import CATCHING_UP, OUTDATED, ActionQueue, ActionResult
+from cfa.engine.operator_actions import CATCHING_UP, OUTDATED, ActionQueue, ActionResult, needs_disk
 from cfa.engine.pings import PingQueue
 from cfa.engine.progress import FeedProgress
 from cfa.engine.recovery import Cell, differences
@@ -41,12 +41,14 @@ from cfa.engine.saving import Saver
 from cfa.engine.stored_incidents import check_stored_incident, is_counter_incident
 from cfa.feeds.port import Feed, FeedGap, FeedUnavailable, JournaledFeed
 from cfa.incidents.actions import (
+    ActionRejection,
     OperatorAction,
     RecordedAction,
     apply_to_stored_incident,
 )
 from cfa.incidents.incident import Incident
 from cfa.state.database import EngineDatabase
+from cfa.state.file import NotStoredError
 from cfa.uptime.record import MEMORY_SECONDS
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.api_monitoring import FeedState
@@ -377,6 +379,11 @@ class Engine:
             return rejection
         if not is_current():
             return OUTDATED
+        if needs_disk(action):
+            try:
+                await self.saver.save_ahead(self._actions.as_next(action, after=self.progress.cursor, at=at))
+            except NotStoredError as error:
+                return ActionRejection("cannot_store", str(error))
 
         self.saver.has_unsaved_events = True
         recorded, events = self._actions.perform(action, after=self.progress.cursor, at=at)

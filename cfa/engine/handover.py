@@ -50,18 +50,22 @@ def ingest_checks(state: EvaluatorState, entry: FeedEntry, at: float) -> list[In
 def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
     """Pass an entry's counts to the detector for traffic, which judges them at the next tick."""
     # The detector returns the times that the entry's counts cover, which the uptime record needs.
-    for service, since, until, has_late_failures, is_redated in state.require_traffic().ingest(entry, at):
+    for service, since, until, has_late_failures, is_redated, counted_by in state.require_traffic().ingest(entry, at):
         if is_redated:  # its writer is behind, so its counts were judged as if they were from this time
             state.faults.run(f"service {service}", state.recorder.record_redated, service, since, until)
             continue
         state.faults.run(f"service {service}", state.recorder.record_traffic, service, since, until)
         if has_late_failures:
             state.faults.run(f"service {service}", state.recorder.record_late_count, service, since, until)
+        if counted_by:
+            state.faults.run(f"service {service}", state.recorder.record_pushed, service, counted_by, until)
     if entry.tallies:
         state.lead_faults.run("leads", state.tallies.ingest, entry, at)
     for target in entry.targets:
         if target.is_log:
             state.recorder.record_log(target.service, at, can_be_read=target.up)
+        if target.progress:
+            state.recorder.record_progress(target.service, target.target, target.progress, at)
     for reading in entry.readings:
         # A probe may fail with a status below 500, which the servers count as a success. The recorder notes those
         # times.

@@ -25,6 +25,14 @@ CATCHING_UP = ActionRejection(
 )
 QUEUE_FULL = ActionRejection("too_many", f"{MAX_QUEUED} actions are already waiting; try again in a second")
 OUTDATED = ActionRejection("not_open", "the incident changed while the action waited")
+_URGENT = ("acknowledge", "note", "publish", "retract", "resolve", "mute", "expire", "notice", "end_notice")
+"""The actions that people need during an incident. All others change what customers are owed."""
+
+
+def needs_disk(action: OperatorAction) -> bool:
+    """Return whether an action concerns money, so that it is refused while the database is only in memory."""
+    excludes_time = action.mute is not None and action.mute.exclude
+    return excludes_time or action.kind not in _URGENT
 
 
 class QueuedAction(NamedTuple):
@@ -99,9 +107,13 @@ class ActionQueue:
             return CATCHING_UP
         return self._evaluator.check_action(action, at)
 
+    def as_next(self, action: OperatorAction, *, after: int, at: float) -> RecordedAction:
+        """Return an action as the journal will have it if it is the next to be applied."""
+        return RecordedAction(number=self._evaluator.triage.applied + 1, after=after, at=at, action=action)
+
     def perform(self, action: OperatorAction, *, after: int, at: float) -> tuple[RecordedAction, list[IncidentEvent]]:
         """Apply a new action at feed cursor ``after``. The caller must commit it through :meth:`pop_uncommitted`."""
-        recorded = RecordedAction(number=self._evaluator.triage.applied + 1, after=after, at=at, action=action)
+        recorded = self.as_next(action, after=after, at=at)
         self._uncommitted.append(recorded)
         return recorded, self._evaluator.act(recorded)
 

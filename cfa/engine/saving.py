@@ -14,6 +14,7 @@ from cfa.engine.operator_actions import ActionQueue
 from cfa.engine.progress import FeedProgress
 from cfa.engine.snapshot_schedule import SnapshotSchedule
 from cfa.feeds.port import JournaledFeed
+from cfa.incidents.actions import RecordedAction
 from cfa.incidents.incident import IncidentEvent
 from cfa.state.database import Commit, EngineDatabase, Snapshot
 
@@ -69,6 +70,14 @@ class Saver:
     async def save(self, events: list[IncidentEvent], *, snapshot: bool) -> None:
         """Commit the events together with the feed position that they belong to."""
         await self._committer.commit(events, partial(self._build_commit, snapshot=snapshot))
+
+    async def save_ahead(self, action: RecordedAction) -> None:
+        """Put an action on disk before it is applied, which cannot be taken back. Raises ``NotStoredError``.
+
+        The commit of its events stores it again, which changes nothing.
+        """
+        await self.save([], snapshot=False)  # a replay must be able to reach the action's position in the feed
+        await self._database.run_on_disk(self._database.add_action, action)
 
     async def save_jobs(self, events: list[IncidentEvent], pinged: Mapping[str, JobState]) -> None:
         """Commit the states of the ``pinged`` jobs. Pings cannot be replayed, so their events force a snapshot."""

@@ -37,7 +37,15 @@ ActionKind = Literal[
     "end_notice",
 ]
 RejectionReason = Literal[
-    "unknown_incident", "unknown_silence", "closed", "not_open", "exists", "too_many", "bad_value", "catching_up"
+    "unknown_incident",
+    "unknown_silence",
+    "closed",
+    "not_open",
+    "exists",
+    "too_many",
+    "bad_value",
+    "catching_up",
+    "cannot_store",
 ]
 
 MAX_AUTHOR_CHARACTERS = 100

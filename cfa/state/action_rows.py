@@ -21,6 +21,10 @@ class ActionRows:
 
     _db: sqlite3.Connection
 
+    def add_action(self, recorded: RecordedAction) -> None:
+        """Store one action ahead of the commit that has its effects."""
+        self._save_actions((recorded,))
+
     def _save_actions(self, actions: tuple[RecordedAction, ...]) -> None:
         rows = [
             (recorded.number, recorded.after, recorded.at, msgspec.json.encode(recorded.action)) for recorded in actions

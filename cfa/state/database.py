@@ -34,7 +34,7 @@ from cfa.state.customer_rows import SCHEMA as _CUSTOMERS
 from cfa.state.customer_rows import CustomerRows
 from cfa.state.feature_rows import SCHEMA as _FEATURES
 from cfa.state.feature_rows import FeatureRows
-from cfa.state.file import StateFile
+from cfa.state.file import NotStoredError, StateFile
 from cfa.state.older_notifications import decode_notification
 from cfa.state.outage_rows import create_outages, read_failing_times, read_outages, save_failing_times, save_outages
 from cfa.state.outbox_rows import OutboxRows
@@ -157,6 +157,11 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         return self._file.is_in_memory
 
     @property
+    def problem(self) -> str:
+        """Why the database is only in memory, or "" if it is on disk."""
+        return self._file.problem if self.is_in_memory else ""
+
+    @property
     def repairs(self) -> int:
         """The number of times that the database was damaged, and may have lost rows."""
         return self._file.repairs
@@ -166,6 +171,20 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         return await asyncio.get_running_loop().run_in_executor(
             self._thread, self._call, partial(work, *args, **kwargs)
         )
+
+    async def run_on_disk(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Like :meth:`run`, for one transaction that must outlast a restart.
+
+        It never runs on the copy in memory, but raises :class:`NotStoredError` and has then changed nothing.
+        """
+
+        def on_disk() -> T:
+            # If this very write finds the disk full, it is rolled back, and its second attempt ends here.
+            if self.is_in_memory:
+                raise NotStoredError(self.problem)
+            return work(*args, **kwargs)
+
+        return await self.run(on_disk)
 
     async def poll(self, query: Callable[..., T], *args: float) -> T:
         """Like :meth:`run`, for a query that is repeated all the time. The caller must not modify the result.

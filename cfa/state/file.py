@@ -36,6 +36,16 @@ _UNWRITABLE = (
 )
 
 
+class NotStoredError(Exception):
+    """A write that must outlast a restart was not made, because the file cannot be written."""
+
+    def __init__(self, cause: str) -> None:
+        super().__init__(
+            f"the alarm engine cannot write to its disk ({cause}), so this was not stored. "
+            "Free some space or repair the disk, and then repeat it."
+        )
+
+
 class StateFile:
     """The connection ``db`` to the file or to its copy. ``create_schema`` adds whatever tables a database lacks."""
 
@@ -43,6 +53,8 @@ class StateFile:
         self._path = path
         self._create_schema = create_schema
         self.is_in_memory = False
+        self.problem = ""
+        """Why the file could not be written the last time that it failed."""
         self.repairs = 0
         """The number of times that the database was rebuilt from its readable rows."""
         self._damage: str | None = None
@@ -104,8 +116,12 @@ class StateFile:
             self._repair(source, str(read_error))
         else:
             self._use_memory(memory, source)
+        self._retry_later(error)
+
+    def _retry_later(self, error: Exception) -> None:
+        self.problem = f"{self._path}: {error}"
         self._retry_at = time.monotonic() + RETRY_SECONDS
-        TROUBLES.report(TroubleKind.CANNOT_STORE, COMPONENT, f"{self._path}: {error}")
+        TROUBLES.report(TroubleKind.CANNOT_STORE, COMPONENT, self.problem)
 
     def _repair(self, source: sqlite3.Connection, damage: str) -> None:
         memory = _connect()
@@ -136,8 +152,7 @@ class StateFile:
         except (*UNREADABLE, OSError) as error:
             if _code(error) in _DAMAGED:
                 self._damage = str(error)
-            self._retry_at = time.monotonic() + RETRY_SECONDS
-            TROUBLES.report(TroubleKind.CANNOT_STORE, COMPONENT, f"{self._path}: {error}")
+            self._retry_later(error)
             return
         memory = self.db
         self.db = database

@@ -1,6 +1,7 @@
 """Define the record that uptime is computed from: when each service was watched, and its outages (pure)."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from math import inf
 from typing import NamedTuple
 
@@ -9,6 +10,7 @@ import msgspec
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
+from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
@@ -151,6 +153,11 @@ class WatchedTime(msgspec.Struct):
     """By service and route, the intervals in which probes failed with a status, such as 401, that is no server error."""
     stops: dict[str, list[StoppedTime]] = {}
     """When each service's requests had stopped. Graphs and status pages show that, but no figure depends on it."""
+    progress: dict[str, dict[str, ReadProgress]] = {}
+    """By service and target, how far the requests have been read (:mod:`cfa.uptime.unread`). Removed targets stay.
+
+    All that is pushed to a source has one entry, under the name of that source.
+    """
 
     def follow_stops(self, service: str, current: Sequence[StoppedTime], now: float) -> None:
         """Record a service's ``current`` stops, which go on or have just ended. A stop is identified by its start.
@@ -215,6 +222,14 @@ class WatchedTime(msgspec.Struct):
         self.late = _clipped(self.late, start, end)
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}
+        self.progress = {name: _clipped_progress(targets, start, end) for name, targets in self.progress.items()}
+
+
+def _clipped_progress(by_target: dict[str, ReadProgress], start: float, end: float) -> dict[str, ReadProgress]:
+    return {
+        target: replace(progress, until=min(progress.until, end), owed=tuple(clip(progress.owed, start, end)))
+        for target, progress in by_target.items()
+    }
 
 
 def _clipped(spans_by_service: dict[str, list[Span]], start: float, end: float) -> dict[str, list[Span]]:

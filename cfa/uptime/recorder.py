@@ -1,6 +1,7 @@
 """Keep the record of watched time and outages up to date while the alarm engine runs (pure)."""
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from http import HTTPStatus
 from math import ceil, floor, inf
 from typing import NamedTuple
@@ -14,8 +15,9 @@ from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subt
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import CutOff, Reading, TrafficTimes
-from fivenines_core.wire.traffic import ALL_SOURCES
+from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
 
 DAY_SECONDS = 86_400
 RESEAL_SECONDS = 180.0
@@ -105,6 +107,26 @@ class UptimeRecorder:
             # time after the last of them, so the log is advanced only that far.
             _, last_line_at = spans[-1]
             watched.logged_until[service] = max(last_line_at, watched.logged_until.get(service, NEVER))
+
+    def record_progress(self, service: str, target: str, progress: ReadProgress, at: float) -> None:
+        """Note how far the collector has read a target. If it does not know, the time on record stays."""
+        by_target = self.watched.progress.setdefault(service, {})
+        if progress.until:
+            until = min(progress.until, at)  # the clock of a Prometheus may be ahead
+        elif target in by_target:
+            until = by_target[target].until
+        else:  # the target is new, or has not been read since an upgrade
+            until = max((end for _, end in self.watched.traffic.get(service, ())), default=at)
+        by_target[target] = replace(progress, until=until)
+
+    def record_pushed(self, service: str, source: TrafficSource, until: float) -> None:
+        """Note the end of a count, if its source is pushed. Only a later count shows that no earlier one is on its way."""
+        settings = self._inventory.services[service]
+        if source not in settings.part_labels or source in settings.polled_sources:
+            return
+        by_target = self.watched.progress.setdefault(service, {})
+        if source not in by_target or by_target[source].until < until:
+            by_target[source] = ReadProgress(source=source, until=until)
 
     def record_redated(self, service: str, since: float, until: float) -> None:
         """Note a time to which the alerts have moved the counts of a writer whose own times are behind."""

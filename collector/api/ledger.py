@@ -10,6 +10,7 @@ they were before later corrections. ``parts`` is a :data:`fivenines_core.model.p
   :class:`collector.ledger.availability.Availability`.
 * ``GET /v1/points?kind=tables|latency|cells|locations&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.
 * ``GET /v1/revision?start&end`` → ``{"revision"}``, which changes with the counts of that time.
+* ``GET /v1/unstored?start&end`` → :class:`fivenines_core.wire.progress.Unstored`.
 * ``GET /v1/exclusions`` → every exclusion and undoing, oldest first, and whether it is in force.
 * ``POST /v1/exclusions`` ``{"start", "end", "where": {…}, "reason", "who"}``, or ``{"undoes": id, "reason", "who"}`` → 201 ``{"id"}``.
 """
@@ -35,6 +36,7 @@ from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_scopes import stored_filter
 from fivenines_core.model.plain_text import without_controls
 from fivenines_core.wire.packed_integers import pack_compact, pack_plain
+from fivenines_core.wire.progress import UNSTORED_PATH, Unstored
 from fivenines_core.wire.totals import COMPACT_HEADER
 
 _TEXT = Annotated[str, msgspec.Meta(min_length=1, max_length=1024)]
@@ -66,6 +68,7 @@ class LedgerApi:
         router.add_get("/v1/availability", self.get_availability)
         router.add_get("/v1/points", self.get_points)
         router.add_get("/v1/revision", self.get_revision)
+        router.add_get(UNSTORED_PATH, self.get_unstored)
         router.add_get("/v1/exclusions", self.get_exclusions)
         router.add_post("/v1/exclusions", self.post_exclusion)
 
@@ -97,6 +100,12 @@ class LedgerApi:
         """Handle ``GET /v1/revision``. The response is ``{"revision": TEXT}``. The text also changes at a restart."""
         span = query.parse_span(request.query)
         return json_response({"revision": await self._reader.revision(span.start, span.end)})
+
+    async def get_unstored(self, request: web.Request) -> web.Response:
+        """Handle ``GET /v1/unstored``. The middleware has committed what was pending, unless the ledger has a problem."""
+        span = query.parse_span(request.query)
+        problem = self._writer.status.problem
+        return json_response(Unstored(await self._reader.sources_with_late_counts(span.start, span.end), problem))
 
     async def get_exclusions(self, _request: web.Request) -> web.Response:
         """Handle ``GET /v1/exclusions``."""

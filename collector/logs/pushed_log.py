@@ -23,6 +23,7 @@ from collector.logs.past_files import wait_for_new_copies
 from collector.logs.readings import STEP_SECONDS
 from collector.logs.source import LogSource
 from collector.logs.worker import Worker
+from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import ScrapeState
 
 WAITING_BATCHES_MAX = 64
@@ -82,7 +83,12 @@ class PushedLog:
     def state(self) -> ScrapeState | None:
         """Return the log's state, with the progress of its past."""
         is_reading_past = self._reads_past and self._past.reading.is_unfinished
-        return self.source.state(self._past.notes(), is_reading_past=is_reading_past)
+        progress = None
+        # Lines may go to any collector, so only the alarm engine knows how far they have come.
+        if self.source.ledger.config.should_scrape(self.source.log):
+            owed = self._past.reading.owed_times if self._reads_past else ()
+            progress = ReadProgress(source=self.source.log.counted_by, owed=owed)
+        return self.source.state(self._past.notes(), is_reading_past=is_reading_past, progress=progress)
 
     async def push(self, body: bytes, key: str | None, shipper: str) -> Counted | None:
         """Return a batch's result once it is stored, or None if it was stored earlier with the same ``key``.

@@ -13,6 +13,7 @@ from collector.logs.counting import Counted
 from collector.logs.files import LogFileError
 from collector.past.reading import LedgerAccess
 from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import Instances, ScrapeState
 from fivenines_core.wire.troubles import service_component
 
@@ -69,7 +70,9 @@ class LogSource:
             logger.warning("%s: %s", self.log.name, problem.detail)
         self._unreadable.record(self._component, self.log.name, problem.detail if problem else "", self._loop.time())
 
-    def state(self, notes: Iterable[str] = (), *, is_reading_past: bool = False) -> ScrapeState | None:
+    def state(
+        self, notes: Iterable[str] = (), *, is_reading_past: bool = False, progress: ReadProgress | None = None
+    ) -> ScrapeState | None:
         """Return the state to publish, with further ``notes``, or None before the first attempt to read."""
         if self._latest is None and self._problem is None:
             return None
@@ -92,4 +95,5 @@ class LogSource:
             warnings=tuple(dict.fromkeys(warnings))[:WARNINGS_MAX],
             is_log=True,
             is_reading_past=is_reading_past,
+            progress=progress,
         )

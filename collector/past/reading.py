@@ -136,6 +136,14 @@ class PastReading:
         return bool(self._unplanned() or self._owed())
 
     @property
+    def owed_times(self) -> tuple[Span, ...]:
+        """The times that remain to be read."""
+        spans = [span for owed in self._owed().values() for span in owed.spans]
+        if _PLANNED in self._bookmarks and (unplanned := self._unplanned()):
+            spans.append(unplanned)
+        return tuple(union(spans))
+
+    @property
     def ends_at(self) -> float | None:
         """The end of the past, or None if no past has been asked for, now or earlier."""
         if _PLANNED not in self._bookmarks:

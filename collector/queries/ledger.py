@@ -35,12 +35,16 @@ from collector.queries.local_totals import LocalTotals
 from collector.queries.reading_thread import ReadingThread
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.renames import NO_RENAMES, Renames
+from fivenines_core.model.subject import service_of
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE, interval_of
 from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.progress import ServiceSource
+from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals, merge_totals
+from fivenines_core.wire.traffic import SOURCE_OF
 
 if TYPE_CHECKING:
     from collector.history.reading import History
@@ -209,6 +213,19 @@ class LedgerReader:
         )
         return hashlib.sha256(codec.encode((self._opening_id, by_step, unobserved))).hexdigest()
 
+    async def sources_with_late_counts(self, start: float, end: float) -> frozenset[ServiceSource]:
+        """Return the services and sources whose counts of ``[start, end)`` wait for a new version of their interval."""
+
+        def read_series(database: sqlite3.Connection) -> list[Series]:
+            numbers = database.execute(_LATE_SERIES, (interval_of(start), end)).fetchall()
+            self._intervals.read_new_series(database)
+            return [self._intervals.series[number] for (number,) in numbers]
+
+        late = {
+            (service_of(each.table, each.operation), each.vantage) for each in await self._query_thread.run(read_series)
+        }
+        return frozenset((service, SOURCE_OF[vantage]) for service, vantage in late if service and vantage in SOURCE_OF)
+
     async def exclusions(self) -> list[Exclusion]:
         """Return all exclusions, oldest first. Undoing an exclusion adds a record, and does not remove the original."""
         return await self._query_thread.run(read_exclusions)
@@ -238,6 +255,11 @@ _REVISIONS = (
     " UNION SELECT DISTINCT start, 0 FROM running WHERE start >= ?1 AND start < ?2) GROUP BY 1"
 )
 """Query for each step's index, whether one of its intervals is open, and the sum of their versions."""
+_LATE_SERIES = (
+    "SELECT DISTINCT series FROM running WHERE start IN ("
+    "SELECT start FROM sealed WHERE start >= ?1 AND start < ?2"
+    " UNION SELECT start FROM exports WHERE start >= ?1 AND start < ?2)"
+)
 
 
 def encode_rows(rows: list[Any]) -> bytes:

@@ -19,6 +19,8 @@ from collector.scrape.network import Network
 from collector.scrape.prometheus_history import HistoryCounter
 from collector.scrape.reader import ScrapeResult
 from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.progress import ReadProgress
 
 SAMPLES_AT_ONCE = 500_000
 """A range is counted once it has so many samples, if it is at least ``FIRST_RANGE_SECONDS`` long."""
@@ -35,6 +37,7 @@ class PrometheusPast:
 
     def __init__(self, counters: ServiceCounters, target: ScrapeTarget, network: Network, ledger: LedgerAccess) -> None:
         self._name = target.name
+        self._counted_by = counters.counted_by
         self._bookmarks = ledger.bookmarks.of(target.name)
         source = PastSource(target.name, counters.service, counters.counted_by, counters.past_seconds)
         self.reading = PastReading(source, PrometheusHistory(counters, target, network, ledger.config), ledger)
@@ -45,6 +48,11 @@ class PrometheusPast:
         """The time of the newest sample that is in the ledger, or None for a new source."""
         body = self._bookmarks.get(_COUNTED)
         return None if body is None else msgpack.decode(body, type=float)
+
+    @property
+    def progress(self) -> ReadProgress:
+        """How far this Prometheus has been read."""
+        return ReadProgress(source=self._counted_by, until=self.counted_until or NEVER, owed=self.reading.owed_times)
 
     async def bookmarks_for(self, result: ScrapeResult) -> tuple[Bookmark, ...]:
         """Return the bookmarks to store with a live result.

@@ -23,7 +23,10 @@ from collector.scrape.reader import ScrapeReader
 from collector.scrape.reading import Poller
 from collector.scrape.recorder import ScrapeRecorder
 from collector.scrape.store_reader import StoreReader
+from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import ScrapeState
+from fivenines_core.wire.traffic import TrafficSource
 from fivenines_core.wire.troubles import service_component
 
 REPEAT_SECONDS = 10.0
@@ -59,6 +62,7 @@ class Scraper:
         parts_per_service = [ServiceParts(counters, config.published_parts) for counters in config.service_counters]
         metrics.parts_overflowed.set_function(lambda: sum(parts.overflowed for parts in parts_per_service))
         self._pasts: dict[str, PrometheusPast] = {}
+        self._sources_of_pages: dict[str, TrafficSource] = {}
         self._targets: list[ScrapeReader | PageTarget] = [*map(StoreReader, config.scraped)]
         for counters, parts in zip(config.service_counters, parts_per_service, strict=True):
             if counters.leads:
@@ -73,18 +77,21 @@ class Scraper:
                         reader.counted_before = self._pasts[target.name].counted_until
                 else:
                     self._targets.append(PageTarget(counters, target, parts, self._scraping))
+                    self._sources_of_pages[target.name] = counters.counted_by
 
     def states(self) -> list[ScrapeState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
         return [self._with_progress(state) for each in self._targets if (state := self._recorder.state_of(each.target))]
 
     def _with_progress(self, state: ScrapeState) -> ScrapeState:
-        """Add the notes on the import of a Prometheus' past to its warnings."""
+        """Add how far a service's target has been read, and the notes on the import of a Prometheus' past."""
+        if source := self._sources_of_pages.get(state.target):
+            return replace(state, progress=ReadProgress(source=source, until=state.at if state.up else NEVER))
         past = self._pasts.get(state.target)
         if past is None:
             return state
         warnings = (*past.reading.notes, *state.warnings)
-        return replace(state, warnings=warnings, is_reading_past=past.reading.is_unfinished)
+        return replace(state, warnings=warnings, is_reading_past=past.reading.is_unfinished, progress=past.progress)
 
     async def run(self) -> None:
         """Scrape until cancelled."""

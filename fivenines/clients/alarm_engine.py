@@ -8,6 +8,7 @@ import contextlib
 import http.client
 import json
 import ssl
+import sys
 import time
 import urllib.error
 import urllib.parse
@@ -30,6 +31,7 @@ from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_parts import Parts
 from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.api_requests import WARNING_HEADER
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.api_status_pages import PageLink, PageList, UpdatePreview
@@ -409,6 +411,8 @@ class AlarmEngineClient:
         request = urllib.request.Request(self._base_url + path, body, headers, method=method)  # noqa: S310 -- the alarm engine's own address
         try:
             with self._opener.open(request, timeout=self._timeout_seconds) as response:
+                if warning := response.headers.get(WARNING_HEADER):
+                    sys.stderr.write(f"Warning: {warning}\n")
                 return decode(response.read(MAX_RESPONSE_BYTES))
         except urllib.error.HTTPError as error:
             needs_only_read_token = method == "GET" and not path.startswith(("/v1/users", SUBSCRIBERS_PATH))

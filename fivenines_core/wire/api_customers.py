@@ -5,6 +5,7 @@ from typing import Literal
 import msgspec
 
 from fivenines_core.wire.part import ServiceOrPart, parse_name
+from fivenines_core.wire.progress import UnreadTime
 
 ReportState = Literal["running", "draft", "no_address", "sending", "sent", "refused", "changed", "cancelled"]
 """The state of a customer's report for one period.
@@ -61,6 +62,13 @@ class MeasuredLine(msgspec.Struct, frozen=True, kw_only=True):
     """
     has_open_run: bool = False
     """True if no request has succeeded since a failure in the period, and more failures could change verdict or credit."""
+    unread: tuple[UnreadTime, ...] = ()
+    """The times of a finished period whose requests have not been read, as when a log is missing or has a backlog.
+
+    They are listed only if they are decisive, or longer than the allowed downtime.
+    """
+    is_unread_decisive: bool = False
+    """True if the unread requests could change the verdict or the credit."""
 
     @property
     def about(self) -> ServiceOrPart:
@@ -216,6 +224,8 @@ class CustomerList(msgspec.Struct, frozen=True, kw_only=True):
 
     ``digest`` changes with the reports that could be sent. ``drafts`` has the number of drafts in each recent period.
     ``reading_past`` has the customers' services whose past is still being read, so that their figures are incomplete.
+    ``cannot_store`` says why the alarm engine cannot write to its disk, so that no report leaves. ``unstored_counts``
+    says why a collector cannot, so that the figures lack its latest counts. Both are empty if all is well.
     """
 
     period: str
@@ -226,6 +236,8 @@ class CustomerList(msgspec.Struct, frozen=True, kw_only=True):
     drafts: dict[str, int] = {}
     has_mail_server: bool = False
     reading_past: tuple[str, ...] = ()
+    cannot_store: str = ""
+    unstored_counts: str = ""
 
 
 class SendBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -10,6 +10,9 @@ from fivenines_core.wire.people import Role
 Int64 = Annotated[int, msgspec.Meta(ge=-(2**63), le=2**63 - 1)]
 """An integer that fits 64 bits. A larger one could not be stored, and would make every snapshot of the engine fail."""
 
+WARNING_HEADER = "Fivenines-Warning"
+"""The header of a response that says why a change, although it was made, may not last."""
+
 
 class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The request body of an action on an incident."""

@@ -7,6 +7,7 @@ from fivenines_core.wire.leads import FieldTally
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.part import Part, parse_part
+from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -278,6 +279,8 @@ class ScrapeState:
     """The files of a log that recently had lines and have since been removed, as when a replica is replaced."""
     refusing_hosts: tuple[str, ...] = ()
     """The hosts in ``is_read_by_host`` that have refused the connection. A failed lookup or a lost network is no refusal."""
+    progress: ReadProgress | None = None
+    """How far a service's requests have been read. Their counts come earlier in the feed. Not every state repeats it."""
 
     @property
     def service(self) -> str:

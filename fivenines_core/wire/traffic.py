@@ -11,6 +11,7 @@ TrafficSource = Literal["servers", "clients"]
 EvidenceSource = Literal["checks", "servers", "clients"]
 ALL_SOURCES: tuple[EvidenceSource, ...] = ("checks", "servers", "clients")
 VANTAGE_OF: dict[TrafficSource, Vantage] = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
+SOURCE_OF = {vantage: source for source, vantage in VANTAGE_OF.items()}
 
 WhenTrafficStops = Literal["page", "ticket", "ignore"]
 TRAFFIC_STOPPED = "traffic_stopped"

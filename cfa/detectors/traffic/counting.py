@@ -31,6 +31,8 @@ class ReadTime(NamedTuple):
     """True if samples were missed, so that the failed requests of this time were counted only at its end."""
     is_redated: bool = False
     """True if the detector has moved late or misdated counts to this time. The ledger has them at their writer's."""
+    counted_by: TrafficSource | None = None
+    """The source of the count that covers this time, or None if it does not come from a count."""
 
 
 class CountingWriter(NamedTuple):

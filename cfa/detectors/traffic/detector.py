@@ -102,7 +102,8 @@ class TrafficDetector:
         for parts in by_part:
             service = parts.series.table
             if self._inventory.has_traffic_alert(service) and not self._repeats_attempts(service, parts, at):
-                read_times.append(ReadTime(service, *covered_by(parts, at), self._has_late_failures(service, parts)))
+                is_late = self._has_late_failures(service, parts)
+                read_times.append(ReadTime(service, *covered_by(parts, at), is_late, counted_by=_source_of(parts)))
                 batches[self._sender_of(parts, entry)].append(parts)
         for sender, batch in batches.items():
             traffic = self._traffic(sender.service)

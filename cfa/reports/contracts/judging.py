@@ -10,6 +10,7 @@ from cfa.contracts.proof import Proof
 from cfa.reports.contracts.doubts import with_combined_doubts, with_doubts
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
+from cfa.reports.contracts.unread import unread_notes
 from cfa.reports.contracts.verdicts import judge_line, judge_together
 from cfa.reports.figures.named_parts import line_title, own_row
 from cfa.reports.figures.retention import late_parts, missing_records
@@ -76,6 +77,7 @@ def judged_by_contract(
     missing = (
         *missing_records(lines.book, {name.service for name in names}, counted_period),
         *late_parts(lines.counts, parts_among(names), counted_period),
+        *unread_notes(uptime, inventory, contract.period.zone),
     )
     terms = ContractTerms(
         customer=customer.title,

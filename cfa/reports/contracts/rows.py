@@ -72,6 +72,8 @@ def _measured(line: ServiceUptime) -> MeasuredLine:
         left_out_gaps=line.left_out_gaps,
         uncounted_run=line.uncounted_run,
         has_open_run=line.has_open_run,
+        unread=line.unread,
+        is_unread_decisive=line.is_unread_decisive,
     )
 
 

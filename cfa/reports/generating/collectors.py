@@ -3,13 +3,20 @@
 import contextlib
 import json
 from collections.abc import AsyncIterator
+from http import HTTPStatus
+
+import msgspec
 
 from cfa.config import CfaConfig
 from cfa.feeds.collector_client import RESPONSE_TIMEOUT_SECONDS, CollectorClient
+from cfa.feeds.port import FeedUnavailable
 from cfa.reports.generating.fetching import REPORT_CONNECT_SECONDS, REPORT_TIMEOUT_SECONDS
 from cfa.services.ledgers import CombinedLedgers
 from fivenines_core.io.client_tls import collector_tls
+from fivenines_core.wire.progress import UNSTORED_PATH, Unstored
 from fivenines_core.wire.totals import Totals
+
+_decode_unstored = msgspec.json.Decoder(Unstored).decode
 
 
 @contextlib.asynccontextmanager
@@ -37,6 +44,22 @@ async def fetch_revisions(config: CfaConfig, start: float, end: float) -> list[s
             answer = await collector.fetch("/v1/revision", span, RESPONSE_TIMEOUT_SECONDS, json.loads)
             revisions.append(answer["revision"])
     return revisions
+
+
+async def fetch_unstored(config: CfaConfig, start: float, end: float) -> Unstored:
+    """Return which counts of a time any ledger has taken in, but does not show yet. Raises ``FeedUnavailable``."""
+    span = {"start": f"{start:.0f}", "end": f"{end:.0f}"}
+    unstored = Unstored()
+    for url in config.ledger_urls:
+        async with _connect(config, url) as collector:
+            try:
+                own = await collector.fetch(UNSTORED_PATH, span, REPORT_TIMEOUT_SECONDS, _decode_unstored)
+            except FeedUnavailable as error:
+                if error.status == HTTPStatus.NOT_FOUND:  # an older collector does not know the query
+                    continue
+                raise
+        unstored = Unstored(unstored.sources | own.sources, unstored.problem or own.problem)
+    return unstored
 
 
 @contextlib.asynccontextmanager

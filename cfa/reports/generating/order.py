@@ -30,12 +30,14 @@ class Order:
     now: float
     incidents: list[ReportedIncident] | None = None
     record: UptimeRecord = field(default_factory=UptimeRecord)
+    lacks_counts: bool = False
+    """True if some of the period's counts are known to be unread or unstored. The report is then provisional."""
 
     async def compute(self, ledger: LedgerSource, counters: Totals | None = None) -> Report:
         """Compute the report, with only what its readers may see."""
         config = self.config.model_copy(update={"report": self.report, "reports": ()})
         audience = Audience(self.report.title, tuple(dict.fromkeys(self.report.only)), self.report.public)
-        return await compute_report(
+        report = await compute_report(
             config,
             self.period,
             ledger,
@@ -45,6 +47,7 @@ class Order:
             record=self.record,
             audience=audience,
         )
+        return replace(report, provisional=True) if self.lacks_counts else report
 
 
 async def with_engine_state(order: Order, database: EngineDatabase, read_record: ReadRecord) -> Order:

@@ -23,6 +23,7 @@ from cfa.uptime.timeline import ExclusionRow, Uptime
 from fivenines_core.model.contracts import Counting, CreditTier
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, LongRun
 from fivenines_core.wire.part import Part, ServiceOrPart, parse_name, parts_among
+from fivenines_core.wire.progress import UnreadTime
 from fivenines_core.wire.traffic import EvidenceSource
 
 View = Literal["sla", "requests", "customer"]
@@ -307,6 +308,9 @@ class ServiceUptime(Uptime):
     """Under a contract, the counted times that were not watched. The reports of releases up to 0.5.0 lack it."""
     members: tuple["ServiceUptime", ...] = ()
     """Under a combined contract, its services and parts. Each has its own figures, but no verdict and no credit."""
+    unread: tuple[UnreadTime, ...] = ()
+    is_unread_decisive: bool = False
+    """This and ``unread`` are set only under a contract. ``CustomerLine`` explains both."""
 
     @property
     def about(self) -> ServiceOrPart:

@@ -3,6 +3,8 @@
 The alarm engine's state database records the last period that each receiver got. That survives a restart, and a
 failover to the standby engine. The report's files are not in the database, so an engine that lacks them generates them
 again.
+
+A report waits for counts that are unread or unstored, as after a stop. If they take too long, it goes as provisional.
 """
 
 import asyncio
@@ -22,12 +24,14 @@ from cfa.reports.publishing.edition import Edition, delete_old_editions, edition
 from cfa.reports.publishing.receivers import QuotaReached, deliver, list_receivers
 from cfa.reports.publishing.schedule import (
     BEFORE_FIRST,
+    due_at,
     due_periods,
     mark_key,
     next_due_at,
     period_number,
     updated_marks,
 )
+from cfa.reports.publishing.waiting import lacks_counts
 from cfa.state.database import EngineDatabase
 
 logger = logging.getLogger("cfa.weekly")
@@ -38,6 +42,8 @@ RECHECK_SECONDS = 60.0
 """The longest single sleep, because a sleep does not notice a suspended machine or a changed clock."""
 REPORTS_AT_ONCE = 4
 """Several reports are sent at once, so that one receiver that hangs does not hold up the rest."""
+COUNTS_WAIT_SECONDS = 3_600.0
+"""A report waits for its counts for this long after it was due, or after a start that came later."""
 
 
 class ScheduledReports:
@@ -57,6 +63,7 @@ class ScheduledReports:
         self._clock = clock
         self._permit = permit
         self._read_record = read_record
+        self._started_at = clock()
         self._paces: dict[tuple[str, int | None, str | None], Pace] = {}
         """When each mail account may send again after reaching a quota, by its host, port and user."""
         self._working = asyncio.Semaphore(REPORTS_AT_ONCE)
@@ -78,24 +85,28 @@ class ScheduledReports:
         while True:
             due = min(next_due_at(report, self._clock()) for report in reports)
             results = await asyncio.gather(*map(self._catch_up, reports), return_exceptions=True)
-            # Each result is None, or the exception with which that report failed.
-            if failed := [(report, error) for report, error in zip(reports, results, strict=True) if error]:
+            # Each result says whether that report waits for counts, or is the exception with which it failed.
+            by_report = zip(reports, results, strict=True)
+            if failed := [(report, error) for report, error in by_report if isinstance(error, BaseException)]:
                 has_several = len(reports) > 1
                 problems = (
                     f"{report.title or report.id}: {error}" if has_several else str(error) for report, error in failed
                 )
                 _, first_error = failed[0]
                 raise ReportFailed("; ".join(problems)) from first_error
+            if any(results):
+                due = min(due, self._clock() + RECHECK_SECONDS)
             while (remaining := due - self._clock()) > 0:
                 await sleep(min(RECHECK_SECONDS, remaining))
 
-    async def _catch_up(self, report: ReportConfig) -> None:
-        """Send every edition (the report of one period) that is due.
+    async def _catch_up(self, report: ReportConfig) -> bool:
+        """Send every edition (the report of one period) that is due. Return True if one still waits for its counts.
 
         If a receiver fails, its later editions are held back. The other receivers still get theirs.
         """
         database = self._database
         problems: dict[str, str] = {}  # the error message for each address, bucket or folder that was not reached
+        is_waiting = False
         async with self._working:
             # This mark says where the report's schedule starts. Only later periods are generated.
             before_first = (await database.run(database.reports_sent))[mark_key(report, BEFORE_FIRST)]
@@ -103,6 +114,9 @@ class ScheduledReports:
                 if period_number(period) <= before_first:
                     continue
                 edition = await self._load_or_publish(report, period)
+                if edition is None:
+                    is_waiting = True
+                    break  # a receiver's mark allows no later edition to go first
                 for receiver, names in list_receivers(self._config, report):
                     marks = await database.run(database.reports_sent)
                     owed = (name for name in names if marks[mark_key(report, name)] < period_number(period))
@@ -110,13 +124,17 @@ class ScheduledReports:
                         problems |= await finish_before_cancel(self._send(report, period, edition, receiver, waiting))
         if problems:
             raise ReportFailed("; ".join(problems.values()))
+        return is_waiting
 
-    async def _load_or_publish(self, report: ReportConfig, period: Period) -> Edition:
-        """Return the period's edition from disk, generating it first if it is missing."""
+    async def _load_or_publish(self, report: ReportConfig, period: Period) -> Edition | None:
+        """Return the period's edition from disk, generating it first if it is missing. Return None while it must wait."""
         folder = self._config.reports_dir / edition_name(period.name, report.key)
         if (edition := await asyncio.to_thread(read_edition, folder)) is None:
+            is_incomplete = await lacks_counts(self._config, report, period, self._read_record)
+            if is_incomplete and self._clock() < max(due_at(report, period), self._started_at) + COUNTS_WAIT_SECONDS:
+                return None
             async with self._computing:
-                order = Order(self._config, report, period, self._clock())
+                order = Order(self._config, report, period, self._clock(), lacks_counts=is_incomplete)
                 await run_in_child("publish", await with_engine_state(order, self._database, self._read_record), folder)
             if (edition := await asyncio.to_thread(read_edition, folder)) is None:
                 raise ReportFailed(f"the report in {folder} cannot be read")

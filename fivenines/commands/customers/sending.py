@@ -57,6 +57,8 @@ def send(
         listed = client.customers(period)
     chosen = _choose(listed, names or [])
     going = {row.name: row for row in chosen if _would_go(row, is_named=bool(names))}
+    if listed.cannot_store:
+        fail(f"fivenines customers send: {_held_back(listed)}")
     _print_left_out([row for row in chosen if row.name not in going])
     if not going:
         typer.echo(f"There is nothing to send for {period}.")
@@ -72,7 +74,12 @@ def send(
     with exit_on_error("customers send"), spinner("Storing the reports"):
         result = client.send_reports(body)
     typer.echo(f"Queued {plural(len(result.queued), 'report')}.")
-    _print_outcome(_follow(client, period, set(result.queued), wait_seconds), period)
+    _print_outcome(_follow(client, period, set(result.queued), wait_seconds))
+
+
+def _held_back(listed: CustomerList) -> str:
+    cause = one_line(listed.cannot_store)
+    return f"no report leaves while the alarm engine cannot write to its disk ({cause}). Free some space or repair the disk."
 
 
 def _choose(listed: CustomerList, names: Sequence[str]) -> list[CustomerRow]:
@@ -109,6 +116,9 @@ def _print_plan(going: CustomerList, client: AlarmEngineClient) -> None:
     _print_silences(rows, going.reading_past)
     for sentence in inexact_figures(rows, going.reading_past):
         typer.echo("\n".join(wrapped(one_line(sentence))))
+    if going.unstored_counts:
+        cause = one_line(going.unstored_counts)
+        typer.echo("\n".join(wrapped(f"The figures lack the latest counts, which cannot be stored ({cause}).")))
     typer.echo(f"\n{plural(len(rows), 'report')} for {going.period} would go to {some_of(addresses)}.")
     if corrections:
         typer.echo(f"Marked as a correction: {some_of(corrections)}.")
@@ -128,23 +138,25 @@ def _print_silences(rows: Sequence[CustomerRow], reading_past: Collection[str]) 
         typer.echo("\n".join(wrapped(f"{text} This concerns {some_of(names)}.")))
 
 
-def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seconds: float) -> list[CustomerRow]:
-    """Return these customers' rows as soon as no mail waits, or after ``seconds``."""
+def _follow(client: AlarmEngineClient, period: str, names: Collection[str], seconds: float) -> CustomerList:
+    """Return the list of these customers as soon as no mail waits, or after ``seconds``."""
     deadline = time.monotonic() + seconds
     with progress_bar("Sending") as set_progress:
         while True:
             try:
-                rows = [row for row in client.customers(period).customers if row.name in names]
+                listed = client.customers(period)
             except (EngineUnreachable, RequestRejected) as error:
                 fail(f"The reports are stored and will be sent, but their progress is unknown: {error}", FINDING)
+            rows = tuple(row for row in listed.customers if row.name in names)
             waiting = [row for row in rows if row.can_be_cancelled]
             if not waiting or time.monotonic() >= deadline:
-                return rows
+                return msgspec.structs.replace(listed, customers=rows)
             set_progress(1 - len(waiting) / len(rows))
             time.sleep(POLL_SECONDS)
 
 
-def _print_outcome(rows: Sequence[CustomerRow], period: str) -> None:
+def _print_outcome(listed: CustomerList) -> None:
+    rows = listed.customers
     cancelled = [row.name for row in rows if _was_cancelled(row)]
     waiting = [row.name for row in rows if row.can_be_cancelled]
     sent = [row for row in rows if not row.unreached and row.name not in (*cancelled, *waiting)]
@@ -154,9 +166,12 @@ def _print_outcome(rows: Sequence[CustomerRow], period: str) -> None:
     if cancelled:
         typer.echo(f"Cancelled meanwhile: {some_of(cancelled)}.")
     if waiting:
-        typer.echo(f"Still waiting for the mail server: {some_of(waiting)}.")
-        typer.echo(f"Sending goes on. To see how far it is: fivenines customers --month {period}")
-        typer.echo(f"To stop it: fivenines customers cancel --month {period}")
+        if listed.cannot_store:
+            typer.echo(f"Still waiting: {some_of(waiting)}, because {_held_back(listed)}")
+        else:
+            typer.echo(f"Still waiting for the mail server: {some_of(waiting)}.")
+        typer.echo(f"Sending goes on. To see how far it is: fivenines customers --month {listed.period}")
+        typer.echo(f"To stop it: fivenines customers cancel --month {listed.period}")
     if len(sent) < len(rows):
         raise typer.Exit(FINDING)
 

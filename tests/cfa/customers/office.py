@@ -17,6 +17,7 @@ from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.terms import TermsHistory
 from fivenines.config import parse
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.progress import Unstored
 from tests.cfa.sample_company import Ledger
 
 DECEMBER = Period.parse("2026-12")
@@ -42,6 +43,9 @@ class Office:
         self.watched_from = 0
         self.outages = []
         self.readings = []
+        self.progress = {}
+        self.late_counts_at = 0
+        self.unstored = Unstored()
 
     async def start(self, settings: str = SETTINGS) -> None:
         """Start as the engine does, with nothing but the database."""
@@ -53,24 +57,38 @@ class Office:
         self.sent = SentReports(database)
         await self.sent.load()
         self.desk = Desk(self.config, self, self.sent, lambda: self.now)
-        self.closing = Closing(self.config, self.history, self.desk, self.sent, lambda: self.now)
+        self.closing = Closing(
+            self.config, self.history, self.desk, self.sent, lambda: self.now, has_new_counts=self.has_new_counts
+        )
+
+    def has_new_counts(self, computed: Computed, _contract) -> bool:
+        """Return whether reading has gone on, or late counts have come, since some drafts were computed."""
+        return computed.progress != self.progress or computed.at <= self.late_counts_at
 
     def set_downtime(self, seconds: float) -> None:
         """Replace December's outage."""
-        down = Stretch(DECEMBER.end - seconds, DECEMBER.end)
-        self.outages = [RecordedOutage(id="1", service="shop", started_at=down.start, stretches=(down,))]
+        self.outages = [self.outage(DECEMBER.end - seconds, DECEMBER.end)]
+
+    def outage(self, start: float, end: float) -> RecordedOutage:
+        """Return an outage of ``shop``."""
+        return RecordedOutage(id="1", service="shop", started_at=start, stretches=(Stretch(start, end),))
 
     async def get(self, period: Period) -> Computed:
         """Return the drafts, as the child process computes them."""
         watched = [(self.watched_from, self.now)]
         counted = {"shop": watched} if self.readings else {}
-        record = UptimeRecord(watched=WatchedTime(watched, {"shop": watched}, counted), terms=self.database.terms())
+        record = UptimeRecord(
+            watched=WatchedTime(
+                watched, dict.fromkeys(self.config.inventory.services, watched), counted, progress=self.progress
+            ),
+            terms=self.database.terms(),
+        )
         figures = CustomerFigures(self.config, record.with_outages(self.outages), self.now)
         contracts = periods_for(self.config.customers, self.history, period, self.now)
         drafts = [
             Draft(row, pack(report)) async for row, report in figures.reports(Ledger([], self.readings), contracts)
         ]
-        return Computed(self.now, drafts, self.now)
+        return Computed(self.now, drafts, self.now, progress=self.progress, unstored=self.unstored)
 
     async def acme(self, period: Period = DECEMBER):
         """Return acme's row."""

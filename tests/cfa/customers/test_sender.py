@@ -1,6 +1,7 @@
 """Mailing released reports to a real mail server, in virtual time."""
 
 import asyncio
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -12,11 +13,13 @@ from cfa.customers.sent import SentReport, SentReports
 from cfa.delivery.customer_mail.account import MailAccount
 from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.publishing.edition import MAIL_HTML, MAIL_TEXT, Edition
+from cfa.state import file as state_file
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.api_customers import SentVersion
 from tests.cfa.customers.subscriptions.support import HeldMailbox, installation
 from tests.cfa.shell_world import EPOCH
+from tests.collector.ledger.ledger_samples import no_writes
 
 ANN = "ann@acme.example"
 BOB = "bob@acme.example"
@@ -101,6 +104,17 @@ async def test_a_deferred_address_holds_up_nobody_and_gets_its_reports_in_order(
     assert await rig.send() == [(BOB, 1), (BOB, 2)]
     assert await rig.send(after=60) == [(BOB, 1), (BOB, 2), (ANN, 1), (ANN, 2)]
     assert len({mail["Message-ID"] for mail in rig.mailbox.mails}) == 4
+
+
+async def test_mail_pauses_while_its_results_cannot_be_stored(rig, monkeypatch):
+    monkeypatch.setattr(state_file, "RETRY_SECONDS", 0.0)
+    await rig.edition(rig.sent.waiting()[0].key)
+    with no_writes(), monkeypatch.context() as patched:
+        patched.setattr(Path, "write_text", lambda *_: None)  # the edition is there already
+        assert await rig.send() == [(ANN, 1)]
+        assert await rig.send(after=60) == [(ANN, 1)]
+    await rig.start()
+    assert await rig.send() == [(ANN, 1), (BOB, 1)]
 
 
 @pytest.mark.parametrize("code", ["550 5.1.1", "452 4.2.2"])

@@ -28,6 +28,7 @@ from cfa.reports.publishing.weekly import ScheduledReports
 from cfa.state.database import EngineDatabase
 from cfa.state.replica_rows import ReplicaPosition
 from cfa.uptime.book import UptimeRecord
+from cfa.uptime.record import WatchedTime
 from collector import process as collecting
 from collector.bulk.admission import AdmissionLimits
 from collector.bulk.sender import CounterSender
@@ -35,6 +36,7 @@ from collector.bulk.storage import CounterStorage
 from collector.config import CollectorConfig
 from fivenines.config import parse
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import Reading
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.cfa.reports.components import started
@@ -66,6 +68,8 @@ class Site:
     port: int = field(default_factory=lambda: free_port(HOST))
     cfa_port: int = field(default_factory=lambda: free_port(HOST))
     service_settings: dict[str, Any] = field(default_factory=dict)
+    unread_until: float = 0.0
+    """Until this time, the log of ``shop`` has been read only as far as the last evening of week 42."""
 
     def collector(self) -> contextlib.AbstractAsyncContextManager[str]:
         """Runs the collector."""
@@ -97,10 +101,14 @@ class Site:
             if now > utc(end):
                 raise SwitchedOff
 
+        async def read_record(_since: float) -> UptimeRecord:
+            if now >= self.unread_until:
+                return UptimeRecord()
+            progress = ReadProgress(source="clients", until=utc("10-18T18:00"))
+            return UptimeRecord(watched=WatchedTime(progress={"shop": {"shop/log": progress}}))
+
         with EngineDatabase(config.data_dir / "cfa.sqlite") as database, contextlib.suppress(SwitchedOff):
-            await ScheduledReports(
-                config, database, lambda _: asyncio.sleep(0, UptimeRecord()), lambda: now, lambda: permit
-            ).run(sleep)
+            await ScheduledReports(config, database, read_record, lambda: now, lambda: permit).run(sleep)
 
     @property
     def mails(self) -> list[tuple[str, str]]:
@@ -163,6 +171,22 @@ async def test_the_report_comes_on_monday_at_eight_with_the_ledgers_figures(site
     names = ("fivenines-2026-W43.html", "fivenines-2026-W43.xlsx")
     assert attached == {name: (site.folder / "out" / name).read_bytes() for name in names}
     assert [one.get_content_charset() for one in mail.iter_attachments() if one.get_filename() == names[0]] == ["utf-8"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("read_at", "sent_at", "is_provisional"),
+    [("10-20T09:20", "10-20T09:20:10", False), ("10-21T00:00", "10-20T10:00:10", True)],
+)
+async def test_after_a_stop_a_report_waits_up_to_an_hour_for_its_counts(
+    site: Site, read_at: str, sent_at: str, is_provisional: bool
+) -> None:
+    site.unread_until = utc(read_at)
+    await site.run("10-14T12:00", "10-15T00:00")
+    async with site.collector():
+        await site.run("10-20T09:00", "10-20T11:00", formats=["json"])
+    assert site.mails == [("W42", sent_at)]
+    assert ("(provisional)" in site.mailbox.mails[0].get_body(("plain",)).get_content()) == is_provisional
 
 
 @pytest.mark.slow

@@ -6,6 +6,8 @@ from pathlib import Path
 from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX
 
 ONLY_IN_JSON = {
+    "unread",
+    "is_unread_decisive",
     "unwatched",
     "outages",
     "planned",

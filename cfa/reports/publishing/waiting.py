@@ -1,0 +1,27 @@
+"""Find out whether the counts of a scheduled report are in (shell)."""
+
+from cfa.config import CfaConfig
+from cfa.config.report import ReportConfig
+from cfa.feeds.port import FeedUnavailable
+from cfa.reports.generating.collectors import fetch_unstored
+from cfa.reports.generating.job_process import ReportFailed
+from cfa.reports.generating.order import ReadRecord
+from cfa.reports.model.period import Period
+from cfa.uptime.unread import counted_sources, unread_times
+from fivenines_core.wire.part import parse_name
+
+
+async def lacks_counts(config: CfaConfig, report: ReportConfig, period: Period, read_record: ReadRecord) -> bool:
+    """Return whether any requests of the report's services are unread or unstored. Raises ``ReportFailed``."""
+    inventory = config.inventory
+    services = [inventory.renames.name(parse_name(name).service) for name in report.only] or inventory.services
+    sources = counted_sources(inventory, services)
+    # The record comes first, because what has been read must be stored only afterwards.
+    record = await read_record(period.start)
+    if unread_times(record.watched.progress, inventory, sources, (period.start, period.end)):
+        return True
+    try:
+        unstored = await fetch_unstored(config, period.start, period.end)
+    except FeedUnavailable as error:
+        raise ReportFailed(f"the collector's ledger: {error}") from error
+    return unstored.concerns(sources)

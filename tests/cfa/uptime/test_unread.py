@@ -1,0 +1,91 @@
+"""The engine records how far each source has been read, and finds a period's unread times."""
+
+import pytest
+
+from cfa.uptime.recorder import UptimeRecorder
+from cfa.uptime.unread import counted_sources, unread_times
+from fivenines.config import parse
+from fivenines_core.wire.progress import ReadProgress
+
+SETTINGS = """
+services:
+  api:
+    counters: {scrape: "127.0.0.1:9", total: requests_total, bad: 'code="500"'}
+    clients: {log: pushed}
+"""
+INVENTORY = parse(SETTINGS, "fivenines.yaml").cfa.inventory
+WITHOUT_REQUESTS = parse("services: {api: 'https://api.example/'}", "fivenines.yaml").cfa.inventory
+PERIOD = (1_000, 2_000)
+NEXT_PERIOD = (2_000, 3_000)
+
+
+@pytest.fixture
+def recorder():
+    return UptimeRecorder(INVENTORY)
+
+
+def report(recorder, target="api/one", at=2_500, **progress):
+    recorder.record_progress("api", target, ReadProgress(source="servers", **progress), at)
+
+
+def unread(recorder, period=PERIOD, inventory=INVENTORY, uptime_from=None):
+    sources = counted_sources(inventory, ["api"], uptime_from)
+    return unread_times(recorder.watched.progress, inventory, sources, period)
+
+
+def test_a_record_without_progress_has_nothing_unread(recorder):
+    assert unread(recorder) == []
+
+
+def test_an_unreadable_target_stays_where_it_was(recorder):
+    report(recorder, until=1_500)
+    report(recorder)
+    assert unread(recorder) == [(1_500, 2_000)]
+    assert unread(recorder, NEXT_PERIOD) == [NEXT_PERIOD]
+    report(recorder, until=2_000)
+    assert unread(recorder) == []
+
+
+def test_a_target_that_is_unreadable_after_an_upgrade_was_read_as_far_as_its_service_was_watched(recorder):
+    recorder.record_traffic("api", 0, 1_500)
+    report(recorder)
+    assert unread(recorder) == [(1_500, 2_000)]
+
+
+def test_a_collector_that_has_lost_counts_goes_back(recorder):
+    report(recorder, until=2_400)
+    report(recorder, until=1_900)
+    assert unread(recorder) == [(1_900, 2_000)]
+
+
+def test_the_missed_time_is_unread_while_the_present_is_counted(recorder):
+    report(recorder, until=2_500, owed=((1_800, 2_400),))
+    report(recorder, "api/two", until=2_500)
+    assert unread(recorder) == [(1_800, 2_000)]
+    assert unread(recorder, (0, 1_000)) == []
+
+
+def test_a_single_replica_is_not_waited_for(recorder):
+    report(recorder, until=1_500)
+    report(recorder, "api/two", until=2_500)
+    assert unread(recorder) == []
+
+
+def test_a_removed_source_leaves_only_its_last_period_unread(recorder):
+    report(recorder, until=1_500)
+    assert unread(recorder, inventory=WITHOUT_REQUESTS) == [(1_500, 2_000)]
+    assert unread(recorder, NEXT_PERIOD, WITHOUT_REQUESTS) == []
+
+
+def test_a_pushed_source_is_read_up_to_its_latest_count_whatever_the_other_source_does(recorder):
+    report(recorder, until=2_500)
+    recorder.record_pushed("api", "clients", 1_700)
+    recorder.record_pushed("api", "clients", 1_200)
+    assert unread(recorder) == [(1_700, 2_000)]
+    assert unread(recorder, uptime_from=("checks", "servers")) == []
+
+
+def test_the_counts_of_a_polled_source_do_not_show_that_it_has_caught_up(recorder):
+    report(recorder, until=1_500)
+    recorder.record_pushed("api", "servers", 2_400)
+    assert unread(recorder) == [(1_500, 2_000)]
