@@ -1,4 +1,4 @@
-"""Upgrade the snapshots of versions 5 to 16 (pure).
+"""Upgrade the snapshots of versions 5 to 17 (pure).
 
 A snapshot is the evaluator's saved state, here decoded into plain dictionaries and lists. :func:`upgrade` rearranges it
 before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The stored keys that need explaining are:
@@ -23,7 +23,7 @@ from cfa.engine.check_upgrade import move_check_incidents
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.older_releases import number_timelines
 from cfa.statistics.cube import AttemptPath
-from cfa.uptime.older_releases import note_log_files
+from cfa.uptime.older_releases import LAST_VERSION_WITHOUT_LOG_FILES, note_log_files
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.subject import service_of
 from fivenines_core.wire.marks import NEVER
@@ -39,6 +39,8 @@ def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     Sections that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
+    if state["version"] == 17:  # it lacks only fields whose defaults are right for it, such as ``progress``
+        return state
     state["scalars"].setdefault("gap_ended_at", NEVER)
     number_timelines(state)
     if state["version"] == 14:
@@ -66,7 +68,8 @@ def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
 
 def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     """Move incidents and locations to the detectors that now own them, once ``state`` is loaded into ``evaluator``."""
-    note_log_files(evaluator.recorder.watched, evaluator.config.inventory)
+    if state["version"] <= LAST_VERSION_WITHOUT_LOG_FILES:
+        note_log_files(evaluator.recorder.watched, evaluator.config.inventory)
     if state["version"] <= 7:
         _adopt_legacy_incidents(evaluator, state)
     if state["version"] <= 10:

@@ -28,8 +28,8 @@ from fivenines_core.model.placement import Placement
 from fivenines_core.wire.marked_values import stored_fields
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 
-VERSION = 17
-OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16)
+VERSION = 18
+OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17)
 """Older snapshot versions that :mod:`cfa.engine.older_snapshots` converts. This module knows only the current one."""
 
 

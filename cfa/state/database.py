@@ -77,7 +77,7 @@ CREATE TABLE IF NOT EXISTS snapshots (
 CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS NULL;
 CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS failing_times (id TEXT PRIMARY KEY, ended_at REAL NOT NULL, body BLOB NOT NULL) WITHOUT ROWID;
-PRAGMA user_version = 9;
+PRAGMA user_version = 10;
 """
 # These are created after ``_create_schema`` has added the column ``origin``, which an older file lacks.
 _LATER_INDEXES = """

@@ -41,7 +41,9 @@ class PrometheusPast:
         self._bookmarks = ledger.bookmarks.of(target.name)
         source = PastSource(target.name, counters.service, counters.counted_by, counters.past_seconds)
         self.reading = PastReading(source, PrometheusHistory(counters, target, network, ledger.config), ledger)
-        self._has_begun = asyncio.Event()
+        self._has_new_gap = True
+        """True from a start, or from a result that leaves a gap, until a later result shows that it has been stored."""
+        self._may_read = asyncio.Event()
 
     @property
     def counted_until(self) -> float | None:
@@ -68,17 +70,23 @@ class PrometheusPast:
         if counted_until is None:
             return counted, await self.reading.beginning(began_at)
         if counted_until < began_at:
+            self._has_new_gap = True
             return counted, self.reading.owing([(counted_until, began_at)])
-        self._has_begun.set()
+        if self._has_new_gap:
+            self._has_new_gap = False
+            self._may_read.set()
         return (counted,) if newest > counted_until else ()
 
     async def run(self) -> None:
         """Read what is owed, once the first live result has shown where that ends. Then keep looking for older data."""
-        await self._has_begun.wait()
+        await self._may_read.wait()
         while True:
+            self._may_read.clear()
             await self.reading.run()
-            await asyncio.sleep(OLDER_DATA_SECONDS)
-            await self.reading.look_for_older_data()
+            try:
+                await asyncio.wait_for(self._may_read.wait(), OLDER_DATA_SECONDS)
+            except TimeoutError:
+                await self.reading.look_for_older_data()
 
 
 class PrometheusHistory:

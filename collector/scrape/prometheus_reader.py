@@ -69,6 +69,8 @@ LATE_SECONDS_MAX = 60
 """Prometheus scrapes at least this often. If even its newest sample is older, its clock is taken to be behind."""
 RESUME_SECONDS = 60
 """After a stop up to this long, live counting goes on. A longer gap is imported as history, and pages nobody."""
+UNREACHABLE_SECONDS = 900
+"""If Prometheus has not responded for longer, that time is imported too. One late count could dilute an outage in it."""
 
 _LIMITS = FetchLimits(bytes_max=32 * 1024 * 1024, timeout_seconds=30.0)
 _HEADERS = {"Accept": "application/json", "Accept-Encoding": "gzip"}
@@ -111,6 +113,7 @@ class PrometheusReader:
         self._reads_buckets = False  # until the first response shows that the service is small
         self.counted_before: float | None = None
         """The newest sample that an earlier run of the collector has counted."""
+        self._responded_at = inf
         self.durations = SummedDurations(counters, self._service, self._tracker, replica_labels)
 
     @property
@@ -141,6 +144,10 @@ class PrometheusReader:
     def read(self, text: str, at: float) -> ScrapeResult:
         """Return each part's increase since the last response, or a problem if it cannot be complete."""
         response = parse_response(text)
+        if at - self._responded_at > UNREACHABLE_SECONDS:
+            self._tracker.begin_anew()
+            self.counted_before = None
+        self._responded_at = at
         counters, errors = counters_and_errors(response, self._config)
         self._found_name = counters[0].name if counters else None
         # If total counts only responses, it is absent for as long as every request ends in an error.

@@ -203,6 +203,11 @@ class SeriesTracker:
         """True once it is settled from which time requests count."""
         return self.began_at < inf
 
+    def begin_anew(self) -> None:
+        """Leave all requests up to the next response to the history."""
+        self.began_at = inf
+        self._baselines = {}
+
     def advance(self, tracks: Sequence[Track], *, is_complete: bool = True) -> Progress:
         """Return the increases since the last commit. An incomplete response cannot prove that a series is new."""
         newest = max((track.last_at for track in tracks), default=0.0)

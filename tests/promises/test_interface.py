@@ -81,7 +81,9 @@ def test_no_command_has_a_new_required_option(release: str) -> None:
     recorded = set(RECORDS[release]["command line"])
     _, required = interface.command_line()
     required = {entry for entry in required if re.split(r" (?=-|ARGUMENT)", entry)[0] in recorded}
-    assert required - set(RECORDS[release]["required on the command line"]) == set()
+    was_required = RECORDS[release]["required on the command line"]
+    # What had to be given once may now also be repeated.
+    assert required - {*was_required, *(f"{entry} …" for entry in was_required)} == set()
 
 
 @pytest.mark.slow

@@ -169,6 +169,27 @@ async def test_each_request_counts_once_through_an_interruption_and_gaps(server,
     assert verify([(config.data_dir, None)]).findings == []
 
 
+async def test_the_time_in_which_the_server_could_not_be_queried_is_read_back_without_a_restart(server, tmp_path):
+    await load(server, pods())
+    proxy = Proxy(server.base)
+    proxy.now = 4 * HOUR + 90
+    listening = asyncio.Queue()
+    ports = process.Ports(
+        clock=lambda: START + proxy.now, listen=lambda own: contextlib.nullcontext(listening.put_nowait(own))
+    )
+    async with RawTestServer(proxy.handle) as front:
+        counters = counters_at(str(front.make_url("")), past_seconds=0)
+        config = CollectorConfig(
+            data_dir=tmp_path / "ledger", service_counters=(counters,), scrape_interval_seconds=0.2
+        )
+        async with running(process.run(config, ports=ports)):
+            bookmarks = (await listening.get()).bookmarks.of("shop/prometheus")
+            await eventually(lambda: "counted" in bookmarks, 120)
+            proxy.now += HOUR
+            await eventually(lambda: proxy.ranges and bookmarks.keys() == {"planned", "counted"}, 120)
+    assert stored_counts(config.data_dir) == truth(4 * HOUR + 90, proxy.now)
+
+
 async def ranges_of(url, since, until, **settings):
     counters = counters_at(url)
     history = PrometheusHistory(counters, counters.targets[0], Network(60), CollectorConfig(**settings))
