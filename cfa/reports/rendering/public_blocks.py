@@ -164,11 +164,11 @@ def _requests(report: Report, line: ServiceUptime) -> str:
     assert report.contract is not None
     failed = f"{line.failed_requests:,}" if line.failed_requests else "none"
     if report.counts_all_time:
-        text = f"There were {line.requests:,}, of which {failed} failed"
+        text = f"There were {line.requests:,} requests, of which {failed} failed"
     elif report.contract.counting.interval == "period":
-        text = f"In the time that counts there were {line.requests:,}, of which {failed} failed"
+        text = f"In the time that counts there were {line.requests:,} requests, of which {failed} failed"
     else:
-        text = f"There were {line.requests:,} in the whole period. In the time that counts, {failed} failed"
+        text = f"There were {line.requests:,} requests in the whole period. In the time that counts, {failed} failed"
     has_uncounted = line.planned_downtime_seconds or line.excluded_downtime_seconds
     return f"{text}, apart from those in the times that are not counted." if has_uncounted else f"{text}."
 

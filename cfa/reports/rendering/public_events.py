@@ -1,5 +1,6 @@
 """List a service's outages, exclusions and planned work for its customers (pure)."""
 
+import math
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -27,6 +28,20 @@ class Event(NamedTuple):
     notes: tuple[str, ...] = ()
     basis: str = ""
     services: str = ""
+    began_at: float = math.inf  # a sum of several events comes last
+
+
+def merged_events(titles: Iterable[str], events_of_each: Iterable[Sequence[Event]]) -> list[Event]:
+    """Return the events of several services in order of time. One that is the same for some of them stands once."""
+    services: dict[Event, list[str]] = {}
+    for title, events in zip(titles, events_of_each, strict=True):
+        for event in events:
+            services.setdefault(event, []).append(title)
+    rows = []
+    for event, names in services.items():
+        downtime = f"{event.downtime} each" if event.downtime and len(names) > 1 else event.downtime
+        rows.append(event._replace(services=", ".join(names), downtime=downtime))
+    return sorted(rows, key=lambda row: row.began_at)
 
 
 def counted_events(report: Report, line: ServiceUptime, durations: DurationFormat, most: int) -> list[Event]:
@@ -82,7 +97,8 @@ def _outage(row: ReportedDowntime, report: Report) -> Event:
         when += ", and not over then"
     notes = (*row.public_reason.splitlines(), *row.updates)
     lasted = _lasted(row.began_at, row.ended_at)
-    return Event(what, when, lasted, notes=notes, basis=_basis([row]), services=_titles(row.services, report))
+    services = _titles(row.services, report)
+    return Event(what, when, lasted, notes=notes, basis=_basis([row]), services=services, began_at=row.began_at)
 
 
 def _titles(names: Iterable[str], report: Report) -> str:
@@ -110,13 +126,13 @@ def uncounted_events(report: Report, line: ServiceUptime, durations: DurationFor
             lasted = _lasted(row.began_at, row.ended_at)
             notes = (row.public_reason,) if row.public_reason else ()
             downtime = durations.downtime(row.downtime_seconds)
-            events.append(
-                Event("Excluded by us", when, lasted, downtime, notes, services=_titles(row.services, report))
-            )
+            services = _titles(row.services, report)
+            event = Event("Excluded by us", when, lasted, downtime, notes, services=services, began_at=row.began_at)
+            events.append(event)
     for start, end in sorted({span for each in line.single_lines for span in each.planned}):
         services = _titles((each.service for each in line.members if (start, end) in each.planned), report)
         when = _times(start, end, report.span)
-        events.append(Event("Planned maintenance", when, _lasted(start, end), services=services))
+        events.append(Event("Planned maintenance", when, _lasted(start, end), services=services, began_at=start))
     if len(events) > most:
         events[most:] = [Event(f"{len(events) - most:,} more")]
     if line.planned_downtime_seconds:

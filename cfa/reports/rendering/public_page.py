@@ -7,6 +7,7 @@ import jinja2
 
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.public_document import build_document
+from cfa.reports.rendering.public_events import merged_events
 from fivenines_core.io.logo import read_logo
 from fivenines_core.model.unbroken import with_unbroken_values
 
@@ -17,6 +18,7 @@ _TEMPLATES = jinja2.Environment(
     lstrip_blocks=True,
     undefined=jinja2.StrictUndefined,
 )
+_TEMPLATES.globals["merged_events"] = merged_events
 
 
 def public_html(report: Report, most: int, logo_file: Path | None, *, on_paper: bool = False) -> str:

@@ -51,11 +51,11 @@ async def test_a_correction_names_the_earlier_days():
 @pytest.mark.slow
 async def test_the_requests_and_the_workbook_are_named():
     text = await text_under(sla(), (600, 780), windows=[excluded(600, 660)])
-    assert "There were 1,440, of which 12 failed, apart from those in the times that are not counted." in text
+    assert "There were 1,440 requests, of which 12 failed, apart from those in the times that are not counted." in text
     assert "The Excel workbook for this report" in text
     in_hours = await text_under(sla(replace(BY_MINUTES, hours="09:00-10:00")), (0, 2 * HOUR))
-    assert "There were 1,440 in the whole period. In the time that counts, 360 failed." in in_hours
-    assert "In the time that counts there were 360, of which none failed." in await text_under(
+    assert "There were 1,440 requests in the whole period. In the time that counts, 360 failed." in in_hours
+    assert "In the time that counts there were 360 requests, of which none failed." in await text_under(
         sla(Counting(interval="period", hours="09:00-10:00"))
     )
 

@@ -25,6 +25,11 @@ from tests.dashboards.peers import program
 
 SUPPLIER = Supplier(name="Northwind Cloud", contact="sla@northwind.example", note="To claim a credit, reply to us.")
 FOUR = tuple(f"{service}/acme" for service in TITLES)
+RULE_OF_A_LOG = (
+    "A request has failed if it got a server error (status 5xx), if it got no response or did not reach the service, or "
+    "if its sender gave up waiting. One that was cancelled within a second is left out. Other requests that were "
+    "rejected (status 4xx) are left out."
+)
 TOGETHER = sla(combined=True)
 
 
@@ -44,11 +49,13 @@ def bad_month(zone="UTC"):
     outages = {"api": [at(2, 12), at(15, 31)], "app": [at(8, 7)], "files": [at(24, 18)], "search": []}
     for service, own in outages.items():
         hourly = range(month.start - START, month.end - START, HOUR // 2)
-        product.serve(service, {*hourly, *(second for span in own for second in range(*span, 10))}, *own)
+        product.serve(
+            service, {*hourly, *(second for span in own for second in range(*span, 10))}, *own, failing=[hourly[7]]
+        )
     product.record("api", *at(20, 55), reason="Our load balancer failed.")
     for service in ("app", "files", "search"):
         product.record(service, *at(20, 55), reason="Our load balancer failed.")
-    return product
+    return product.plan_work("*", *at(12, 30))
 
 
 async def test_the_letter_has_one_verdict_and_names_the_services_of_each_outage():
@@ -76,10 +83,11 @@ async def test_the_suppliers_note_follows_the_verdict_only_if_a_credit_is_owed()
 def test_a_month_with_four_services_and_five_outages_fits_one_sheet(combined, tmp_path):
     month = bad_month("America/New_York")  # its paper is shorter than A4
     _, report = asyncio.run(month.statement(sla(combined=combined), *FOUR, supplier=SUPPLIER))
+    report = replace(report, contract=replace(report.contract, failure_rules=(RULE_OF_A_LOG,)))
     (tmp_path / "letter.pdf").write_bytes(encode(report, "pdf", None))
     text = subprocess.check_output([program("pdftotext"), tmp_path / "letter.pdf", "-"], text=True)
     assert text.count("\f") == 1
-    assert {"3 Feb", "9 Feb", "16 Feb", "21 Feb", "25 Feb"} <= set(re.findall(r"\d+ Feb", text))
+    assert re.findall(r"(\d+) Feb 10:00", text) == ["3", "9", "16", "21", "25", "13"]  # each once; the 13th was planned
 
 
 async def test_a_services_title_stays_text_in_the_heading_of_its_column():
