@@ -43,9 +43,8 @@ class CombinedFigure:
 
     def uptime(self, start: float, end: float, target: float) -> Uptime:
         """Return the figures of the period, or of some of it."""
-        return self.uptime_with(
-            [member.uptime(start, end, target) for member in self.members.values()], start, end, target
-        )
+        of_members = [member.uptime(start, end, target) for member in self.members.values()]
+        return self.uptime_with(of_members, start, end, target)
 
     def uptime_with(self, of_members: Sequence[Uptime], start: float, end: float, target: float) -> Uptime:
         """Return the same, given the members' own figures for that time."""
@@ -55,9 +54,8 @@ class CombinedFigure:
         if not watched:
             return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
         rows = slice(*self._grid.start.searchsorted([start, end]))
-        down, planned_down, excluded_down = Seconds.of(
-            [float(each.seconds[rows].sum()) for each in self._stages], digits=3
-        )
+        by_stage = [float(stage.seconds[rows].sum()) for stage in self._stages]
+        down, planned_down, excluded_down = Seconds.of(by_stage, digits=3)
         uptime = max(0.0, 1.0 - down / (counted if self._counting.interval else watched))
         verdict = verdict_of(down, allowed, min(each.watched_seconds for each in of_members) / counted)
         if any(each.has_only_failures for each in of_members):

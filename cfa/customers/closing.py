@@ -38,7 +38,7 @@ START_PATIENCE_SECONDS = 600.0
 
 
 class _Turn(NamedTuple):
-    """What an automatic report was last judged by. ``computed`` is without its drafts, which would take much memory."""
+    """The computation that last judged an automatic report. ``computed`` is without its drafts, which would take much memory."""
 
     computed: Computed
     awaits_counts: bool

@@ -27,7 +27,7 @@ class Desk:
 
     @property
     def storage_problem(self) -> str:
-        """Why no report can be released or mailed now, or ""."""
+        """The reason why no report can be released or mailed now, or ""."""
         return self._sent.storage_problem
 
     async def drafts(self, period: Period) -> Computed:

@@ -77,7 +77,7 @@ class SentReports:
 
     @property
     def storage_problem(self) -> str:
-        """Why nothing can be released or mailed now, or "". A restart would forget who has got their report."""
+        """The reason why nothing can be released or mailed now, or "". A restart would forget who has a report."""
         return self._database.problem
 
     async def load(self) -> None:

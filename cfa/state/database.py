@@ -158,7 +158,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
 
     @property
     def problem(self) -> str:
-        """Why the database is only in memory, or "" if it is on disk."""
+        """The reason why the database is only in memory, or "" if it is on disk."""
         return self._file.problem if self.is_in_memory else ""
 
     @property

@@ -53,7 +53,7 @@ class PrometheusPast:
 
     @property
     def progress(self) -> ReadProgress:
-        """How far this Prometheus has been read."""
+        """The time up to which this Prometheus has been read, and the times that are still owed."""
         return ReadProgress(source=self._counted_by, until=self.counted_until or NEVER, owed=self.reading.owed_times)
 
     async def bookmarks_for(self, result: ScrapeResult) -> tuple[Bookmark, ...]:

@@ -145,7 +145,7 @@ class PrometheusReader:
         """Return each part's increase since the last response, or a problem if it cannot be complete."""
         response = parse_response(text)
         if at - self._responded_at > UNREACHABLE_SECONDS:
-            self._tracker.begin_anew()
+            self._tracker.start_over()
             self.counted_before = None
         self._responded_at = at
         counters, errors = counters_and_errors(response, self._config)

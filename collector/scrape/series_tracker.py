@@ -203,7 +203,7 @@ class SeriesTracker:
         """True once it is settled from which time requests count."""
         return self.began_at < inf
 
-    def begin_anew(self) -> None:
+    def start_over(self) -> None:
         """Leave all requests up to the next response to the history."""
         self.began_at = inf
         self._baselines = {}

@@ -42,7 +42,7 @@ class RecordedTime(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def action(self) -> tuple[str, float, str, str, str, str]:
-        """What the records of one action have in common. Their services and their times may differ."""
+        """The fields that the records of one action share. Their services and their times may differ."""
         return self.id, self.at, self.kind, self.by, self.reason, self.public_reason
 
 

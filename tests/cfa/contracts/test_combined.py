@@ -1,13 +1,18 @@
 """Under a combined contract, the worst line counts at each moment."""
 
+import csv
+import io
 from dataclasses import asdict, replace
 from itertools import pairwise
 
 import pytest
 
+from cfa.customers.export import export
 from cfa.customers.releasing import needs_review
+from fivenines.commands.customers.table import customer_lines
 from fivenines.config import ConfigError, parse
 from fivenines_core.model.contracts import Counting
+from fivenines_core.wire.api_customers import CustomerList
 from fivenines_core.wire.part import parse_name
 from tests.cfa.contracts.product import DAY, HOUR, Product, eventful_product, recipes
 from tests.cfa.reports.sample_contracts import BY_MINUTES, sla
@@ -121,6 +126,42 @@ async def test_an_uncounted_run_is_judged_against_the_combined_tiers():
     row, _ = await product.statement(together(BY_MINUTES), *BOTH)
     assert (row.lines[0].credit, [bool(each.uncounted_run) for each in row.single_lines]) == (10, [False, True])
     assert needs_review(row)
+
+
+@pytest.mark.slow
+async def test_the_gaps_of_all_services_are_judged_against_the_combined_downtime():
+    days = range(0, 5 * DAY, 150)
+
+    def silent_in(start):
+        return [second for second in days if not start <= second < start + HOUR]
+
+    async def line_of(product, terms):
+        row, _ = await product.statement(terms, *BOTH)
+        return row.lines[0], needs_review(row)
+
+    five_days = replace(Product().period, end=START + 5 * DAY)
+    product = Product(period=five_days).serve("api", silent_in(2 * DAY)).serve("app", silent_in(2 * DAY + 6 * HOUR))
+    terms = sla(BY_MINUTES, target=0.985, credits=())  # it allows 108 minutes
+    assert not (await line_of(product, terms))[1]
+    line, is_held = await line_of(product, replace(terms, combined=True))
+    assert (is_held, [len(each.gaps) for each in (line, *line.members)]) == (True, [2, 1, 1])
+
+    # A gap adds nothing while the other service is down anyway.
+    product = Product(period=five_days).serve("api", silent_in(2 * DAY)).serve("app", days)
+    product.record("app", 2 * DAY - 300, 2 * DAY + HOUR + 300)
+    line, is_held = await line_of(product, replace(terms, combined=True))
+    assert (line.downtime_seconds, line.gaps, is_held) == (4200, (), False)
+
+
+async def test_lists_and_exports_have_the_credit_once():
+    product = Product().serve("api", BUSY, (600, 660)).serve("app", BUSY, (HOUR, HOUR + 60))
+    row, _ = await product.statement(together(BY_MINUTES), *BOTH)
+    exported = csv.DictReader(io.StringIO(export([row], "csv").decode("utf-8-sig")))
+    assert [(each["service"], each["credit_percent"]) for each in exported] == [("api/acme + app/acme", "10")]
+    listed = CustomerList(period=row.period, time_zone="UTC", computed_at=START, customers=(row,))
+    _, together_line, *members = customer_lines(listed)
+    assert " 10 % " in together_line
+    assert [each.split() for each in members] == [[name, "99.9305", "%"] for name in BOTH]
 
 
 async def test_a_whole_service_shows_no_counts_of_requests():
