@@ -47,6 +47,7 @@ class _NoPast:
     notes = ()
     is_unfinished = False
     ends_at = None
+    owed_times = ()
 
     def __init__(self, source, *_) -> None:
         self._name = source.name
