@@ -97,7 +97,8 @@ class Closing:
         await sleep(START_DELAY_SECONDS)
         await self.set_baselines()
         while True:
-            await self.release_automatic()
+            with contextlib.suppress(FeedUnavailable):  # that has its own alert, and the reports keep their turn
+                await self.release_automatic()
             if not self._may_soon_release():
                 await announce(self.waiting_drafts(), self.ready_at())
             await sleep(POLL_SECONDS)

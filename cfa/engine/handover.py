@@ -58,7 +58,7 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
         if has_late_failures:
             state.faults.run(f"service {service}", state.recorder.record_late_count, service, since, until)
         if counted_by:
-            state.faults.run(f"service {service}", state.recorder.record_pushed, service, counted_by, until)
+            state.faults.run(f"service {service}", state.recorder.record_pushed, service, counted_by, since, until)
     if entry.tallies:
         state.lead_faults.run("leads", state.tallies.ingest, entry, at)
     for target in entry.targets:

@@ -167,7 +167,9 @@ class LiveUptime:
         reading = {state.service for state in states if state.is_reading_past}
         # A new source's first counts of the past arrive a few seconds before its first state. A service that has such
         # counts and no state is therefore included, for as long as the ledger is still taking in old counts.
-        unreported = evaluator.recorder.watched.read_back.keys() - {state.service for state in states}
+        with_sources = {name for name, each in self._engine.config.inventory.services.items() if each.part_labels}
+        with_past = with_sources.intersection(evaluator.recorder.watched.read_back)
+        unreported = with_past - {state.service for state in states}
         if self.counts_valid_until(self._engine.now()) < inf:
             reading |= unreported
         return frozenset(reading)

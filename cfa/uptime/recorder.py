@@ -11,6 +11,7 @@ import msgspec
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, FailingTime, RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
+from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.marks import NEVER
@@ -111,22 +112,36 @@ class UptimeRecorder:
     def record_progress(self, service: str, target: str, progress: ReadProgress, at: float) -> None:
         """Note how far the collector has read a target. If it does not know, the time on record stays."""
         by_target = self.watched.progress.setdefault(service, {})
+        self._note_skipped(service, progress.source, progress.since)
         if progress.until:
             until = min(progress.until, at)  # the clock of a Prometheus may be ahead
         elif target in by_target:
             until = by_target[target].until
         else:  # the target is new, or has not been read since an upgrade
-            until = max((end for _, end in self.watched.traffic.get(service, ())), default=at)
+            counted_until = max((end for _, end in self.watched.traffic.get(service, ())), default=at)
+            until = self._read_until(service, progress.source) or counted_until
         by_target[target] = replace(progress, until=until)
 
-    def record_pushed(self, service: str, source: TrafficSource, until: float) -> None:
-        """Note the end of a count, if its source is pushed. Only a later count shows that no earlier one is on its way."""
+    def record_pushed(self, service: str, source: TrafficSource, since: float, until: float) -> None:
+        """Note the time of a count, if its source is pushed. Only a later count shows that no earlier one is on its way."""
         settings = self._inventory.services[service]
         if source not in settings.part_labels or source in settings.polled_sources:
             return
         by_target = self.watched.progress.setdefault(service, {})
+        if source not in by_target:
+            self._note_skipped(service, source, since)
         if source not in by_target or by_target[source].until < until:
             by_target[source] = ReadProgress(source=source, until=until)
+
+    def _read_until(self, service: str, source: TrafficSource) -> float:
+        targets = self.watched.progress.get(service, {}).values()
+        return max((target.until for target in targets if target.source == source), default=NEVER)
+
+    def _note_skipped(self, service: str, source: TrafficSource, resumed_at: float) -> None:
+        """Note if a source is read again from a later time than it had reached, as when another has replaced it."""
+        read_until = self._read_until(service, source)
+        if read_until and resumed_at - read_until > GAP_SECONDS:
+            insert(self.watched.skipped.setdefault(service, {}).setdefault(source, []), read_until, resumed_at)
 
     def record_redated(self, service: str, since: float, until: float) -> None:
         """Note a time to which the alerts have moved the counts of a writer whose own times are behind."""
@@ -141,6 +156,7 @@ class UptimeRecorder:
             insert(by_source.setdefault(times.source, []), since, until, max_gap=BLIND_SECONDS)
         for since, until in times.unreadable:
             insert(self.watched.unreadable.setdefault(times.service, []), since, until)
+            self._note_skipped(times.service, times.source, until)
         if times.in_files_until is not None:
             followed_until = self.watched.followed_until.get(times.service, NEVER)
             self.watched.followed_until[times.service] = max(followed_until, times.in_files_until)

@@ -7,8 +7,9 @@ it is idle. Of a source that is pushed, nothing is known after its latest count.
 from collections.abc import Iterable, Mapping, Sequence
 from math import ceil, floor, inf
 
+from cfa.uptime.record import WatchedTime
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.wire.progress import ReadProgress, ServiceSource
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 
@@ -43,4 +44,26 @@ def unread_times(
         is_configured = service in inventory.services and source in inventory.services[service].part_labels
         if read_until < end and (is_configured or read_until >= start):
             unread.append((read_until, end))
-    return clip(union((floor(since), ceil(until)) for since, until in unread), start, end)
+    return _in_whole_seconds(unread, period)
+
+
+def skipped_at_the_end(
+    watched: WatchedTime, inventory: Inventory, sources: Iterable[ServiceSource], period: Span
+) -> list[Span]:
+    """Return the times at a period's end that stay unread, although the ``sources`` have been read beyond it.
+
+    Their lines were unreadable, or reading went on from a later time. Earlier in a period, that is only judged as a gap.
+    """
+    start, end = period
+    skipped: list[Span] = []
+    for service, source in sources:
+        for name in inventory.renames.all_names(service):
+            spans = watched.skipped.get(name, {}).get(source, [])
+            counted_until = max((until for _, until in clip(watched.traffic.get(name, []), start, end)), default=end)
+            last = [(since, until) for since, until in spans if until >= counted_until]
+            skipped += subtract(last, watched.read_back.get(name, {}).get(source, []))
+    return _in_whole_seconds(skipped, period)
+
+
+def _in_whole_seconds(spans: Iterable[Span], period: Span) -> list[Span]:
+    return clip(union((floor(since), ceil(until)) for since, until in spans), *period)

@@ -32,8 +32,9 @@ from collector.logs.served_routes import Successes
 from collector.logs.tally import UNREADABLE_SHARE, Tally
 from collector.logs.verdicts import FAILURES, Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
-from fivenines_core.model.spans import clip
+from fivenines_core.model.spans import Span, clip
 from fivenines_core.wire.leads import FieldTally
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import PartReadings, TrafficTimes
 from fivenines_core.wire.status_counts import StatusCounts
@@ -69,7 +70,8 @@ _SavedPlaces = tuple[str, dict[str, Place]]
 class Counted:
     """The result of some lines, and the state of the log after them. ``has_more`` means that further lines wait.
 
-    ``lost_writers`` fell silent while their requests were failing. ``left_writers`` are recently removed files.
+    ``lost_writers`` fell silent while their requests were failing. ``left_writers`` are recently removed files. All
+    files were last read to their end at ``read_until``, except for the times that were ``skipped`` in lost ones.
     """
 
     submission: ScrapeSubmission
@@ -81,6 +83,8 @@ class Counted:
     lost_writers: tuple[str, ...] = ()
     left_writers: tuple[str, ...] = ()
     has_more: bool = False
+    read_until: float = NEVER
+    skipped: tuple[Span, ...] = ()
 
     def with_bookmarks(self, bookmarks: Iterable[Bookmark]) -> "Counted":
         """Return a copy whose submission has these bookmarks too."""

@@ -27,11 +27,14 @@ from collector.logs.listing import Listing
 from collector.logs.open_file import OpenFile
 from collector.logs.positions import WHOLE, Position, SeenFile, find_again, is_rotated, new_files
 from collector.logs.twins import find_twins
+from fivenines_core.model.spans import Span, union
 
 LINGER_SECONDS = 60
 """A server may write to a file for a while after it has been moved away."""
 MISSING_SECONDS = 7 * 86_400
 """A position is kept this long without its file, whose disk may come back."""
+SKIPPED_SECONDS = 100 * 86_400
+"""It is kept this long if it has a skipped time, which may hold back a customer's report."""
 BROKEN_LINK_SECONDS = 180
 """Kubernetes removes the link to a deleted pod's log at its next clean-up, which is once a minute."""
 START = "start"
@@ -59,6 +62,11 @@ def positions_in(bookmarks: Mapping[str, bytes]) -> dict[str, Position]:
     return {name: msgpack.decode(body, type=Position) for name, body in bookmarks.items() if name.startswith(_FILE)}
 
 
+def skipped_in(positions: Mapping[str, Position]) -> tuple[Span, ...]:
+    """Return the skipped times of some positions."""
+    return tuple(union(position.skipped for position in positions.values() if position.skipped))
+
+
 def start_at_the_end(log: LoggedRequests, bookmarks: Mapping[str, bytes], now: float) -> list[Bookmark]:
     """Return the bookmarks with which the files that are new in the settings begin at their end.
 
@@ -76,7 +84,8 @@ def start_at_the_end(log: LoggedRequests, bookmarks: Mapping[str, bytes], now: f
         if listing.problems and all(map(is_rotated, files)):
             raise LogFileError(listing.problems[0])
         found = find_again(saved, files)
-        positions = {name: saved[name] for name in found}
+        positions = {name: _without_file(each) for name, each in saved.items() if each.may_grow or each.skipped}
+        positions |= {name: saved[name] for name in found}
         new = list(new_files(files, found.values()))
         twins = _twins_among([*found.values(), *new], files)
         for seen, name in zip(new, _unused_names(saved), strict=False):
@@ -126,7 +135,10 @@ class Follower:
                     self._resume_if_grown(name, position)
             elif position.missing_since is None:
                 self._positions[name] = structs.replace(position, missing_since=now)
-            elif now - position.missing_since > MISSING_SECONDS and self._found:
+            elif (
+                now - position.missing_since > (SKIPPED_SECONDS if position.skipped else MISSING_SECONDS)
+                and self._found
+            ):
                 del self._positions[name]  # but not while all files are missing, as when their disk is away
         self._find_twins()
         self._align_twins()
@@ -207,6 +219,23 @@ class Follower:
             self._positions[name] = structs.replace(self._positions[name], finished_size=seen.size)
         return NewLines(lines.data, seen.origin, heading)
 
+    def note_up_to_date(self, since: float, now: float) -> None:
+        """Note that all files have been read, for the first time ``since`` an earlier one. Some may have been lost meanwhile."""
+        since = since or self._counted_at
+        for name, position in self._positions.items():
+            seen = self._found.get(name)
+            is_cut_short = seen and seen.is_packed and self._may_have_more(name)  # reading it has failed
+            if seen and not is_cut_short:
+                self._positions[name] = structs.replace(position, may_grow=not is_rotated(seen), skipped=None)
+            elif position.may_grow:
+                skipped = (since, now) if now - since > LINGER_SECONDS else None
+                self._positions[name] = structs.replace(position, may_grow=False, skipped=skipped)
+
+    @property
+    def skipped(self) -> tuple[Span, ...]:
+        """The times whose lines may be in a file that has been lost."""
+        return skipped_in(self._positions)
+
     def finish(self, now: float) -> list[Bookmark]:
         """Close the files that are gone and read, and return the bookmarks to store with the lines since :meth:`look`."""
         self._align_twins()
@@ -246,6 +275,11 @@ def _position_at(offset: int, file: SeenFile) -> Position:
         marks=file.marks,
         finished_size=finished_size,
     )
+
+
+def _without_file(position: Position) -> Position:
+    """Return a position that no file fits. It only remembers that one has left the settings, perhaps with unread lines."""
+    return structs.replace(position, head=(), origin="", past_end=0)
 
 
 def _twins_among(seen: Collection[SeenFile], files: Mapping[SeenFile, OpenFile]) -> dict[SeenFile, SeenFile]:

@@ -4,8 +4,11 @@ import time
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
+from msgspec import msgpack
+
 from collector.config.logs import LoggedRequests
 from collector.ingest.batch import FUTURE_SECONDS
+from collector.ingest.submission import Bookmark
 from collector.logs.blocks import Blocks, decoded, header_in
 from collector.logs.condition import UNREADABLE_FILE, Problem
 from collector.logs.counting import Counted, LineCounter
@@ -16,6 +19,7 @@ from collector.logs.served_routes import Successes
 from collector.logs.time_limit import PatternTimeLimit
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.late_counts import FRESH_SECONDS
+from fivenines_core.wire.marks import NEVER
 
 ROUND_SECONDS = 2.0
 BACKLOG_SECONDS = 15
@@ -24,6 +28,13 @@ WRONG_CLOCK_SECONDS = 366 * 86_400
 """A new line that is up to so far in the future is dated by its arrival. Beyond that, its time has been misread."""
 OLDEST_FILE_SECONDS = 10 * 366 * 86_400
 """No shipper's file goes back further. An older line has a wrong time, and must not vanish among those of the past."""
+_READ_UNTIL = "read until"
+"""The name of the bookmark that says when the log was last read to its end."""
+
+
+def read_until_in(bookmarks: Mapping[str, bytes]) -> float:
+    """Return when a log with these bookmarks was last read to its end, or ``NEVER``."""
+    return msgpack.decode(bookmarks[_READ_UNTIL], type=float) if _READ_UNTIL in bookmarks else NEVER
 
 
 class FileLines:
@@ -37,6 +48,8 @@ class FileLines:
         self._follower = Follower(log, bookmarks, self._counter.condition.arrived_at)
         self._oldest = self._follower.began_at - late_seconds
         self._caught_up_at = self._counter.condition.arrived_at or self._follower.began_at
+        self._name = log.name
+        self._read_until = read_until_in(bookmarks)
 
     def learn_routes(self, successes: Successes) -> None:
         """Take in the routes that were served before counting began."""
@@ -54,7 +67,16 @@ class FileLines:
             self._counter.add(decoded(new.data), new.origin, valid, header_in(new.heading))
         if not follower.unfinished:
             self._caught_up_at = now
-        counted = self._counter.take(now).with_bookmarks(follower.finish(now))
+        counted = self._counter.take(now)
+        problem = self._problem_of_files() or counted.problem
+        if not follower.unfinished and (problem is None or problem.is_about_time):
+            follower.note_up_to_date(self._read_until, now)
+            self._read_until = now
+        counted = counted.with_bookmarks(follower.finish(now))
+        # The time is saved only with counts, so that an idle log causes no writes. A restart that loses counts, as on
+        # a full disk, then also goes back to the time from which they have to be read again.
+        if counted.submission.bookmarks:
+            counted = counted.with_bookmarks([Bookmark(self._name, _READ_UNTIL, msgpack.encode(self._read_until))])
 
         warnings = [*counted.warnings, *follower.listing.warnings]
         lag_seconds = self._counter.condition.lag_seconds
@@ -63,13 +85,14 @@ class FileLines:
             warnings.insert(
                 0, f"the log has a backlog of {megabytes:,.0f} MB, and is read {duration(lag_seconds)} late"
             )
-        problem = self._problem_of_files() or counted.problem
         return replace(
             counted,
             problem=problem,
             warnings=tuple(warnings),
             left_writers=self._left_writers(),
             has_more=bool(follower.unfinished),
+            read_until=self._read_until,
+            skipped=follower.skipped,
         )
 
     def _valid_times(self, now: float) -> ValidTimes:

@@ -91,6 +91,9 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
 
     ``origin``, ``inode`` and ``size`` are those of the file in which it was last found. ``missing_since`` is set while
     it is found in none. ``finished_size`` is the size that a compressed file had when its end was last reached.
+
+    It ``may_grow`` if its file was the current one when the log was last up to date. If the rest of such a file cannot
+    be found, the time in which it may have got further lines is ``skipped``.
     """
 
     head: Head
@@ -102,6 +105,8 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
     missing_since: float | None = None
     marks: Marks = ()
     finished_size: int | None = None
+    may_grow: bool = False
+    skipped: tuple[float, float] | None = None
 
     def found_in(self, file: SeenFile) -> "Position":
         """Return this position with what its file is now."""

@@ -17,6 +17,9 @@ from collector.scrape.roster import Roster, Server
 from collector.scrape.service_reader import ServiceReader
 from collector.scrape.shared_processes import Address, SharedProcesses
 from collector.scrape.survey import NO_SURVEY
+from fivenines_core.model.spans import Span
+from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.progress import ReadProgress
 
 FIRST_LOOKUP_SECONDS = 2.0
 """All targets wait for the first lookups. A name that takes longer begins with the addresses of its checkpoints."""
@@ -46,6 +49,14 @@ class PageTarget:
         self._roster = Roster()
         self._shared = SharedProcesses()
         self._first_readers: list[ServiceReader] = []
+        self._counted: Span = (NEVER, NEVER)
+        """The latest time that the counts of its servers cover without a break."""
+
+    @property
+    def progress(self) -> ReadProgress:
+        """How far any of its servers has been read."""
+        since, until = self._counted
+        return ReadProgress(source=self._counters.counted_by, since=since, until=until)
 
     async def find_servers(self) -> list[ServiceReader]:
         """Look up the name for the first time, and return its servers' readers, so that they can get their checkpoints."""
@@ -116,6 +127,8 @@ class PageTarget:
         if address.is_readable and await self._shared.is_counted_elsewhere(address, now, has_grown=has_grown):
             result = replace(result, by_part=(), survey=lambda: NO_SURVEY)
         await self._scraping.recorder.record(self.target, result, at, address.reader.server)
+        if result.counted:
+            self._counted = _continued(self._counted, result.counted)
         checkpoints = self._scraping.checkpoints
         if checkpoints is None:
             return
@@ -123,3 +136,10 @@ class PageTarget:
             await checkpoints.save_if_due(address.reader, now)
         else:  # its requests are stored under another name, so after a restart they would seem uncounted
             await checkpoints.discard(address.reader)
+
+
+def _continued(earlier: Span, latest: Span) -> Span:
+    """Return the time without a break that ends with the ``latest``. A first page, which is only a baseline, has no length."""
+    earlier_since, earlier_until = earlier
+    since, until = latest
+    return (min(earlier_since, since), until) if since <= earlier_until else latest

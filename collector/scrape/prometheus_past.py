@@ -39,6 +39,7 @@ class PrometheusPast:
         self._name = target.name
         self._counted_by = counters.counted_by
         self._bookmarks = ledger.bookmarks.of(target.name)
+        self._since = NEVER if self.counted_until else ledger.clock()
         source = PastSource(target.name, counters.service, counters.counted_by, counters.past_seconds)
         self.reading = PastReading(source, PrometheusHistory(counters, target, network, ledger.config), ledger)
         self._has_new_gap = True
@@ -54,7 +55,8 @@ class PrometheusPast:
     @property
     def progress(self) -> ReadProgress:
         """The time up to which this Prometheus has been read, and the times that are still owed."""
-        return ReadProgress(source=self._counted_by, until=self.counted_until or NEVER, owed=self.reading.owed_times)
+        until = self.counted_until or NEVER
+        return ReadProgress(source=self._counted_by, since=self._since, until=until, owed=self.reading.owed_times)
 
     async def bookmarks_for(self, result: ScrapeResult) -> tuple[Bookmark, ...]:
         """Return the bookmarks to store with a live result.

@@ -52,7 +52,10 @@ class ScrapeResult:
     withheld: tuple[str, ...] = ()
     """The instances behind a Prometheus at which several processes respond in turn. ``detail`` then says so."""
     counted: Span | None = None
-    """For Prometheus, the time from which this run of the collector has counted, and that of the newest sample."""
+    """For a service's metrics page, the time that its counts cover.
+
+    For Prometheus, the time from which this run of the collector has counted, and that of the newest sample.
+    """
     skipped: int = 0
     problem: str = ""
     detail: str = ""

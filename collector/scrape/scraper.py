@@ -23,10 +23,7 @@ from collector.scrape.reader import ScrapeReader
 from collector.scrape.reading import Poller
 from collector.scrape.recorder import ScrapeRecorder
 from collector.scrape.store_reader import StoreReader
-from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import ScrapeState
-from fivenines_core.wire.traffic import TrafficSource
 from fivenines_core.wire.troubles import service_component
 
 REPEAT_SECONDS = 10.0
@@ -62,7 +59,7 @@ class Scraper:
         parts_per_service = [ServiceParts(counters, config.published_parts) for counters in config.service_counters]
         metrics.parts_overflowed.set_function(lambda: sum(parts.overflowed for parts in parts_per_service))
         self._pasts: dict[str, PrometheusPast] = {}
-        self._sources_of_pages: dict[str, TrafficSource] = {}
+        self._pages: dict[str, PageTarget] = {}
         self._targets: list[ScrapeReader | PageTarget] = [*map(StoreReader, config.scraped)]
         for counters, parts in zip(config.service_counters, parts_per_service, strict=True):
             if counters.leads:
@@ -76,8 +73,8 @@ class Scraper:
                         self._pasts[target.name] = PrometheusPast(counters, target, network, ledger)
                         reader.counted_before = self._pasts[target.name].counted_until
                 else:
-                    self._targets.append(PageTarget(counters, target, parts, self._scraping))
-                    self._sources_of_pages[target.name] = counters.counted_by
+                    self._pages[target.name] = PageTarget(counters, target, parts, self._scraping)
+                    self._targets.append(self._pages[target.name])
 
     def states(self) -> list[ScrapeState]:
         """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
@@ -85,8 +82,8 @@ class Scraper:
 
     def _with_progress(self, state: ScrapeState) -> ScrapeState:
         """Add how far a service's target has been read, and the notes on the import of a Prometheus' past."""
-        if source := self._sources_of_pages.get(state.target):
-            return replace(state, progress=ReadProgress(source=source, until=state.at if state.up else NEVER))
+        if page := self._pages.get(state.target):
+            return replace(state, progress=page.progress)
         past = self._pasts.get(state.target)
         if past is None:
             return state
@@ -111,8 +108,7 @@ class Scraper:
 
     async def _resume_pages(self) -> None:
         """Give the servers of services their checkpoints. Prometheus keeps the past itself."""
-        pages = [target for target in self._targets if isinstance(target, PageTarget)]
-        found = await asyncio.gather(*(page.find_servers() for page in pages))
+        found = await asyncio.gather(*(page.find_servers() for page in self._pages.values()))
         if checkpoints := self._scraping.checkpoints:
             await checkpoints.resume([reader for readers in found for reader in readers], self._scraping.clock())
 

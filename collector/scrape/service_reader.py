@@ -175,6 +175,7 @@ class ServiceReader:
             by_part, stored_left = without_stored(by_part, stored)
         return ScrapeResult(
             by_part=by_part,
+            counted=(since, at),
             warning=histogram_problem(self._config, set(map(bound_of, process.buckets))) if of_total else "",
             commit=partial(self._commit_counted, process, at, stored_left, unmatched),
             survey=partial(self._survey_at, process, text, at),

@@ -78,6 +78,9 @@ class LedgerClient:
             raise LedgerRequestFailed(message) from error
         if response.status == 401:
             raise LedgerRequestFailed(f"HTTP 401: the collector needs collector.token_file; {WRONG_INSTANCE_REMEDY}")
+        if response.status == 503 and b"storage_unavailable" in body:
+            detail = msgspec.json.decode(body)["detail"]
+            raise LedgerRequestFailed(f"the collector cannot use its disk ({detail}); make room there, and try again")
         if response.status >= 300:
             raise LedgerRequestFailed(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")
         return msgspec.json.decode(body)

@@ -16,10 +16,11 @@ class ReadProgress:
     """A log, a Prometheus or a metrics page has been read ``until`` a time, except for the times that are ``owed``.
 
     The owed times are read while the present is already being counted, as after a stop. ``until`` is ``NEVER`` if the
-    collector does not know it.
+    collector does not know it. If it could not go on from where it had been, it has only read ``since`` a later time.
     """
 
     source: TrafficSource
+    since: Timestamp = NEVER
     until: Timestamp = NEVER
     owed: tuple[tuple[Timestamp, Timestamp], ...] = ()
 

@@ -10,7 +10,7 @@ from cfa.contracts.figure import Figure
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import ServiceUptime
-from cfa.uptime.unread import ProgressByService, counted_sources, unread_times
+from cfa.uptime.unread import ProgressByService, counted_sources, skipped_at_the_end, unread_times
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import intersect, length, subtract, union
 from fivenines_core.model.unread import not_read, spans_by_service, spans_of
@@ -38,8 +38,9 @@ def unread_of_line(name: ServiceOrPart, figure: Figure, contract: ContractPeriod
         return []
     sources = counted_sources(book.inventory, [name.service], contract.customer.sla.counting.uptime_from)
     unread = unread_times(book.record.watched.progress, book.inventory, sources, (period.start, period.end))
+    unread += skipped_at_the_end(book.record.watched, book.inventory, sources, (period.start, period.end))
     idle = union((each.start, each.end) for each in book.recorded_times(WholeService(name.service), "idle"))
-    counted = intersect(subtract(unread, idle), contract.time.spans)
+    counted = intersect(subtract(union(unread), idle), contract.time.spans)
     return [UnreadTime(name.service, start, end) for start, end in figure.unexplained(counted)]
 
 

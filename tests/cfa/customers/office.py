@@ -44,6 +44,7 @@ class Office:
         self.outages = []
         self.readings = []
         self.progress = {}
+        self.skipped = {}
         self.late_counts_at = 0
         self.unstored = Unstored()
 
@@ -79,7 +80,11 @@ class Office:
         counted = {"shop": watched} if self.readings else {}
         record = UptimeRecord(
             watched=WatchedTime(
-                watched, dict.fromkeys(self.config.inventory.services, watched), counted, progress=self.progress
+                watched,
+                dict.fromkeys(self.config.inventory.services, watched),
+                counted,
+                progress=self.progress,
+                skipped=self.skipped,
             ),
             terms=self.database.terms(),
         )

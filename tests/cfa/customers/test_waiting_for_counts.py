@@ -71,6 +71,12 @@ async def test_an_unread_end_holds_a_report_until_it_has_been_read(office):
     assert await released(office) == ["acme", "birch"]
 
 
+async def test_an_end_that_was_skipped_holds_a_report_although_the_source_is_up_to_date(office):
+    read_until(office, CLOSED_AT)
+    office.skipped = {"shop": {"clients": [(EVENING, CLOSED_AT - 60)]}}
+    assert await released(office) == ["birch"]
+
+
 async def test_one_unread_service_holds_a_combined_report(tmp_path):
     settings = SETTINGS.replace("services:\n", "services:\n  api: https://api.example/\n")
     settings = settings.replace("standard: {", "standard: {combined: true, ")

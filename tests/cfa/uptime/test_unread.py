@@ -3,9 +3,10 @@
 import pytest
 
 from cfa.uptime.recorder import UptimeRecorder
-from cfa.uptime.unread import counted_sources, unread_times
+from cfa.uptime.unread import counted_sources, skipped_at_the_end, unread_times
 from fivenines.config import parse
 from fivenines_core.wire.progress import ReadProgress
+from fivenines_core.wire.series import TrafficTimes
 
 SETTINGS = """
 services:
@@ -79,13 +80,53 @@ def test_a_removed_source_leaves_only_its_last_period_unread(recorder):
 
 def test_a_pushed_source_is_read_up_to_its_latest_count_whatever_the_other_source_does(recorder):
     report(recorder, until=2_500)
-    recorder.record_pushed("api", "clients", 1_700)
-    recorder.record_pushed("api", "clients", 1_200)
+    recorder.record_pushed("api", "clients", 1_690, 1_700)
+    recorder.record_pushed("api", "clients", 1_190, 1_200)
     assert unread(recorder) == [(1_700, 2_000)]
     assert unread(recorder, uptime_from=("checks", "servers")) == []
 
 
 def test_the_counts_of_a_polled_source_do_not_show_that_it_has_caught_up(recorder):
     report(recorder, until=1_500)
-    recorder.record_pushed("api", "servers", 2_400)
+    recorder.record_pushed("api", "servers", 2_390, 2_400)
     assert unread(recorder) == [(1_500, 2_000)]
+
+
+def skipped(recorder, period=PERIOD):
+    return skipped_at_the_end(recorder.watched, INVENTORY, counted_sources(INVENTORY, ["api"]), period)
+
+
+@pytest.mark.parametrize("target", ["api/one", "api/its replacement"])
+def test_a_source_that_goes_on_from_a_later_time_leaves_the_periods_end_unread(recorder, target):
+    report(recorder, until=1_500)
+    report(recorder, target)
+    assert unread(recorder) == [(1_500, 2_000)]
+    report(recorder, target, since=2_300, until=2_400)
+    report(recorder, target, until=2_500)
+    assert (unread(recorder), skipped(recorder)) == ([], [(1_500, 2_000)])
+    recorder.record_times(TrafficTimes(service="api", source="servers", read_back=((1_000, 1_800),)), 2_600)
+    assert skipped(recorder) == [(1_800, 2_000)]
+
+
+def test_a_pushed_source_that_replaces_another_skips_the_time_between_them(recorder):
+    recorder.record_progress("api", "api/log", ReadProgress(source="clients", until=1_500), 1_500)
+    recorder.record_pushed("api", "clients", 2_300, 2_310)
+    assert skipped(recorder) == [(1_500, 2_000)]
+
+
+def test_nothing_is_skipped_by_a_new_source_or_by_one_that_goes_on(recorder):
+    report(recorder, since=1_200, until=1_500)
+    report(recorder, since=1_450, until=2_400)
+    assert skipped(recorder) == []
+
+
+def test_unreadable_lines_count_only_at_the_end_of_a_period(recorder):
+    for read_until, unreadable_at in ((1_100, 1_300), (1_500, 1_990)):
+        report(recorder, until=read_until)
+        recorder.record_traffic("api", read_until - 100, read_until)
+        times = TrafficTimes(service="api", source="servers", unreadable=((unreadable_at - 1, unreadable_at),))
+        recorder.record_times(times, unreadable_at)
+    report(recorder, until=2_200)
+    recorder.record_traffic("api", 2_100, 2_200)
+    assert skipped(recorder) == [(1_500, 1_990)]
+    assert skipped(recorder, NEXT_PERIOD) == []

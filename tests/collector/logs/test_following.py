@@ -250,6 +250,59 @@ def test_the_position_of_a_deleted_file_is_forgotten(path, log):
     assert len(positions_in(log.bookmarks)) == 1
 
 
+def test_the_time_off_is_skipped_for_as_long_as_the_rotated_file_is_away(path, log, tmp_path_factory):
+    log.stop()
+    away = path.rename(tmp_path_factory.mktemp("old") / "access.log.1")
+    append(path, lines("c"))
+    time_off = (log.now, log.now + 3600)
+    assert log.poll(after=3600).skipped == (time_off,)
+    log.stop()
+    assert log.poll(after=MISSING_SECONDS + 1).skipped == (time_off,)
+    away.rename(path.with_name("access.log.1"))
+    assert log.poll().skipped == ()
+
+
+def test_the_time_off_is_skipped_if_the_archive_is_cut_short(path, log):
+    append(path, lines(" ".join(map(str, range(5_000)))))
+    log.poll()
+    log.stop()
+    append(path, lines(" ".join(map(str, range(5_000, 10_000)))))
+    packed = gzip.compress(path.read_bytes())
+    path.with_name("access.log.1.gz").write_bytes(packed[: len(packed) * 3 // 4])
+    os.utime(path.with_name("access.log.1.gz"), (log.now, log.now))  # it is not still being written
+    path.write_bytes(b"")
+    assert log.poll(after=3600).skipped == ((log.now - 3600, log.now),)
+    path.with_name("access.log.1.gz").write_bytes(packed)
+    assert log.poll().skipped == ()
+
+
+def test_the_time_in_which_a_file_was_missing_is_skipped_if_another_replaces_it(path, log):
+    log.stop()
+    path.unlink()
+    since = log.now
+    log.poll(after=3600)
+    log.stop()
+    other = path.with_name("other.log")
+    other.touch()
+    log.settings["files"] = (other,)
+    assert log.poll().skipped == ((since, log.now),)
+
+
+def test_nothing_is_skipped_by_rotation_or_by_deleting_old_files(path, log):
+    for _ in range(2):
+        log.stop()
+        path.with_name("access.log.1.gz").unlink(missing_ok=True)
+        path.with_name("access.log.1.gz").write_bytes(gzip.compress(path.read_bytes()))
+        path.unlink()
+        append(path, lines(str(log.now)))
+        assert log.poll(after=3600).skipped == ()
+    path.unlink()
+    path.touch()
+    log.poll()
+    log.poll(after=2 * LINGER_SECONDS)
+    assert log.poll(after=3600).skipped == ()
+
+
 def test_a_damaged_archive_is_reported_and_stops_no_other_file(path, log):
     path.with_name("access.log.2.gz").write_bytes(gzip.compress(lines("x y").encode())[:-4])
     (warning,) = log.poll().warnings

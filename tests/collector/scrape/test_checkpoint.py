@@ -66,6 +66,26 @@ async def test_the_time_off_is_counted_once_and_in_its_own_intervals(killed):
     assert killed.failures_by_interval() == [299, 300, 231]
 
 
+async def test_a_run_that_reads_no_page_loses_no_count(killed):
+    await killed.start(400)
+    await killed.files.save_if_due(killed.reader, 400)
+    await killed.start(830)
+    await killed.scrape(830)
+    assert sum(killed.failures_by_interval()) == 830
+
+
+async def test_a_first_page_covers_the_time_off_only_if_its_process_is_still_the_same(killed):
+    def covered_since(started_at):
+        page = f'process_start_time_seconds {started_at}\nrequests_total{{code="500"}} 6000\n'
+        since, _ = killed.reader.read(page, START + 830).confirm([page]).counted
+        return since - START
+
+    await killed.start(830)
+    assert covered_since(100) == 60
+    await killed.start(830)
+    assert covered_since(START + 500) == 830
+
+
 async def test_replicas_behind_one_address_are_counted_once(killed):
     await killed.scrape(100, 120, 140, started_at=200)
     await killed.scrape(150)
