@@ -4,6 +4,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 
+from msgspec import structs
+
 from cfa.contracts.combined_costs import CombinedCosts
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.failing_times import failures_in
@@ -87,7 +89,8 @@ class CombinedFigure:
         for of_member in self._outage_times.values():
             for start, end in of_member:
                 insert(times, start, end, max_gap=MAX_PAUSE_SECONDS)
-        return self._outages_of(self._events).listed(times)
+        of_members = [_during(member.evidence, self._outage_times[name]) for name, member in self.members.items()]
+        return self._outages_of(_events_of(self.name, of_members)).listed(times)
 
     def members_hit(self, start: float, end: float) -> list[ServiceOrPart]:
         """Return the members that have a share in the outage of this time."""
@@ -134,6 +137,23 @@ class CombinedFigure:
             seconds_by_line={str(name): column(failed.total[rows]) for name, failed in by_line},
             united_seconds=column(costs.everybody_seconds[rows]) if costs.everybody_seconds.any() else (),
         )
+
+
+def _during(evidence: UptimeEvidence, times: Sequence[Span]) -> UptimeEvidence:
+    """Keep the events that describe a member's own outages at these times.
+
+    A reason that was published for one service must not appear beside an outage that the customer had only in another.
+    """
+    return replace(
+        evidence,
+        outages=[each for each in evidence.outages if clip(times, each.started_at, each.ended_at)],
+        failing_times=[each for each in evidence.failing_times if clip(times, each.started_at, each.ended_at)],
+        explanations=[
+            structs.replace(each, start=start, end=end)
+            for each in evidence.explanations
+            for start, end in clip(times, each.start, each.end)
+        ],
+    )
 
 
 def _events_of(name: str, members: Sequence[UptimeEvidence]) -> UptimeEvidence:

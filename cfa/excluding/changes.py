@@ -9,7 +9,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import ServiceUptime
 from cfa.uptime.timeline import Uptime
 from fivenines_core.wire.api_exclusions import Change, Figures
-from fivenines_core.wire.part import ServiceOrPart
+from fivenines_core.wire.part import Part, ServiceOrPart
 
 
 def changes_of_customer(
@@ -25,7 +25,21 @@ def changes_of_customer(
                 after=_figures(new, new.credit_percent, new.credit_days),
                 customer=contract.customer.name,
                 customer_title=contract.customer.title,
+                members=tuple(member.service for member in old.members),
             )
+        yield from _changes_of_parts(contract.period, old.members, new.members)
+
+
+def _changes_of_parts(
+    period: Period, before: Sequence[ServiceUptime], after: Sequence[ServiceUptime]
+) -> Iterator[Change]:
+    """Yield the changes of the parts that a line combines. Whole services are compared for everybody anyway.
+
+    If two of them were down together, excluding the first changes nothing but its own figure.
+    """
+    for old, new in zip(before, after, strict=True):
+        if isinstance(old.about, Part) and old.downtime_seconds != new.downtime_seconds:
+            yield Change(service=old.service, period=period.name, before=_figures(old), after=_figures(new))
 
 
 def _judged(contract: ContractPeriod, names: Sequence[ServiceOrPart], lines: Lines) -> list[ServiceUptime]:

@@ -57,7 +57,7 @@ async def changes_by(
     # So the periods into which those runs reach are compared too.
     for start, end in union(comparison.runs):
         await comparison.add_periods(start, end)
-    return sorted(comparison.changes, key=weightiest_first)
+    return sorted(set(comparison.changes), key=weightiest_first)  # several combined contracts may have the same part
 
 
 class _Comparison:

@@ -18,6 +18,7 @@ from dashboards.console.rendering import Renderer, View, error_view
 from dashboards.console.reports import FILE_HEADERS, POLICY
 from fivenines_core.wire.api_customers import CustomerList
 from fivenines_core.wire.api_services import Services
+from fivenines_core.wire.recorded_times import RecordedTime, RecordedTimes
 
 PAGE_SIZE = 50
 KEPT_LISTS_MAX = 4
@@ -53,12 +54,19 @@ class CustomerPages:
             "listed": listed,
             "reading_past": listed.reading_past if listed else (),
             "is_current": response.status == 200,
+            "later_records": await self._recorded_since(listed.computed_at)
+            if listed and response.status == 202
+            else [],
             "problem": None if response.status in (200, 202) else response.failure_reason(),
             "found": search_customers(listed.customers, text_param(request, "q")) if listed else [],
             "offset": offset_param(request),
             "size": PAGE_SIZE,
         }
         return View("customers.html", values)
+
+    async def _recorded_since(self, at: float) -> list[RecordedTime]:
+        found = await self._engine.read("/v1/recorded-times", RecordedTimes)
+        return [each for each in found.recorded if each.at >= at]
 
     def _keep(self, period: str, listed: CustomerList) -> None:
         self._kept[period] = listed

@@ -315,12 +315,13 @@ class Wording:
     def counted_line(self, outage: CountedOutage) -> str:
         """Return the times of an outage under a contract, and as much of it as counts."""
         seconds = _length(outage.downtime_seconds)
+        whose = f" of {self.names(outage.services)}" if outage.services else ""
         if outage.ended_at is None:
-            return f"Outage: since {self.time(outage.started_at)}, counted as {seconds} so far"
+            return f"Outage{whose}: since {self.time(outage.started_at)}, counted as {seconds} so far"
         times = self.span(outage.started_at, outage.ended_at)
         if outage.is_recorded:
-            return f"Recorded downtime: {seconds}, {times}"
-        return f"Outage: {times}, counted as {seconds}"
+            return f"Recorded downtime{whose}: {seconds}, {times}"
+        return f"Outage{whose}: {times}, counted as {seconds}"
 
     def notice_title(self, notice: Notice) -> str:
         """Return a notice's title."""

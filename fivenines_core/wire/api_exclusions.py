@@ -33,7 +33,8 @@ class Figures(msgspec.Struct, frozen=True, kw_only=True):
 class Change(msgspec.Struct, frozen=True, kw_only=True):
     """The change of one service or part in one period. For a ``customer``, it is judged by their contract.
 
-    ``was_sent`` means that the customer has this period's report already, and would need a correction.
+    ``was_sent`` means that the customer has this period's report already, and would need a correction. If the contract
+    combines several services or parts, they are its ``members``.
     """
 
     service: str
@@ -43,6 +44,7 @@ class Change(msgspec.Struct, frozen=True, kw_only=True):
     customer: str | None = None
     customer_title: str | None = None
     was_sent: bool = False
+    members: tuple[str, ...] = ()
 
     @property
     def has_same_credit(self) -> bool:

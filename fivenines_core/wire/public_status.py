@@ -49,13 +49,17 @@ class RecordedDowntime(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class CountedOutage(msgspec.Struct, frozen=True, kw_only=True):
-    """An outage as the customer's report lists it, with as much of it as counts. It has no end while it lasts."""
+    """An outage as the customer's report lists it, with as much of it as counts. It has no end while it lasts.
+
+    If a contract combines several ``services``, it names those that it hit.
+    """
 
     started_at: datetime
     ended_at: datetime | None
     downtime_seconds: float
     is_recorded: bool
     public_reason: str
+    services: tuple[str, ...] | msgspec.UnsetType = msgspec.UNSET
 
 
 class ContractDays(msgspec.Struct, frozen=True):

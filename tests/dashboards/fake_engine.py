@@ -90,6 +90,8 @@ class FakeEngine:
             case ["customers"]:
                 listed = self.answers.get("customers") or sample_customers.customer_list()
                 return web.json_response(listed, status=202 if "computing" in listed else 200)
+            case ["recorded-times"]:
+                return web.json_response({"recorded": self.answers.get("recorded", [])})
             case ["customers", "report"]:
                 return web.json_response(self.answers.get("customer_report") or sample_customers.report())
             case ["reports"]:

@@ -11,6 +11,7 @@ from cfa.api.public.exclusions import exclusion_entry
 from cfa.api.public.impact import was_down
 from cfa.api.public.recorded_downtime import recorded_entries
 from cfa.contracts import method
+from cfa.contracts.combined_figure import CombinedFigure
 from cfa.reports.contracts.lines import AnyFigure, Figures, Lines, member_figures
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.contracts.verdicts import judge_line, judge_together
@@ -74,9 +75,17 @@ def _line(total: ServiceUptime, figures: Figures[AnyFigure], contract: ContractP
         days=list(_days(figure, of_everybody, rows, contract, now)),
         exclusions=[exclusion_entry(row) for row in figure.exclusions()],
         recorded_downtime=recorded_entries(rows),
-        outages=outage_entries(rows),
+        outages=tuple(_with_services(each, figure, now) for each in outage_entries(rows)),
         has_records=any(outage.records for outage in outages),
     )
+
+
+def _with_services(outage: public.CountedOutage, figure: AnyFigure, now: float) -> public.CountedOutage:
+    if not isinstance(figure, CombinedFigure):
+        return outage
+    end = outage.ended_at.timestamp() if outage.ended_at else now
+    names = figure.members_hit(outage.started_at.timestamp(), end)
+    return msgspec.structs.replace(outage, services=tuple(map(str, names)))
 
 
 def _days(

@@ -69,18 +69,28 @@ def _only_times(incident: public.Incident) -> public.Incident:
 def with_figures(summary: public.Summary, periods: Sequence[PeriodFigures], at: float) -> public.Summary:
     """Add the figures as of ``at`` to a page :func:`without_own_figures`. The totals are those of the last period."""
     calendar = calendar_until(at, summary.time_zone)
+    latest = periods[-1].combined if periods else None
     services = []
     for each in summary.services:
-        lines = [period.lines[each.name] for period in periods if each.has_uptime]
+        # Each event stands once. Those from before the contract was combined stay with their service.
+        lines = [
+            _without_events(period.lines[each.name]) if latest and period.combined else period.lines[each.name]
+            for period in periods
+            if each.has_uptime
+        ]
         services.append(_service(each, lines, periods, calendar, at) if each.has_uptime else each)
     summary = replace(summary, counted_at=moment(at), services=tuple(services))
     if not periods:
         return summary
-    if latest := periods[-1].combined:
+    if latest:
         together = public.Service(name=latest.total.service, title=COMBINED_TITLE, state=summary.state, has_uptime=True)
         lines = [period.combined for period in periods if period.combined]
         summary = replace(summary, combined=_service(together, lines, periods, calendar, at))
     return replace(summary, method=periods[-1].method)
+
+
+def _without_events(line: LineFigures) -> LineFigures:
+    return replace(line, exclusions=[], recorded_downtime=(), outages=())
 
 
 def _service(

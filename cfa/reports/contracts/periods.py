@@ -103,9 +103,9 @@ def _calendar_period(customer: Customer, history: TermsHistory, at: float, zone:
 
 
 def last_finished(customer: Customer, history: TermsHistory, now: float, zone: str) -> ContractPeriod | None:
-    """Return the latest period whose time is over. A contract's last period is over after the last day."""
+    """Return the latest period whose report is due. That of a contract's last days is due with everybody else's."""
     contract = period_at(customer, history, min(now, end_of_contract(customer, zone) - 1), zone)
-    if now < contract.end:
+    if now < contract.period.end:
         contract = period_at(customer, history, contract.previous_end - 1, zone)
     return contract if contract.has_begun else None
 

@@ -219,7 +219,7 @@ def _outcome_of_only_service(line: ServiceUptime, report: Report) -> str:
     title = report.title_of(line.service)
     if line.members:
         verdict = "have no verdict on" if line.uptime_verdict == "not_enough_watched" else line.uptime_verdict
-        return f"{title} {verdict} their target of {wording.percent(line.objective)}"
+        return f"{len(line.members):,} services together {verdict} their target of {wording.percent(line.objective)}"
     if wording.awaits_verdict(line, report):
         return f"{title} is {wording.why_no_verdict(line, report)}"
     if line.uptime_verdict == "not_enough_watched":

@@ -45,7 +45,7 @@ class Block(NamedTuple):
     gaps: str = ""
     picture: Picture | None = None
     downtime: str = ""
-    why_counts_differ: str = ""
+    why_counts_differ: Sequence[str] = ()
     members: Sequence["Block"] = ()
 
 
@@ -65,7 +65,7 @@ def uptime_block(report: Report, line: ServiceUptime, durations: DurationFormat,
         uncounted=uncounted_events(report, line, durations, most),
         gaps=gap_note(line, report),
         picture=picture_of(report, line),
-        why_counts_differ=" ".join(why_counts_differ(report, line)),
+        why_counts_differ=list(why_counts_differ(report, line)),
         downtime=durations.downtime(line.downtime_seconds or 0.0),
         members=[_member_block(report, member, durations) for member in line.members],
     )

@@ -141,14 +141,16 @@ def _notices(report: Report) -> Iterator[Labelled]:
 def _replaced_figures(report: Report, replaced: Sequence[CustomerLine]) -> Iterator[str]:
     """Yield a sentence for each line whose downtime or credit the earlier report stated differently."""
     present = {line.service: line for line in report.uptime}
+    if len(replaced) == len(present) == 1:  # it is the same line, even if a service in it has been renamed
+        present = {replaced[0].service: report.uptime[0]}
     for old in replaced:
         new = present.get(old.service)
-        if new is None or _stated(old) == _stated(new):
+        if new and _stated(old) == _stated(new):
             continue
         stated = "no data" if old.downtime_seconds is None else f"{wording.exact(old.downtime_seconds)} of downtime"
         if old.credit is not None:
             stated += f" and a credit of {wording.credit(old)}" if old.credit else " and no credit"
-        yield f"For {report.title_of(old.service)}, that report had {stated}."
+        yield f"For {report.title_of((new or old).service)}, that report had {stated}."
 
 
 def _stated(line: CustomerLine | ServiceUptime) -> tuple[float | None, ...]:

@@ -1,7 +1,7 @@
 """List a service's outages, exclusions and planned work for its customers (pure)."""
 
-import math
 from collections.abc import Iterable, Iterator, Sequence
+from math import ceil, inf
 from typing import NamedTuple
 
 from cfa.contracts.interval_outages import MAX_OUTAGES
@@ -28,7 +28,7 @@ class Event(NamedTuple):
     notes: tuple[str, ...] = ()
     basis: str = ""
     services: str = ""
-    began_at: float = math.inf  # a sum of several events comes last
+    began_at: float = inf  # a sum of several events comes last
 
 
 def merged_events(titles: Iterable[str], events_of_each: Iterable[Sequence[Event]]) -> list[Event]:
@@ -80,6 +80,10 @@ def why_counts_differ(report: Report, line: ServiceUptime) -> Iterator[str]:
         yield f"An outage counts for less than it lasted if {', or if '.join(causes)}."
     if any(seconds > 0 for seconds in excesses):
         yield "By the rule below, an outage can count for longer than it lasted, which is in your favour."
+    if line.members and round(line.downtime_seconds or 0.0) > ceil(
+        sum(each.downtime_seconds or 0.0 for each in line.members)
+    ):
+        yield "Failures that are too short to count for one service do count if another service fails next."
 
 
 def _name_of_the_rest(report: Report, line: ServiceUptime, outage_count: int) -> str:

@@ -86,7 +86,7 @@ def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview
 
     Otherwise an operator who misspells a tenant would believe that its downtime is excluded.
     """
-    changed = {change.service for change in preview.changes}
+    changed = {name for change in preview.changes for name in change.members or (change.service,)}
     # A change for a part such as api/acme also counts as one for its service.
     changed |= {parse_name(name).service for name in changed}
     unchanged = [name for name in names if counted_form(name) not in changed]

@@ -44,7 +44,7 @@ def explain_outage(
         end=outage.end,
     )
     response = client.record_time(body)
-    done = f"Customers of {', '.join(body.services)} who had this outage now read the reason beside it."
+    done = f"Customers of {', '.join(body.services)} who had this outage now read the reason, in reports and on status pages."
     way_back = f"To take it back: {undo_command(response['recorded'][0]['id'], body.services)}"
     print_outcome(response, _NO_CHANGE, one_line(done), way_back, as_json=as_json)
 

@@ -74,9 +74,9 @@ class Product:
         self.excuses.append(Excuse(START + start, START + end, {"service": service}, note=note))
         return self
 
-    def record(self, name, start, end, reason=""):
-        """Add downtime that an operator has entered."""
-        self.records.append(structs.replace(recorded(name, START + start, START + end), public_reason=reason))
+    def record(self, name, start, end, reason="", kind="downtime"):
+        """Add downtime that an operator has entered, or another kind of record."""
+        self.records.append(structs.replace(recorded(name, START + start, START + end, kind), public_reason=reason))
         return self
 
     async def read(self, sla, names):

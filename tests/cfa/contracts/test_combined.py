@@ -9,6 +9,8 @@ import pytest
 
 from cfa.customers.export import export
 from cfa.customers.releasing import needs_review
+from cfa.excluding.changes import changes_of_customer
+from cfa.reports.rendering.public_page import public_text
 from fivenines.commands.customers.table import customer_lines
 from fivenines.config import ConfigError, parse
 from fivenines_core.model.contracts import Counting
@@ -78,6 +80,7 @@ async def test_the_shortest_outage_applies_to_the_result():
     product = Product().serve("api", BUSY, (600, 960)).serve("app", BUSY, (960, 1320), (HOUR, HOUR + 540))
     _, report = await product.statement(together(replace(BY_MINUTES, min_outage_seconds=600)), *BOTH)
     assert [(row.downtime_seconds, row.services) for row in report.downtime] == [(720, BOTH)]
+    assert "do count if another service fails next" in " ".join(public_text(report, most=100).split())
     checks = Product().fail_checks("api", 600, 960).fail_checks("app", 960, 1320).fail_checks("app", HOUR, HOUR + 540)
     assert await downtime(checks, replace(ONLY_CHECKS, min_outage_seconds=600), ("api", "app")) == 720
 
@@ -93,6 +96,30 @@ async def test_an_exclusion_is_worth_what_it_takes_from_the_combined_downtime():
     product = Product().serve("api", BUSY, (600, 900)).serve("app", BUSY, (600, 720)).exclude("api", 600, 900)
     _, report = await product.statement(together(BY_MINUTES), *BOTH)
     assert [(row.downtime_seconds, row.services) for row in report.exclusions] == [(180, ("api/acme",))]
+
+
+@pytest.mark.parametrize("counting", [OWN, BY_MINUTES])
+async def test_a_reason_is_shown_only_to_a_customer_who_had_the_outage_of_that_service(counting):
+    async def reasons(product):
+        product.serve("app", BUSY, (900, 1500)).record("api", 600, 1200, "A locked shard.", kind="explanation")
+        _, report = await product.statement(together(counting), *BOTH)
+        return [row.public_reason for row in report.downtime]
+
+    assert await reasons(Product().serve("api", BUSY, (600, 1200))) == ["A locked shard."]
+    assert await reasons(Product().serve("api", BUSY)) == [""]
+    assert await reasons(Product().serve("api", BUSY, (600, 1200)).exclude("api", 600, 1200)) == [""]
+
+
+async def test_the_preview_of_an_exclusion_has_the_member_even_if_another_was_down_too():
+    async def changes(app_is_down):
+        product = Product().serve("api", BUSY, (600, 900)).serve("app", BUSY, *app_is_down)
+        contract, before = await product.read(together(BY_MINUTES), BOTH)
+        _, after = await product.exclude("api", 600, 900).read(together(BY_MINUTES), BOTH)
+        found = changes_of_customer(contract, contract.customer.covered, before, after)
+        return [(each.service, each.customer, each.members, each.after.downtime_seconds) for each in found]
+
+    assert await changes([]) == [("api/acme + app/acme", "acme", BOTH, 0), ("api/acme", None, (), 0)]
+    assert await changes([(600, 900)]) == [("api/acme", None, (), 0)]
 
 
 async def test_planned_work_has_one_allowance_which_overlapping_windows_use_once():

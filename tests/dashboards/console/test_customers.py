@@ -3,15 +3,17 @@
 import aiohttp
 import msgspec
 import pytest
+from msgspec import structs
 from playwright.async_api import expect
 
 from dashboards.console.customers import sending_counts, sending_facts, sending_warnings
 from fivenines_core.wire.api_customers import CustomerList
+from tests.cfa.uptime.quiet_weeks import recorded
 from tests.dashboards import samples
 from tests.dashboards.browser import browser, violations
 from tests.dashboards.conftest import console
 from tests.dashboards.console.page_support import missing, pages, text_of
-from tests.dashboards.sample_customers import customer_list
+from tests.dashboards.sample_customers import END, START, customer_list
 from tests.dashboards.sample_services import outage
 
 
@@ -80,6 +82,22 @@ async def test_while_figures_are_computed_the_earlier_ones_stay_but_cannot_be_se
     assert " disabled " not in computed
     assert not missing(again, "Acme", "computing new figures")
     assert again.count(" disabled ") == again.count('data-dialog="send"')
+
+
+async def test_a_gap_that_was_just_recorded_has_no_buttons_while_the_figures_are_computed(monkeypatch):
+    monkeypatch.setattr("dashboards.console.engine_client.FRESH_SECONDS", 0)
+    monkeypatch.setattr("dashboards.console.rendering.CACHE_SECONDS", 0)
+    listed = customer_list()
+    listed["customers"][-1]["lines"][0]["gaps"] = [(START + 3600, START + 7200), (END - 7200, END - 3600)]
+    record = structs.replace(recorded("api", START + 3600, START + 7200), at=listed["computed_at"] + 1)
+    state = samples.state("well") | {"recorded": [msgspec.to_builtins(record)]}
+    buttons = []
+    async with console(state, has_customers=True) as running, aiohttp.ClientSession() as session:
+        for response in (listed, {"computing": True}):
+            running.fake.answers["customers"] = response
+            page = await (await session.get(f"{running.url}/customers", raise_for_status=True)).text()
+            buttons.append(page.count("Record as downtime…"))
+    assert buttons == [2, 1]
 
 
 async def test_the_ticket_for_drafts_leads_to_them():

@@ -166,6 +166,25 @@ async def test_the_page_lists_the_outages_of_the_report_with_or_without_an_incid
             assert "outages" not in service
 
 
+async def test_each_outage_stands_once_after_a_contract_was_combined(tmp_path):
+    faults = [_WithoutIncident(at(f"{day} 10:00"), {"acme": 240}) for day in ("10-06", "11-03")]
+    async with site_with(tmp_path, contracts({"minutes": MINUTES}), faults=faults) as site:
+        await site.page("minutes")
+        await site.stop()
+        site.configure(**contracts({"minutes": MINUTES | {"combined": True}}))
+        await site.start()
+        page = await site.page("minutes")
+        assert [outage["started_at"][:10] for outage in page["services"][0]["outages"]] == ["2026-10-06"]
+        assert [outage["services"] for outage in page["combined"]["outages"]] == [["api/acme", "api"]]
+        html = await site.file("minutes")
+        assert "Outage: Tue 6 Oct 10:00" in html
+        assert (
+            len(re.findall(r"Outage[^:]*: Tue 3 Nov", html))
+            == len(re.findall(r"Outage of [^:]+: Tue 3 Nov", html))
+            == 1
+        )
+
+
 async def test_without_an_incident_a_day_is_red_once_it_misses_the_target_with_five_minutes(tmp_path):
     faults = [
         _WithoutIncident(at("10-05 10:00"), {"acme": 10}),

@@ -122,8 +122,8 @@ def test_the_last_day_ends_in_the_contracts_time_zone_and_later_periods_have_no_
 @pytest.mark.parametrize(
     ("changes", "now", "name"),
     [
-        ({}, END - 1, "2026-01"),
-        ({}, END, "2026-02"),
+        ({}, END, "2026-01"),
+        ({}, MONTH.end, "2026-02"),
         ({}, NOW + 400 * DAY, "2026-02"),
         ({"until": None}, MONTH.end - 1, "2026-01"),
         ({"until": None}, MONTH.end, "2026-02"),

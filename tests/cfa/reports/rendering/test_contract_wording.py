@@ -48,6 +48,20 @@ async def test_a_correction_names_the_earlier_days():
     assert "had 2 min of downtime and a credit of 7 days." in public_text(replace(report, contract=contract), most=100)
 
 
+async def test_a_correction_names_the_earlier_figures_of_a_line_that_was_renamed_or_removed():
+    report = await report_under(sla(), down_in((600, 720)))
+
+    def corrected(*names):
+        old = msgspec.to_builtins(report.uptime[0]) | {"downtime_seconds": 180, "time_left_seconds": 0}
+        lines = tuple(msgspec.convert(old | {"service": name}, CustomerLine) for name in names)
+        contract = replace(report.contract, version=2, replaces=START, replaced_lines=lines)
+        return " ".join(public_text(replace(report, contract=contract), most=100).split())
+
+    (present,) = report.uptime
+    assert f"For {report.title_of(present.service)}, that report had 3 min of downtime" in corrected("old/acme")
+    assert "For gone/acme, that report had 3 min of downtime" in corrected(present.service, "gone/acme")
+
+
 @pytest.mark.slow
 async def test_the_requests_and_the_workbook_are_named():
     text = await text_under(sla(), (600, 780), windows=[excluded(600, 660)])
