@@ -7,12 +7,10 @@ from fivenines_core.model.plain_text import without_controls
 
 
 def with_clean_texts(action: OperatorAction) -> OperatorAction:
-    """Return the action without control characters in its reasons, notes and messages."""
+    """Return the action without control characters in its reasons, notes and public messages."""
     mute = action.mute
     if mute is not None:
-        mute = replace(
-            mute, comment=without_controls(mute.comment), public_message=without_controls(mute.public_message)
-        )
+        mute = replace(mute, public_message=without_controls(mute.public_message))
     return replace(
         action, text=without_controls(action.text), public_reason=without_controls(action.public_reason), mute=mute
     )

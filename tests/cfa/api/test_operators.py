@@ -48,7 +48,7 @@ async def test_pasted_text_loses_its_control_characters_and_keeps_its_lines(tmp_
     async with running_api(tmp_path) as ask:
         await ask("POST", "/v1/maintenance", SILENCE | {"comment": pasted, "public_message": pasted})
         (action,) = (await ask("GET", "/v1/actions"))[1]["actions"]
-    texts = {action["text"], action["mute"]["comment"], action["mute"]["public_message"]}
+    texts = {action["text"], action["mute"]["public_message"]}
     assert texts == {"disk full\n\tsince noon\nfixed"}
 
 

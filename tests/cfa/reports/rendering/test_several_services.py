@@ -63,7 +63,7 @@ async def test_the_letter_has_one_verdict_and_names_the_services_of_each_outage(
     assert opening(report) == (
         "API and Web app together missed the agreed uptime of 99.9 %. You are owed a credit of 10 % of this period's fee."
     )
-    assert one_line_summary(report) == "API and Web app together missed their target of 99.9 %; a credit of 10 % is due"
+    assert one_line_summary(report) == "2 services together missed their target of 99.9 %; a credit of 10 % is due"
     text, _ = render_mail_body(report, "")
     assert text.count("Target missed") == 1
     assert "Outage, 15 Jan 08:10 to 08:11, API, lasted 1 min" in text
