@@ -23,7 +23,7 @@ from benchmarks.probe_streams import Chain, Ints
 from benchmarks.traffic_year import Service
 from cfa.config import CfaConfig
 from cfa.config.policy import RETENTION_SECONDS, SECONDS_PER_YEAR
-from cfa.detectors.table_probes.recovery import successes_needed
+from cfa.dynamodb.probes.recovery import successes_needed
 from cfa.statistics.evidence import SequentialTest, shared_threshold
 from cfa.statistics.impact import (
     FailureTrend,

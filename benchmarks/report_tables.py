@@ -19,11 +19,11 @@ from cfa.reports.generating.job_process import run_in_child
 from cfa.reports.generating.order import Order
 from cfa.reports.model.period import Period
 from collector import process
-from collector.bulk.admission import AdmissionLimits
-from collector.bulk.counts import IntervalCounts
-from collector.bulk.dictionary import DIMENSIONS, make_keys
-from collector.bulk.storage import CounterStorage
 from collector.config import CollectorConfig
+from collector.dynamodb.bulk.admission import AdmissionLimits
+from collector.dynamodb.bulk.counts import IntervalCounts
+from collector.dynamodb.bulk.dictionary import DIMENSIONS, make_keys
+from collector.dynamodb.bulk.storage import CounterStorage
 
 TABLES = 100_000
 SHAPE = {"vantage": "customer", "host": "lb", "zone": "az1", "operation": "write", "level": "attempt"}

@@ -13,14 +13,14 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.bulk_frames import BOOT, HOST, OPERATIONS, ZONE, table
-from cfa.detectors.counters.counter_set import CounterSet
-from cfa.detectors.counters.incidents import TableIncidents
-from cfa.detectors.counters.policy import SEGMENTS
+from cfa.detectors.tables_and_latency.counter_set import CounterSet
+from cfa.detectors.tables_and_latency.incidents import TableIncidents
+from cfa.detectors.tables_and_latency.policy import SEGMENTS
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
-from collector.bulk.admission import AdmissionLimits
-from collector.bulk.queries import encode_series_page
-from collector.bulk.storage import CounterStorage
+from collector.dynamodb.bulk.admission import AdmissionLimits
+from collector.dynamodb.bulk.queries import encode_series_page
+from collector.dynamodb.bulk.storage import CounterStorage
 from fivenines_core.wire.column_batch import (
     Counts,
     Increments,

@@ -19,7 +19,7 @@ import msgspec
 from cfa.backtest_failures import OVERLAP_SECONDS, PagedFailure, first_paged_at, outages_by_service, paged_failures
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS
-from cfa.detectors.counters.describe import is_from_bulk_counters
+from cfa.detectors.tables_and_latency.describe import is_from_bulk_counters
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.alert_status import WHOLE_INCIDENT
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of

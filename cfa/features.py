@@ -22,6 +22,7 @@ from cfa.api.status_page import StatusPageApi
 from cfa.config import CfaConfig
 from cfa.config.fire_drill import FireDrill
 from cfa.engine.background import Work
+from cfa.engine.dynamodb_wiring import open_counter_pipeline
 from cfa.engine.engine import Engine
 from cfa.engine.views import overview_of
 from cfa.feeds.collector_client import CollectorClient
@@ -44,7 +45,7 @@ if TYPE_CHECKING:
     from cfa.delivery.fire_drills.runner import FireDrillRunner
     from cfa.deployments.gate.routes import GateApi
     from cfa.deployments.mitigation.mitigator import CallHook, Mitigator
-    from cfa.detectors.counters.routes import TablesApi
+    from cfa.detectors.tables_and_latency.routes import TablesApi
     from cfa.excluding.computing import Computer
     from cfa.excluding.recording_routes import RecordingApi
     from cfa.excluding.routes import ExclusionsApi
@@ -326,20 +327,16 @@ class Features:
     @cached_property
     def _tables(self) -> "TablesApi":
         """Queries of the evaluator's counters. The counter pipeline replaces them with queries of its own."""
-        from cfa.detectors.counters.routes import TablesApi
+        from cfa.detectors.tables_and_latency.routes import TablesApi
 
         return TablesApi(lambda: self.engine.evaluator.require_counters().counter_set)
 
     async def _open_counter_pipeline(self, collector: CollectorClient) -> Work:
-        from cfa.detectors.counters.routes import TablesApi
-        from cfa.engine.bulk.runner import CounterPipeline
-        from cfa.engine.bulk.source import CountersSource
+        from cfa.detectors.tables_and_latency.routes import TablesApi
 
-        engine, config = self.engine, self.engine.config
-        settings = (config.region, engine.evaluator.statistics.objective, config.false_pages_each, config.table_groups)
-        pipeline = await CounterPipeline.open(
-            config.data_dir / "tables", self.database, CountersSource(collector), settings, engine.committer
-        )
+        engine = self.engine
+        objective = engine.evaluator.statistics.objective
+        pipeline = await open_counter_pipeline(engine.config, objective, self.database, collector, engine.committer)
         self._tables = TablesApi(lambda: pipeline.counter_set, pipeline.lock)
         self.registry.register(pipeline.metrics)
         engine.counter_pipeline = pipeline

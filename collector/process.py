@@ -23,9 +23,9 @@ from collector.api.confirmations import ConfirmationApi
 from collector.api.http import listening, load_access
 from collector.api.routes import CollectorApi
 from collector.api.totals_page import TotalsCollector
-from collector.bulk.wiring import BulkCounters
 from collector.clients.receivers import ClientReceivers
 from collector.config import CollectorConfig
+from collector.dynamodb_wiring import BulkCounters, build_sdk_listener
 from collector.ingest.metrics import Metrics
 from collector.ingest.scrape_troubles import clear_removed_targets
 from collector.ledger.bookmarks import Bookmarks
@@ -151,7 +151,9 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         tasks.append(logs.run)
         list_states.append(logs.states)
         optional_routes.append(logs.add_routes)
-    tasks += [counters.run, clients.run, reader.keep_parts_rolled_up]
+    if config.customers.csm_port:
+        tasks.append(build_sdk_listener(clients.context, writer, ledger).run)
+    tasks += [counters.run, reader.keep_parts_rolled_up]
     tasks += _build_maintenance(config, ports, ledger, writer, history=history, metrics=metrics)
     if config.jetstream is not None:
         from collector.jetstream.intake import JetStreamIntake

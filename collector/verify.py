@@ -5,7 +5,7 @@ from pathlib import Path
 
 from collector.audit.ledger import Senders, audit_file, audit_senders
 from collector.audit.report import Audit
-from collector.bulk.audit import audit_counters
+from collector.dynamodb_wiring import audit_bulk_counters
 from collector.history.audit import audit_history, audit_index
 from collector.history.storage import HistoryStorage
 
@@ -27,7 +27,7 @@ def verify(ledgers: Sequence[tuple[Path, HistoryStorage | None]], histories: Seq
     indexed = [(folder, storage) for folder, storage in ledgers if storage is not None]
     for folder, storage in ledgers:
         file_digests = audit_file(folder, audit, senders)
-        audit_counters(folder / "counters", audit, senders)
+        audit_bulk_counters(folder, audit, senders)
         if storage is not None:
             _, digests = recorded.setdefault(storage.address, (storage, {}))
             digests |= file_digests

@@ -24,6 +24,7 @@ from canary.joining.entries import EntryReader, Unusable, too_old
 from canary.joining.permissions import Permissions
 from canary.kinds.kind import Kind
 from canary.kinds.registry import CanarySection
+from canary.running.dynamodb_wiring import load_access_key
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.model.settings import walk
 from fivenines_core.wire.assignment import Assignment
@@ -132,9 +133,7 @@ class _Builder:
         (table,) = tables(CanaryConfig().model_copy(update=self.settings | {"endpoints": (endpoint,)}))
         if table.key.use_sdk_lookup or not table.key.is_explicit:  # it would sign with this machine's own AWS key
             self._permissions.require_variable("AWS_SECRET_ACCESS_KEY")
-        from canary.dynamodb.store import signer_of  # noqa: PLC0415 -- only for tables
-
-        self._prepare(endpoint, partial(signer_of, table))
+        self._prepare(endpoint, partial(load_access_key, table))
         return endpoint
 
     def _prepare(self, settings: BaseModel, load: Callable[[], object]) -> None:

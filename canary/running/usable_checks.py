@@ -6,6 +6,7 @@ from canary.client.tls import tls_context
 from canary.config import CanaryConfig
 from canary.config.tables import tables
 from canary.kinds.kind import Kind, NotPermitted
+from canary.running.dynamodb_wiring import load_access_key
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.canary_report import UnusableCheck
 
@@ -49,10 +50,8 @@ def _endpoint_problems(config: CanaryConfig) -> dict[str, str]:
     """Return the cause for each DynamoDB endpoint whose access key or ``ca_file`` cannot be loaded here, by its name."""
     problems = {}
     for table in tables(config):
-        from canary.dynamodb.store import signer_of  # noqa: PLC0415 -- only for tables
-
         try:
-            signer_of(table)
+            load_access_key(table)
             tls_context(str(config.ca_file) if config.ca_file else None)
         except (OSError, ValueError) as error:
             for endpoint in table.endpoints:

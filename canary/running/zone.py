@@ -7,11 +7,12 @@ from typing import TYPE_CHECKING
 from canary.client.clock import Clock
 from canary.client.path import PathMap
 from canary.config import CanaryConfig
+from canary.running.dynamodb_wiring import zone_tables_class
 from canary.running.host import CanaryHost, Surroundings
 from canary.self_check.selfcheck import LagTicker
 
 if TYPE_CHECKING:
-    from canary.dynamodb.zone_tables import ZoneTables
+    from canary.running.dynamodb_wiring import ZoneTables
 
 
 class Zone:
@@ -83,10 +84,8 @@ class Zone:
     def _build_tables(self, config: CanaryConfig) -> "ZoneTables | None":
         if not config.endpoints:
             return None
-        from canary.dynamodb.zone_tables import ZoneTables  # noqa: PLC0415 -- only for tables
-
         clock = Clock(utc_now=self._surroundings.utc_now)
-        return ZoneTables(config, self._surroundings.all_hosts, self._metrics, clock)
+        return zone_tables_class()(config, self._surroundings.all_hosts, self._metrics, clock)
 
     async def _probe_tables(self, tables: "ZoneTables | None") -> None:
         if tables:

@@ -1,4 +1,4 @@
 """The core of the alarm engine: the evaluator that turns feed entries into incidents, and the loop that drives it.
 
-Also holds snapshots and crash recovery. ``bulk/`` is an optional second loop, for the counters of very many tables.
+Also holds snapshots and crash recovery.
 """

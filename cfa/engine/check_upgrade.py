@@ -10,6 +10,7 @@ the path of a check, ``table`` is the service, ``endpoint`` the check, ``router`
 """
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import msgspec
 import numpy as np
@@ -18,7 +19,6 @@ from cfa.alerts.checks.from_votes import update_scope
 from cfa.alerts.model.alert import Alert, AlertKind, AlertState
 from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.target import NO_ADDRESS, TargetKey
-from cfa.detectors.table_probes.alert import ProbeAlert
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.alert_status import KnownDownCheck
 from cfa.incidents.incident import Incident, alerts_of
@@ -26,6 +26,9 @@ from cfa.incidents.source import DetectorKind
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.model.subject import Subject, is_check
 from fivenines_core.wire.incident import FailureExample
+
+if TYPE_CHECKING:
+    from cfa.engine.dynamodb_wiring import ProbeAlert
 
 
 def move_check_incidents(evaluator: EvaluatorState) -> None:
@@ -81,7 +84,7 @@ def _take_failures_as_known(evaluator: EvaluatorState) -> None:
 
 
 def _to_alerts(
-    evaluator: EvaluatorState, old: ProbeAlert, incident: Incident, failures: dict[AttemptPath, int]
+    evaluator: EvaluatorState, old: "ProbeAlert", incident: Incident, failures: dict[AttemptPath, int]
 ) -> list[Alert]:
     """Return one new alert for each service in ``failures``, and record those failures in the detector for checks.
 

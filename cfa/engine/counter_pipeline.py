@@ -1,4 +1,4 @@
-"""Define what the engine needs of the optional counter pipeline, :mod:`cfa.engine.bulk` (pure).
+"""Define what the engine needs of the optional counter pipeline, :mod:`cfa.dynamodb.bulk` (pure).
 
 The counter pipeline is a second loop beside the engine's, which evaluates request counters for many DynamoDB tables. It
 has incidents of its own, but shares the database with the engine. That includes the journal, the stored list of

@@ -25,6 +25,7 @@ from cfa.detectors.jobs.detector import JobDetector
 from cfa.detectors.leads.recent import RecentTallies
 from cfa.detectors.rules.detector import RuleDetector
 from cfa.engine.after_fault import ReportAfterFault
+from cfa.engine.dynamodb_wiring import table_probe_detector_class
 from cfa.engine.enclosing_scopes import EnclosingScopes
 from cfa.incidents.evidence import Evidence, Suspect, TotalFailure
 from cfa.incidents.followers import NeededService
@@ -45,10 +46,10 @@ from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 from fivenines_core.wire.marks import NEVER
 
 if TYPE_CHECKING:
-    from cfa.detectors.counters.request_failures import RequestFailureDetector
-    from cfa.detectors.counters.slow import SlowResponseDetector
-    from cfa.detectors.table_probes.table_probes import TableProbeDetector
+    from cfa.detectors.tables_and_latency.request_failures import RequestFailureDetector
+    from cfa.detectors.tables_and_latency.slow import SlowResponseDetector
     from cfa.detectors.traffic.detector import TrafficDetector
+    from cfa.engine.dynamodb_wiring import TableProbeDetector
 
 
 class Detector(Protocol):
@@ -138,7 +139,7 @@ class EvaluatorState:
         self.counters: RequestFailureDetector | None = None
         self.slow: SlowResponseDetector | None = None
         if slow := config.objectives.slow:
-            from cfa.detectors.counters import slow as slow_responses  # noqa: PLC0415
+            from cfa.detectors.tables_and_latency import slow as slow_responses  # noqa: PLC0415
 
             self.slow = slow_responses.SlowResponseDetector(
                 config.region, slow, config.false_pages_each, self.triage, config.inventory
@@ -197,9 +198,7 @@ class EvaluatorState:
     def require_tables(self) -> "TableProbeDetector":
         """Return ``tables``, which is created if need be."""
         if self.tables is None:
-            from cfa.detectors.table_probes.table_probes import TableProbeDetector  # noqa: PLC0415
-
-            self.tables = TableProbeDetector(
+            self.tables = table_probe_detector_class()(
                 config=self.config,
                 statistics=self.statistics,
                 observers=self.observers,
@@ -214,7 +213,7 @@ class EvaluatorState:
     def require_counters(self) -> "RequestFailureDetector":
         """Return ``counters``, which is created if need be."""
         if self.counters is None:
-            from cfa.detectors.counters.request_failures import RequestFailureDetector  # noqa: PLC0415
+            from cfa.detectors.tables_and_latency.request_failures import RequestFailureDetector  # noqa: PLC0415
 
             config = self.config
             settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
@@ -339,7 +338,7 @@ class EvaluatorState:
             for table in self.tables.suspected_tables(at):
                 suspects.add(Suspect(owner_of_table(table, inventory), DetectorKind.TABLE_PROBES))
         if self.counters:
-            from cfa.detectors.counters.suspects import newly_failing_tables  # noqa: PLC0415
+            from cfa.detectors.tables_and_latency.suspects import newly_failing_tables  # noqa: PLC0415
 
             for table in newly_failing_tables(self.counters.counter_set, self.counters.alerts.open, at):
                 suspects.add(Suspect(owner_of_table(table, inventory), DetectorKind.COUNTERS))

@@ -33,7 +33,7 @@ from fivenines_core.wire.marks import NEVER
 MAX_WAIT_FOR_PROBES_SECONDS = 60.0
 """The longest that a page about tables' failed requests waits for the probes to locate the fault.
 
-Only a mild fault takes them this long (:mod:`cfa.detectors.table_probes.affected_tables`).
+Only a mild fault takes them this long (:mod:`cfa.dynamodb.probes.affected_tables`).
 """
 
 

@@ -14,7 +14,7 @@ from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.wire.api_status import WindowCounts
 
 if TYPE_CHECKING:
-    from cfa.detectors.counters.counter_set import CounterSet
+    from cfa.detectors.tables_and_latency.counter_set import CounterSet
     from cfa.engine.evaluator import Evaluator
 
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]

@@ -3,7 +3,7 @@
 * ``jobs`` holds each job's state as of its latest ping.
 * A fire drill is an ordinary incident with ordinary notifications; only its id prefix sets it apart.
 * ``meta`` holds the last edition of each report that each receiver was sent.
-* The counter pipeline (:mod:`cfa.engine.bulk`) works in ticks, which are identified by their time. A replay can read the
+* The counter pipeline (:mod:`cfa.dynamodb.bulk`) works in ticks, which are identified by their time. A replay can read the
   counters again, but not two other inputs: the tick at which each operator action was applied (``tables_placed``), and
   the other incidents that could explain a table's failures at each tick (``tables_causes``).
 """

@@ -1,1 +1,1 @@
-"""Receive request counts from client programs: AWS SDK monitoring, a botocore hook, OTLP and remote write."""
+"""Receive the request counts that programs push as OTLP metrics or by Prometheus remote write."""

@@ -1,8 +1,7 @@
-"""Wire up the collector's receivers of clients' counts: SDK events, OTLP and remote write (shell)."""
+"""Wire up the collector's receivers of clients' counts: OTLP and remote write (shell)."""
 
 import time
 from collections.abc import Callable, Iterable
-from functools import cached_property
 from typing import TYPE_CHECKING
 
 from aiohttp import web
@@ -10,23 +9,20 @@ from prometheus_client import CollectorRegistry
 
 from collector.clients.context import ReceiverContext
 from collector.config import CollectorConfig
-from collector.ingest.downtime import CSM
 from collector.ingest.submission import LastPoint
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 from fivenines_core.wire.series import ScrapeState
 
 if TYPE_CHECKING:
-    from collector.clients.csm_listener import CsmListener
     from collector.clients.metric_receivers import MetricReceivers
 
 
 class ClientReceivers:
-    """The UDP server for AWS SDK monitoring (CSM) events, and the HTTP endpoints for OTLP and remote write.
+    """The HTTP endpoints for OTLP and remote write, whose code is imported at its first use.
 
-    The endpoints are added to the collector's token-protected HTTP server. ``ledger`` supplies the state from before
-    the last restart: the last counted value of each metric, and the customers that were sending SDK events.
-    Each receiver is imported at its first use.
+    They are added to the collector's token-protected HTTP server. ``ledger`` supplies the last counted value of each
+    metric from before the last restart.
     """
 
     def __init__(
@@ -39,27 +35,17 @@ class ClientReceivers:
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._config, self._writer, self._started_at = config, writer, clock()
-        self._context = ReceiverContext.of(
+        self.context = ReceiverContext.of(
             config.customers,
             registry,
             late_seconds=config.late_seconds,
             clock=clock,
             published_parts=config.published_parts,
         )
-        self._last_activity = ledger.read_last_activity(CSM)
         self._metric_receivers: MetricReceivers | None = None
         # Each stream may also have a record for its program.
         if known := ledger.read_last_points(2 * config.customers.streams_max):
             self._load_metric_receivers(known)
-
-    @cached_property
-    def csm(self) -> "CsmListener":
-        """The server for SDK events."""
-        from collector.clients.batch_submitter import BatchSubmitter  # noqa: PLC0415
-        from collector.clients.csm_listener import CsmListener  # noqa: PLC0415
-
-        submitter = BatchSubmitter(self._writer, CSM, clock=self._context.clock)
-        return CsmListener(self._context, submitter, self._last_activity)
 
     def _load_metric_receivers(self, known: Iterable[LastPoint] = ()) -> "MetricReceivers":
         if self._metric_receivers is None:
@@ -69,8 +55,8 @@ class ClientReceivers:
             except OSError as error:  # out of files: senders retry after a 503, but not after a 500
                 raise StorageUnavailableError(f"nothing was stored, send it again: {error}") from error
             self._metric_receivers = MetricReceivers(
-                self._context,
-                BatchSubmitter(self._writer, "metrics", clock=self._context.clock),
+                self.context,
+                BatchSubmitter(self._writer, "metrics", clock=self.context.clock),
                 started_at=self._started_at,
                 body_seconds=self._config.request_seconds,
                 known=known,
@@ -79,7 +65,7 @@ class ClientReceivers:
 
     def states(self) -> list[ScrapeState]:
         """Return the state of each source whose pushed metrics are in doubt."""
-        return self._metric_receivers.doubts.states(self._context.clock()) if self._metric_receivers else []
+        return self._metric_receivers.doubts.states(self.context.clock()) if self._metric_receivers else []
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register the metric endpoints."""
@@ -91,8 +77,3 @@ class ClientReceivers:
 
     async def _post_remote_write(self, request: web.Request) -> web.StreamResponse:
         return await self._load_metric_receivers().handle_remote_write(request)
-
-    async def run(self) -> None:
-        """Run the SDK event server until cancelled. Return at once if it has no port configured."""
-        if self._config.customers.csm_port:
-            await self.csm.run()

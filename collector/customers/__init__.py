@@ -1,1 +1,1 @@
-"""Public import path for the botocore hook. The code is in :mod:`collector.clients`."""
+"""Public import path for the botocore hook. The code is in :mod:`collector.dynamodb.sdk`."""

@@ -1,3 +1,3 @@
-"""Public import path for the botocore hook: re-exports :mod:`collector.clients.botocore_hook` (shell)."""
+"""Public import path for the botocore hook: re-exports :mod:`collector.dynamodb.sdk.botocore_hook` (shell)."""
 
-from collector.clients.botocore_hook import *  # noqa: F403
+from collector.dynamodb.sdk.botocore_hook import *  # noqa: F403

@@ -1,7 +1,7 @@
 """A writer thread with group commit: jobs that are waiting at the same time share one fsync (shell).
 
 The owner does the actual writing and handles failures: :mod:`collector.ledger.writer` for batches,
-:mod:`collector.bulk.writer` for counters. Each accepted write is also appended to a *feed*, a log with sequentially
+:mod:`collector.dynamodb.bulk.writer` for counters. Each accepted write is also appended to a *feed*, a log with sequentially
 numbered entries. This class wakes the readers that are waiting for the next number (*cursor*).
 """
 

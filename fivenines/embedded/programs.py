@@ -8,6 +8,7 @@ from prometheus_client import CollectorRegistry
 
 from canary.running.live_config import LiveConfig
 from fivenines.config import Config
+from fivenines.embedded.dynamodb_wiring import run_store, run_store_dns
 from fivenines.embedded.removed import with_removed
 from fivenines.embedded.sample_folders import set_sample_aside
 from fivenines_core.io.process_metrics import PROCESS
@@ -23,13 +24,9 @@ def component_coroutine(
     zone_name = zone or ""
     match kind:
         case "zone":
-            from cluster.process import run as run_zone  # noqa: PLC0415
-
-            return run_zone(config.cluster, zone_name, ready)
+            return run_store(config.cluster, zone_name, ready)
         case "dns":
-            from cluster.dns.server import run as run_dns  # noqa: PLC0415
-
-            return run_dns(config.cluster, ready)
+            return run_store_dns(config.cluster, ready)
         case "canary":
             from canary.running.process import run as run_canary  # noqa: PLC0415
 

@@ -62,9 +62,12 @@ def trees() -> dict[Path, ast.Module]:
 
 @cache
 def kinds() -> dict[str, str]:
-    """Return ``pure`` or ``shell`` for each module, as its docstring declares."""
+    """Return ``pure``, ``shell`` or ``wiring`` for each module, as its docstring declares.
+
+    Only a package's one way to its DynamoDB code is ``wiring``, because that leads to modules of both other kinds.
+    """
     found = {
-        module_name(path): re.search(r"\((pure|shell)\b", (ast.get_docstring(tree) or "").split("\n\n")[0])
+        module_name(path): re.search(r"\((pure|shell|wiring)\b", (ast.get_docstring(tree) or "").split("\n\n")[0])
         for path, tree in trees().items()
     }
     return {module: word.group(1) for module, word in found.items() if word}
@@ -100,6 +103,11 @@ def test_every_module_says_whether_it_is_pure_or_a_shell() -> None:
         and kind(module_name(path)) is None
     ]
     assert silent == []
+
+
+@pytest.mark.slow
+def test_only_the_ways_to_dynamodb_code_call_themselves_wiring() -> None:
+    assert {module.rpartition(".")[2] for module, word in kinds().items() if word == "wiring"} == {"dynamodb_wiring"}
 
 
 @pytest.mark.slow

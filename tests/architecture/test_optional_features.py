@@ -11,11 +11,12 @@ from tests.ports import free_port
 OPTIONAL = {
     "canary": "dynamodb joining probes.function reporting.jetstream",
     "cfa": "api.openapi customers.contract_pages customers.subscriptions delivery.fire_drills deployments "
-    "detectors.counters detectors.table_probes engine.bulk pagerduty reports standby",
+    "detectors.tables_and_latency dynamodb pagerduty reports standby",
     "cluster": "api contract node storage",
-    "collector": "audit bulk.storage clients.metric_receivers export gateway.routes history jetstream logs scrape",
+    "collector": "audit clients.metric_receivers dynamodb.bulk.storage dynamodb.sdk export gateway.routes history "
+    "jetstream logs scrape",
     "dashboards": "boards rules subscribing",
-    "fivenines": "analysis backup discovery importing log_report practice",
+    "fivenines": "analysis backup discovery dynamodb importing log_report practice",
 }
 PROGRAM = """
 import asyncio, json, sys

@@ -18,16 +18,16 @@ import pytest
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
 from canary.reporting.spool_files import DiskStorage
-from collector.bulk.outgoing import Outgoing
 from collector.config import CollectorConfig, HistoryConfig
+from collector.dynamodb.bulk.outgoing import Outgoing
 from collector.process import Ports
 from fivenines_core.wire.codec import decode_intervals
 from fivenines_core.wire.column_batch import Counts, decode
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
-from tests.collector.bulk.frames import open_storage, totals
 from tests.collector.clients.otlp_samples import a_request
+from tests.collector.dynamodb.bulk.frames import open_storage, totals
 from tests.collector.samples import Client, make_series, running
 
 BEGIN = datetime(2026, 10, 24, 22, tzinfo=UTC).timestamp()

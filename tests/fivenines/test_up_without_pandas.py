@@ -23,7 +23,7 @@ from collector.ledger.ledger import Ledger
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import KINDS, TRAFFIC_KINDS
-from tests.collector.bulk.frames import NOW, counts, names, open_storage
+from tests.collector.dynamodb.bulk.frames import NOW, counts, names, open_storage
 from tests.collector.history.history_samples import DAY, SERIES
 from tests.collector.ledger.sealing_world import World
 

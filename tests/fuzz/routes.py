@@ -14,7 +14,7 @@ import pyarrow as pa
 
 from collector.export import message
 from fivenines_core.wire import codec as wire
-from tests.collector.bulk import frames
+from tests.collector.dynamodb.bulk import frames
 from tests.collector.logs.stored_log import lines
 from tests.collector.samples import make_batch, make_health
 

@@ -10,8 +10,7 @@ import msgspec
 
 from canary.config import CanaryConfig
 from canary.config.tables import Table, tables
-from canary.dynamodb.credentials import MissingBotocore
-from canary.dynamodb.table import TableFailed, TableMaker
+from fivenines.embedded.dynamodb_wiring import find_table_problem
 
 
 class TableCheckResult(msgspec.Struct, frozen=True):
@@ -29,9 +28,4 @@ async def check_tables(canary: CanaryConfig) -> list[TableCheckResult]:
 
 
 async def _check_table(table: Table, canary: CanaryConfig) -> TableCheckResult:
-    error = None
-    try:
-        await TableMaker(table, canary).verify()
-    except (TableFailed, MissingBotocore, OSError) as failure:
-        error = str(failure)
-    return TableCheckResult(table.endpoints[0].name, table.label, error)
+    return TableCheckResult(table.endpoints[0].name, table.label, await find_table_problem(table, canary))

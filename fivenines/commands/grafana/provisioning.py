@@ -6,10 +6,11 @@ from urllib.parse import urlsplit
 
 from dashboards.build import provisioning_files
 from dashboards.prometheus import TOKEN_FILE, ScrapeTarget, prometheus_config
-from fivenines.commands.shared.command_table import RESOLVE_DEMO, definition_at
+from fivenines.commands.shared.command_table import definition_at
 from fivenines.commands.shared.options import print_warnings
 from fivenines.config import Config
 from fivenines.embedded.component_specs import monitoring_components
+from fivenines.embedded.dynamodb_wiring import RESOLVE_DEMO
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.durable_files import replace_durably
 from fivenines_core.io.secret_file import read_token

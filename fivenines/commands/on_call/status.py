@@ -18,11 +18,12 @@ from fivenines.commands.display.overview import render_locations, render_overvie
 from fivenines.commands.display.part_views import parts_lines, render_part
 from fivenines.commands.display.recorded_lines import recorded_in_short
 from fivenines.commands.display.views import render_status
-from fivenines.commands.shared.command_table import RENDER_DEMO_REGIONS, definition_at
+from fivenines.commands.shared.command_table import definition_at
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.gap_commands import events_with_commands
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines.embedded.dynamodb_wiring import RENDER_DEMO_REGIONS
 from fivenines_core.model.gap_wording import MAX_NAMED, named_gaps
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.api_parts import Parts, PartWithOutages

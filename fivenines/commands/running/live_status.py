@@ -12,8 +12,9 @@ from rich.segment import Segment, Segments
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
 from fivenines.commands.on_call.status import render_screen
-from fivenines.commands.shared.command_table import RENDER_DEMO_REGIONS, definition_at
+from fivenines.commands.shared.command_table import definition_at
 from fivenines.config.regions import region_configs
+from fivenines.embedded.dynamodb_wiring import RENDER_DEMO_REGIONS
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.wiring import with_read_token
 from fivenines_core.io.optional_output import DescriptorWriter, is_behind, text_stream

@@ -9,7 +9,7 @@ import typer
 from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.commands.checking.check_jobs import welcome_lines
 from fivenines.commands.running.foreground import make_reloader, run_in_foreground
-from fivenines.commands.shared.command_table import RUN_DEMO, definition_at
+from fivenines.commands.shared.command_table import definition_at
 from fivenines.commands.shared.config_options import StateDirOption
 from fivenines.commands.shared.options import (
     ConfigOption,
@@ -22,6 +22,7 @@ from fivenines.commands.shared.options import (
 )
 from fivenines.config import Config
 from fivenines.embedded.component_specs import gateway_settings
+from fivenines.embedded.dynamodb_wiring import RUN_DEMO
 from fivenines.embedded.in_process import log_file, run_monitoring
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.runtime import run

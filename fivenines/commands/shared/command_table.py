@@ -15,6 +15,7 @@ import typer
 import typer.main
 
 from fivenines.commands.shared.plain_help import use_plain_help
+from fivenines.embedded.dynamodb_wiring import DEMO_COMMANDS
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 
 SECTIONS = {
@@ -59,26 +60,14 @@ SECTIONS = {
         "dashboards": "commands.grafana.dashboards:app",
         "rules": "commands.grafana.rules:app",
     },
-    "Demo, drills and DynamoDB": {
-        "demo": "practice.commands.demo:demo",
-        "drill": "practice.commands.drill_group:app",
-        "drill page": "commands.on_call.fire_drill:page",
-        "drill list": "practice.commands.drill:list_",
-        "drill run": "practice.commands.drill:run_",
-        "fault": "practice.commands.fault:app",
-        "tables": "practice.commands.tables:tables",
-        "endpoints": "practice.commands.endpoints:endpoints",
-    },
+    "Demo, drills and DynamoDB": DEMO_COMMANDS,
     "Run one component": {
         "canary": "commands.running.components:canary",
-        "canary table": "commands.setup.canary_table:table",
         "collector": "commands.running.components:collector",
         "gateway": "commands.running.components:gateway",
         "cfa": "commands.running.components:cfa",
         "console": "commands.running.components:console",
         "cluster": "commands.running.components:cluster",
-        "cluster restore": "practice.commands.archive:restore",
-        "cluster archive": "practice.commands.archive:archive",
     },
 }
 """The commands under their headings in ``--help``, each with ``MODULE:NAME`` of its function or its ``Typer`` group.
@@ -88,11 +77,6 @@ SECTIONS = {
 COMMANDS = {name: place for section in SECTIONS.values() for name, place in section.items()}
 JOINED_COMMANDS = {"up": "commands.running.joined_folder:up", "status": "commands.running.joined_folder:status"}
 """These replace the commands of the same name in a folder that has joined a centre."""
-
-# What the general commands call when they meet the demo. Nothing outside this table names `practice/`.
-RUN_DEMO = "practice.commands.demo:run_demo"
-RESOLVE_DEMO = "practice.commands.demo:resolve_demo"
-RENDER_DEMO_REGIONS = "practice.commands.region_status:render_regions"
 
 
 def is_for_joined_canary(arguments: Sequence[str]) -> bool:

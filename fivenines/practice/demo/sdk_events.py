@@ -12,8 +12,8 @@ import time
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from collector.clients.recorder import CountKey, Recorder
 from collector.clients.vocabulary import operation_of, outcome_of
+from collector.dynamodb.sdk.recorder import CountKey, Recorder
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome, Phase
 
 REGION = "local"

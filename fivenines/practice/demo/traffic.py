@@ -19,8 +19,8 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from canary.dynamodb.signature import CONTENT_TYPE, Signer
-from collector.clients.recorder import Recorder
 from collector.clients.vocabulary import outcome_of
+from collector.dynamodb.sdk.recorder import Recorder
 from fivenines.config.sample_traffic import TrafficConfig
 from fivenines.embedded import secrets
 from fivenines.practice.demo.sdk_events import EventSink, HookMonitor, SdkMonitor, SdkRequest, set_latency

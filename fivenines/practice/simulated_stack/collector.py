@@ -17,8 +17,9 @@ from canary.reporting.confirmation_requests import RequestHandler
 from canary.reporting.transport import SendResult
 from cfa.feeds.port import FeedUnavailable
 from collector import process
-from collector.clients.csm_listener import FLUSH_SECONDS
 from collector.config import CollectorConfig
+from collector.dynamodb.sdk.csm_listener import FLUSH_SECONDS
+from collector.dynamodb_wiring import build_sdk_listener
 from collector.ingest.batch import RejectedError
 from fivenines.practice.simulated_stack.fake_http import new_session
 from fivenines_core.wire.codec import decode_feed
@@ -68,7 +69,8 @@ class SimulatedCollector:
         """Make the collector reachable for the duration of the block. This replaces its HTTP server."""
         collector.confirmations.add_listener(self._notify_listeners)
         self._collector, self._ended = collector, asyncio.get_running_loop().create_future()
-        flushing = asyncio.create_task(self._flush_periodically(collector))
+        self._sdk_listener = build_sdk_listener(collector.clients.context, collector.writer, collector.ledger)
+        flushing = asyncio.create_task(self._flush_periodically())
         try:
             yield
         finally:
@@ -81,12 +83,12 @@ class SimulatedCollector:
     def receive_sdk_event(self, datagram: bytes) -> None:
         """Ingest an SDK's monitoring event, or drop it while the collector is down."""
         if self._collector is not None:
-            self._collector.clients.csm.ingest(datagram, time.time())
+            self._sdk_listener.ingest(datagram, time.time())
 
-    async def _flush_periodically(self, collector: process.Collector) -> None:
+    async def _flush_periodically(self) -> None:
         while True:
             await asyncio.sleep(FLUSH_SECONDS)
-            await collector.clients.csm.flush()
+            await self._sdk_listener.flush()
 
     # --- canaries -----------------------------------------------------------------------------------------------------------
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.detectors.table_probes.recovery import clear_reason, quiet_seconds_needed, successes_needed
+from cfa.dynamodb.probes.recovery import clear_reason, quiet_seconds_needed, successes_needed
 from cfa.incidents.lifecycle import TRANSITIONS, AlarmSignal, AlarmState, incident_id, transition
 from cfa.statistics.objective import failure_ratio_upper_bound
 

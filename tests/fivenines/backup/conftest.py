@@ -13,7 +13,7 @@ from fivenines.config import load
 from fivenines.embedded import secrets
 from fivenines.embedded.resolved import save
 from fivenines.embedded.wiring import resolve_monitoring
-from tests.collector.bulk.frames import NOW, counts, names, open_storage
+from tests.collector.dynamodb.bulk.frames import NOW, counts, names, open_storage
 from tests.collector.history.history_samples import DAY
 from tests.collector.ledger.sealing_world import World, fill
 

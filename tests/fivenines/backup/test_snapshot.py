@@ -6,12 +6,12 @@ from contextlib import closing
 import pytest
 
 from collector.audit.report import Audit
-from collector.bulk.audit import audit_counters
+from collector.dynamodb.bulk.audit import audit_counters
 from fivenines.backup import snapshot
 from fivenines.backup.layout import find_layout
 from fivenines.backup.scratch import PREFIX, scratch_folder
 from fivenines.config import Config
-from tests.collector.bulk.frames import NOW, counts, names, open_storage
+from tests.collector.dynamodb.bulk.frames import NOW, counts, names, open_storage
 
 
 def layout_of(folder):

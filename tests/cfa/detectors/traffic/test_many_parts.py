@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from cfa.detectors.counters.request_failures import MAX_SUBJECTS
+from cfa.detectors.tables_and_latency.request_failures import MAX_SUBJECTS
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from tests.cfa.detectors.traffic.story import ALL_THREE, ROLES, TrafficStory

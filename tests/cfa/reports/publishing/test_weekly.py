@@ -30,10 +30,10 @@ from cfa.state.replica_rows import ReplicaPosition
 from cfa.uptime.book import UptimeRecord
 from cfa.uptime.record import WatchedTime
 from collector import process as collecting
-from collector.bulk.admission import AdmissionLimits
-from collector.bulk.sender import CounterSender
-from collector.bulk.storage import CounterStorage
 from collector.config import CollectorConfig
+from collector.dynamodb.bulk.admission import AdmissionLimits
+from collector.dynamodb.bulk.sender import CounterSender
+from collector.dynamodb.bulk.storage import CounterStorage
 from fivenines.config import parse
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.progress import ReadProgress
