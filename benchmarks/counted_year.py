@@ -19,13 +19,13 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.statistics.count_evidence import BulkSequentialTest, log_threshold
 from cfa.statistics.count_policy import TICK_SECONDS
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 BEGIN = 1_795_000_200
 TABLES = 20
 SERIES = [
-    Series(vantage=Vantage.SERVER, host="router", zone="az1", operation=operation, table=f"table-{n}")
+    Series(source=Source.SERVER, host="router", zone="az1", operation=operation, resource=f"table-{n}")
     for n in range(TABLES)
     for operation in (OperationClass.STRONG_READ, OperationClass.WRITE)
 ]
@@ -152,7 +152,7 @@ def _judgement(allowed: float) -> Evaluator:
     judgement = Evaluator(CfaConfig.model_validate({"objectives": {"default": 1 - allowed}}))
     fleet = judgement.require_counters().counter_set
     for series in SERIES[::2]:
-        fleet.table_index.register(VANTAGES.index(series.vantage), series.table)
+        fleet.table_index.register(VANTAGES.index(series.source), series.resource)
     fleet.reserve()
     for block in (fleet.tables, fleet.rollups):
         block.detector.add_successes(np.full(block.rows, 86_400))
@@ -167,5 +167,5 @@ def _entry(at: int, ticks: int, failed: dict[int, int]) -> FeedEntry:
         counts = {Outcome.SUCCESS: rate * TICK_SECONDS * ticks - bad, Outcome.SERVER_FAULT: bad}
         readings.append(Reading(series=series, at=at, counts=counts, covered_seconds=ticks * TICK_SECONDS))
     return FeedEntry(
-        cursor=1, received_at=float(at), host="router", zone="az1", vantage=Vantage.SERVER, readings=tuple(readings)
+        cursor=1, received_at=float(at), host="router", zone="az1", source=Source.SERVER, readings=tuple(readings)
     )

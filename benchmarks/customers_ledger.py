@@ -17,9 +17,9 @@ from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
 from fivenines.config import Config
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import SLOT_SECONDS
 from tests.cfa.customers import stored_month
@@ -63,12 +63,12 @@ def write_state(config: Config, tenants: Sequence[str], faults: Sequence[Fault],
             bodies = columns.pack_table(columns.regroup(table, summary_ids)), columns.pack_table(table)
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (at, at + 900, *bodies))
             sheets = {service: kept_sheet(tenants, good, failed) for service, (good, failed) in slots.items()}
-            write_slots(database, at, Vantage.SERVER, sheets)
+            write_slots(database, at, Source.SERVER, sheets)
 
 
 def _series_of(service: str, tenant: str) -> Series:
     table = f"{service}/{tenant}"
-    return Series(vantage=Vantage.SERVER, host=f"{service}/0", zone="", operation=OperationClass.CHECK, table=table)
+    return Series(source=Source.SERVER, host=f"{service}/0", zone="", operation=OperationClass.CHECK, resource=table)
 
 
 def _draw_slots(

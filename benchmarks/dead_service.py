@@ -15,19 +15,20 @@ from collector.ledger.ledger import Ledger
 from collector.ledger.thinning import Thinning
 from collector.ledger.upkeep import release_pages
 from collector.verify import verify
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Phase, Source
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Health, Reading, Series
 
 START, HOUR, HOURS, EVERY_SECONDS = 1_795_392_000, 3600, 30 * 24, 2
 HOST, ZONE = "local-canary-1", "local"
 SERIES = Series(
-    vantage=Vantage.CANARY,
+    source=Source.CANARY,
     host=HOST,
     zone=ZONE,
     operation=OperationClass.CHECK,
-    table="shop",
-    endpoint="shop",
+    resource="shop",
+    check="shop",
     connection=Connection.FRESH,
 )
 
@@ -35,14 +36,14 @@ SERIES = Series(
 def _failure(at: int) -> Observation:
     return Observation(
         at=at + 0.123456,
-        endpoint="shop",
+        check="shop",
         connection=Connection.FRESH,
         operation=OperationClass.CHECK,
-        table="shop",
+        resource="shop",
         outcome=Outcome.SERVER_FAULT,
         reason="http_503",
         phase=Phase.HTTP,
-        address="192.0.2.10",
+        peer="192.0.2.10",
         status=503,
         detail="503 Service Unavailable",
         total_ms=at % 977 / 7,
@@ -61,7 +62,7 @@ def _batch(sequence: int, since: int, seconds: int) -> Batch:
         )
         for start in range(since, since + seconds, step)
     )
-    health = Health(host=HOST, zone=ZONE, at=since, recused=False)
+    health = Health(host=HOST, zone=ZONE, at=since, untrusted=False)
     return Batch(host=HOST, zone=ZONE, boot="b", sequence=sequence, sent_at=since, readings=readings, health=health)
 
 

@@ -1,6 +1,7 @@
 """Synthetic feed entries of the embedded region."""
 
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Phase, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 
 START = 1_795_000_000
@@ -24,13 +25,13 @@ def _entry(second: int, host: str, *, dark: bool) -> FeedEntry:
     index = HOSTS.index(host)
     readings = tuple(_reading(second, host, second * PROBES_PER_HOST + n, dark=dark) for n in range(PROBES_PER_HOST))
     at = START + second + index * 0.15
-    health = (Health(host=host, zone=host[:3], at=at, recused=False),)
+    health = (Health(host=host, zone=host[:3], at=at, untrusted=False),)
     return FeedEntry(
         cursor=second * len(HOSTS) + index + 1,
         received_at=at,
         host=host,
         zone=host[:3],
-        vantage=Vantage.CANARY,
+        source=Source.CANARY,
         readings=readings,
         health=health,
     )
@@ -43,13 +44,13 @@ def _reading(second: int, host: str, number: int, *, dark: bool) -> Reading:
     router, partition = f"{zone}-router-{number // 3 % 2 + 1}", str(number % 9)
     fails = dark and zone == "az1"
     series = Series(
-        vantage=Vantage.CANARY, host=host, zone=host[:3], operation=operation, table="canary", endpoint=endpoint, connection=connection,
-        partition=partition, router=router, router_zone=zone, node=None if fails else "az2-node-1", node_zone=None if fails else "az2",
+        source=Source.CANARY, host=host, zone=host[:3], operation=operation, resource="canary", check=endpoint, connection=connection,
+        partition=partition, address=router, address_zone=zone, node=None if fails else "az2-node-1", node_zone=None if fails else "az2",
     )  # fmt: skip
     if not fails:
         return Reading(series=series, at=START + second, counts={Outcome.SUCCESS: 1}, latency=(0, 0, 0, 1) + (0,) * 9)
     failure = Observation(
-        at=START + second, endpoint=endpoint, connection=connection, operation=operation, table="canary", outcome=Outcome.UNREACHABLE,
-        reason="connect_refused", partition=partition, phase=Phase.TCP, router=router, router_zone=zone,
+        at=START + second, check=endpoint, connection=connection, operation=operation, resource="canary", outcome=Outcome.UNREACHABLE,
+        reason="connect_refused", partition=partition, phase=Phase.TCP, address=router, address_zone=zone,
     )  # fmt: skip
     return Reading(series=series, at=START + second, counts={Outcome.UNREACHABLE: 1}, failures=(failure,))

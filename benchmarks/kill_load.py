@@ -23,8 +23,9 @@ from canary.reporting.reporter import Reporter
 from canary.reporting.transport import SendResult, Transport
 from canary.reporting.transport_setup import ResultTransport, build_result_transport
 from canary.schedule.plan import Host
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Health, Series
 
 STEP_SECONDS = 0.02
@@ -97,12 +98,12 @@ def config_of(order: Order) -> CanaryConfig:
 def series_of(host: str, operation: OperationClass, partition: str) -> Series:
     """One of a host's series."""
     return Series(
-        vantage=Vantage.CANARY,
+        source=Source.CANARY,
         host=host,
         zone=host[:3],
         operation=operation,
-        table="canary",
-        endpoint="standard",
+        resource="canary",
+        check="standard",
         connection=Connection.POOLED,
         partition=partition,
     )
@@ -119,7 +120,7 @@ class SyntheticHost:
         self.spool = way.spool
         self.seen: Counter[tuple[Series, int, Outcome]] = Counter()
         ways: Sequence[Transport] = [Watched(transport, account) for transport in way.transports]
-        health = Health(host=host.name, zone=host.zone, at=time.time(), recused=False)
+        health = Health(host=host.name, zone=host.zone, at=time.time(), untrusted=False)
         self.reporter = Reporter(self.tally, way.spool, ways, Clock(), lambda: health)
 
     async def observe(self, until: float, stop: asyncio.Event) -> None:
@@ -145,10 +146,10 @@ class SyntheticHost:
 def _failure(series: Series, at: float) -> Observation:
     return Observation(
         at=at,
-        endpoint="standard",
+        check="standard",
         connection=Connection.POOLED,
         operation=series.operation,
-        table="canary",
+        resource="canary",
         outcome=Outcome.TIMEOUT,
         reason="deadline",
         partition=series.partition,

@@ -26,7 +26,7 @@ from benchmarks.figures import Result
 from benchmarks.log_lines import HOSTS, log_lines
 from benchmarks.target_files import free_port
 from fivenines_core.io.secret_file import bearer_header
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from tests.processes import cpu_seconds, memory_bytes, running
 
 SECONDS = int(os.environ.get("BENCH_SECONDS", "300"))

@@ -24,8 +24,8 @@ from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
 from collector.ledger.slot_sums import Sheet
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from tests.collector.stored_slots import kept_sheet, scattered, write_slots
 
@@ -38,13 +38,13 @@ OUTAGE_SHARE = 0.1
 def all_series(services: list[str], tenants: int) -> Iterator[Series]:
     """Yield the series of each replica, then those of the balancer, and then those of the checks."""
     check = OperationClass.CHECK
-    for host, vantage in enumerate([*[Vantage.SERVER] * REPLICAS, Vantage.CUSTOMER]):
+    for host, source in enumerate([*[Source.SERVER] * REPLICAS, Source.CUSTOMER]):
         for name in services:
             for tenant in range(tenants):
                 table = f"{name}/tenant-{tenant}"
-                yield Series(vantage=vantage, host=f"{name}/{host}", zone="", operation=check, table=table)
+                yield Series(source=source, host=f"{name}/{host}", zone="", operation=check, resource=table)
     for name in services:
-        yield Series(vantage=Vantage.CANARY, host="canary", zone="local", operation=check, table=name, endpoint=name)
+        yield Series(source=Source.CANARY, host="canary", zone="local", operation=check, resource=name, check=name)
 
 
 def interval(service_count: int, tenants: int, situation: Situation, failed_share: float, seed: int) -> columns.Table:
@@ -118,8 +118,8 @@ def write_state(state: Path, services: list[str], tenants: int, reported: Period
             failed_share = OUTAGE_SHARE if at in outage_starts(starts) else ERROR_SHARE
             *bodies, sheets = packed(situation_at(at, weeks), failed_share)
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (at, at + 900, *bodies))
-            for vantage in (Vantage.SERVER, Vantage.CUSTOMER):
-                write_slots(database, at, vantage, sheets)
+            for source in (Source.SERVER, Source.CUSTOMER):
+                write_slots(database, at, source, sheets)
     with EngineDatabase(state / "cfa" / "cfa.sqlite") as engine_database:
         blips = tuple(blip for service in services for blip in blips_of(service, starts))
         failing_times = tuple(each for service in services for each in failing_times_of(service, starts))

@@ -19,7 +19,7 @@ from cfa import process
 from cfa.config import CfaConfig
 from cfa.feeds.port import Feed
 from fivenines.embedded.runtime import tune_gc
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.service_world import failure
 from tests.ports import free_port
@@ -43,15 +43,15 @@ class Probes:
         return [self._entry(after + n, f"az{n}", due) for n in (1, 2)]
 
     def _entry(self, cursor: int, zone: str, due: Iterable[int]) -> FeedEntry:
-        at, host, vantage, readings = time.time(), f"{zone}-canary-1", Vantage.CANARY, []
+        at, host, source, readings = time.time(), f"{zone}-canary-1", Source.CANARY, []
         for number in due:
             name, outcome = self._names[number], Outcome.SERVER_FAULT if number < FAILING else Outcome.SUCCESS
             series = Series(
-                vantage=vantage, host=host, zone=zone, operation=OperationClass.CHECK, table=name, endpoint=name
+                source=source, host=host, zone=zone, operation=OperationClass.CHECK, resource=name, check=name
             )
             failures = (failure(at, series),) if number < FAILING else ()
             readings.append(Reading(series=series, at=int(at), counts={outcome: 1}, failures=failures))
-        return FeedEntry(cursor=cursor, received_at=at, host=host, zone=zone, vantage=vantage, readings=tuple(readings))
+        return FeedEntry(cursor=cursor, received_at=at, host=host, zone=zone, source=source, readings=tuple(readings))
 
 
 @contextlib.asynccontextmanager

@@ -31,9 +31,9 @@ from benchmarks.watching import selected
 from collector.queries.ledger import LedgerReader
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import length
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.totals import Totals
 from tests.collector.ledger.ledger_samples import query
 from tests.collector.receivers import RealReceiver
@@ -135,7 +135,7 @@ def count_errors(installation: Installation, traffic: Traffic) -> dict[str, floa
     with contextlib.closing(LedgerReader(installation.ledger)) as reader:
         totals = asyncio.run(reader.totals("tables", traffic.times[0].item(), time.time()))
     for key, rows in zip(totals.keys, totals.rows_by_key(), strict=False):
-        if tenant := re.fullmatch(r"api/t(\d+)", key.table or ""):
+        if tenant := re.fullmatch(r"api/t(\d+)", key.resource or ""):
             stored[:, int(tenant[1])] += totals.take(rows).counts[columns].sum(axis=1)
     return {
         "true_requests": int(good.sum() + failed.sum()),
@@ -163,9 +163,11 @@ def digest_of_rows(totals: Totals, since: int) -> str:
     """Return a digest of the rows of the service ``api``, with their times counted from ``since``."""
     by_table = {}
     for key, rows in zip(totals.keys, totals.rows_by_key(), strict=False):
-        if rows.size and (key.table or "").startswith("api/"):
+        if rows.size and (key.resource or "").startswith("api/"):
             own = totals.take(rows)
-            by_table[key.table] = digest(sorted(zip((own.start - since).tolist(), own.counts.T.tolist(), strict=True)))
+            by_table[key.resource] = digest(
+                sorted(zip((own.start - since).tolist(), own.counts.T.tolist(), strict=True))
+            )
     return digest(by_table)
 
 

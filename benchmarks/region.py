@@ -16,8 +16,9 @@ from cfa.config import CfaConfig
 from cfa.config.policy import SECONDS_PER_YEAR
 from cfa.engine.evaluator import Evaluator
 from collector.api.confirmation_requests import ConfirmationBoard
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Phase, Source
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 START = 1_795_000_000.0
@@ -100,8 +101,8 @@ class Region:
     def _probe(self, at: float, place: Place, level: Level) -> None:
         observer, router_zone, endpoint = place
         series = Series(
-            vantage=Vantage.CANARY, host=f"{observer}-canary-1", zone=observer, operation=OperationClass.WRITE, table="canary", endpoint=endpoint,
-            connection=Connection.POOLED, router=f"{router_zone}-router-1", router_zone=router_zone, level=level,
+            source=Source.CANARY, host=f"{observer}-canary-1", zone=observer, operation=OperationClass.WRITE, resource="canary", check=endpoint,
+            connection=Connection.POOLED, address=f"{router_zone}-router-1", address_zone=router_zone, level=level,
         )  # fmt: skip
         if 0 <= at < self._over_at and (router_zone, endpoint) == HURT and self._rng.random() < self._share:
             self._later(at + TOLD_SECONDS, "fail", (series, at))
@@ -113,8 +114,8 @@ class Region:
 
     def _tell(self, at: float, series: Series, asked: float) -> None:
         failure = Observation(
-            at=START + asked, endpoint=series.endpoint or "", connection=Connection.POOLED, operation=series.operation, table="canary",
-            outcome=Outcome.SERVER_FAULT, reason="http_500", phase=Phase.HTTP, router=series.router, router_zone=series.router_zone, status=500,
+            at=START + asked, check=series.check or "", connection=Connection.POOLED, operation=series.operation, resource="canary",
+            outcome=Outcome.SERVER_FAULT, reason="http_500", phase=Phase.HTTP, address=series.address, address_zone=series.address_zone, status=500,
         )  # fmt: skip
         reading = Reading(series=series, at=int(START + asked), counts={Outcome.SERVER_FAULT: 1}, failures=(failure,))
         self._step(at, series.zone, (reading,))
@@ -122,16 +123,16 @@ class Region:
         for ask in self._board.create_requests(batch, START + at):
             self.asks += 1
             for watch in self._watches.values():
-                watch.failed(CELLS[ask.endpoint], series.router_zone, at)
+                watch.failed(CELLS[ask.check], series.address_zone, at)
             for zone in ZONES:
                 if zone != ask.zone:
-                    self._later(at + LOOKED_SECONDS, "look", (zone, series.router_zone, ask.endpoint))
+                    self._later(at + LOOKED_SECONDS, "look", (zone, series.address_zone, ask.check))
 
     def _look_closely(self, at: float) -> None:
         for zone, watch in self._watches.items():
             for look in watch.due(at):
                 self.looks += 1
-                self._probe(at, (zone, look.address or ZONES[next(self._turn) % 3], look.cell.endpoint), Level.CONFIRM)
+                self._probe(at, (zone, look.address or ZONES[next(self._turn) % 3], look.cell.check), Level.CONFIRM)
         self._later(at + LOOK_SECONDS, "watch", None)
 
     def _flush(self, at: float, zone: str) -> None:
@@ -142,7 +143,7 @@ class Region:
 
     def _step(self, at: float, zone: str, readings: tuple[Reading, ...]) -> None:
         entry = FeedEntry(
-            cursor=next(self._order) + 1, received_at=START + at, host=f"{zone}-canary-1", zone=zone, vantage=Vantage.CANARY, readings=readings
+            cursor=next(self._order) + 1, received_at=START + at, host=f"{zone}-canary-1", zone=zone, source=Source.CANARY, readings=readings
         )  # fmt: skip
         events = self._judgement.step(entry)
         if self.evident_at == float("inf") and at >= 0:

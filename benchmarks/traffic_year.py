@@ -5,9 +5,8 @@ Wherever a route or the service has enough failed requests for a window of the p
 standing errors, the real detector and the service's alerts judge them, after the day that came before.
 """
 
-from dataclasses import replace
-
 import numpy as np
+from msgspec import structs
 
 from benchmarks.counted_year import BEGIN, RATES, SERIES, Stack
 from cfa.config import CfaConfig
@@ -19,10 +18,10 @@ from cfa.engine.evaluator import Evaluator
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.paging_limits import WINDOWS, serious_share
 from fivenines_core.model.inventory import Inventory, MonitoredService
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, PartReadings
 
-SERVERS = replace(SERIES[0], operation=OperationClass.CHECK, table="api")
+SERVERS = structs.replace(SERIES[0], operation=OperationClass.CHECK, resource="api")
 ROUTES = [f"route-{number}" for number in range(len(SERIES))]
 DAY_TICKS = DAY_SECONDS // TICK_SECONDS
 EARLIER_COUNTS = 12
@@ -74,6 +73,6 @@ class Service(Stack):
         }
         at = BEGIN + (tick + length) * TICK_SECONDS
         parts = PartReadings(series=SERVERS, at=at - 1, counts=counts, covered_seconds=length * TICK_SECONDS)
-        entry = FeedEntry(cursor=1, received_at=at, host="router", zone="az1", vantage=Vantage.SERVER, by_part=(parts,))
+        entry = FeedEntry(cursor=1, received_at=at, host="router", zone="az1", source=Source.SERVER, by_part=(parts,))
         handover.ingest_traffic(evaluator, entry, at)
         return at

@@ -36,8 +36,8 @@ from collector.ledger import columns, schema
 from collector.ledger.ledger import Ledger
 from collector.ledger.rollup import to_summary_series
 from fivenines.config import load
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START
@@ -53,9 +53,9 @@ GOOD, BAD, LATENCY = 2 + OUTCOMES.index(Outcome.SUCCESS), 2 + OUTCOMES.index(Out
 
 def all_series() -> list[Series]:
     """Each service's planned probes, then each one's retries, and then the same as a sealed interval's summary has them."""
-    probe = {"vantage": Vantage.CANARY, "host": "local-canary-1", "zone": "local", "connection": Connection.FRESH}
+    probe = {"source": Source.CANARY, "host": "local-canary-1", "zone": "local", "connection": Connection.FRESH}
     series = [
-        Series(operation=OperationClass.CHECK, table=name, endpoint=name, level=level, **probe)
+        Series(operation=OperationClass.CHECK, resource=name, check=name, level=level, **probe)
         for level in (Level.ATTEMPT, Level.CONFIRM)
         for name in NAMES
     ]

@@ -207,9 +207,9 @@ class Backtest:
             return False
         if not replayed.scope.items() <= self._evaluator.scopes.expand(recorded.scope).items():
             return False
-        tables, recorded_tables = set(replayed.blast_radius.tables), set(recorded.blast_radius.tables)
-        if tables and recorded_tables:
-            return not tables.isdisjoint(recorded_tables)
+        resources, recorded_resources = set(replayed.blast_radius.resources), set(recorded.blast_radius.resources)
+        if resources and recorded_resources:
+            return not resources.isdisjoint(recorded_resources)
         return True
 
     def _compare(

@@ -168,7 +168,7 @@ class Features:
         engine = self.engine
 
         async def note(incident: str, text: str) -> None:
-            await engine.act(OperatorAction(kind="note", by="mitigation", subject=incident, text=text))
+            await engine.act(OperatorAction(kind="note", by="mitigation", object_id=incident, text=text))
 
         return Mitigator(
             engine.config.mitigation,
@@ -318,7 +318,7 @@ class Features:
         await database.run(database.keep_subscriptions_of, [page.name for page in config.status_pages])
         if not config.has_subscriptions and not await database.run(database.has_subscription_rows):
             return _do_nothing
-        await self._subscriptions.book.load()
+        await self._subscriptions.subscribers.load()
         self.registry.register(self._subscriptions)
         return self._subscriptions.run
 

@@ -38,9 +38,9 @@ from cfa.engine.background import BackgroundTasks, Work
 from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.faults import FaultReporter, LeadFaultLog
+from cfa.engine.internal_problems import InternalProblemMonitor
 from cfa.engine.rebuild import StatisticsRebuilder
 from cfa.engine.retention import delete_expired_periodically
-from cfa.engine.troubles import TroubleMonitor
 from cfa.features import Features, with_generated_pages
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
@@ -50,14 +50,14 @@ from cfa.services.parts_over_budget import OverBudgetReader
 from cfa.services.unreadable import idle_services, unchecked_services, unwatched_services
 from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
-from cfa.uptime.part_book import divided_services
+from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.data_folder import data_folder
 from fivenines_core.io.disk_watch import watch_disk
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
-from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.status_page import parts_on
 from fivenines_core.wire.api_monitoring import Delivery
@@ -99,11 +99,11 @@ def look_after_engine(
 ) -> dict[str, Work]:
     """Return the background tasks that report fivenines' own problems, such as a full disk, and rebuild statistics."""
     config = engine.config
-    faults = FaultReporter(TROUBLES)
+    faults = FaultReporter(INTERNAL_PROBLEMS)
     engine.evaluator.faults.handler = faults.record
     clients = _connect(config, (*config.feed_urls, *config.ledger_urls), stack)
-    troubles = TroubleMonitor(
-        TROUBLES,
+    problems = InternalProblemMonitor(
+        INTERNAL_PROBLEMS,
         list(clients.values()),
         committer,
         unwatched_services=lambda: unwatched_services(engine.evaluator),
@@ -114,7 +114,7 @@ def look_after_engine(
     tasks: dict[str, Work] = {
         "disk": partial(watch_disk, config.data_dir, "alarm engine"),
         "faults": faults.run,
-        "troubles": troubles.run,
+        "troubles": problems.run,
         "rebuild": StatisticsRebuilder(engine, database, ledgers).run,
     }
     if services := engine.evaluator.services_without_usual_shares():
@@ -139,7 +139,9 @@ class Ports:
     evaluator_class: type[Evaluator] = Evaluator
     collectors: Callable[[CfaConfig, EngineDatabase, AsyncExitStack], Awaitable[Feed]] = open_feed
     destinations: Callable[[CfaConfig], Sequence[DestinationClient]] = build_destinations
-    troubles: Callable[[Engine, EngineDatabase, Committer, AsyncExitStack], dict[str, Work]] = look_after_engine
+    internal_problems: Callable[[Engine, EngineDatabase, Committer, AsyncExitStack], dict[str, Work]] = (
+        look_after_engine
+    )
     call_hook: "CallHook | None" = None
     clock: Callable[[], float] = time.time
     monotonic: Callable[[], float] = time.monotonic
@@ -281,7 +283,7 @@ async def build(
             _wire_pair(pair, engine, app, registry)
         jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run}
         jobs["tickets"] = partial(background.report_failures, committer)
-        jobs |= ports.troubles(engine, database, committer, stack)
+        jobs |= ports.internal_problems(engine, database, committer, stack)
         jobs["retention"] = partial(delete_expired_periodically, database, ports.clock)
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
         jobs["earlier-downtime"] = partial(keep_earlier_downtime, engine.evaluator, uptime)

@@ -27,7 +27,7 @@ from collector.clients.receivers import ClientReceivers
 from collector.config import CollectorConfig
 from collector.dynamodb_wiring import BulkCounters, build_sdk_listener
 from collector.ingest.metrics import Metrics
-from collector.ingest.scrape_troubles import clear_removed_targets
+from collector.ingest.scrape_problems import clear_removed_targets
 from collector.ledger.bookmarks import Bookmarks
 from collector.ledger.housekeeping import Housekeeper
 from collector.ledger.ledger import Ledger

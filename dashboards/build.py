@@ -3,13 +3,13 @@
 import json
 from pathlib import Path
 
-from dashboards.boards import alarms, fleet, region_now, service, services, store, vantages
+from dashboards.boards import alarms, fleet, region_now, service, services, sources, store
 from dashboards.boards.board import Json
 from dashboards.prometheus import PROMETHEUS_URL
 
 BOARDS: dict[str, Json] = {
     module.BOARD["uid"].removeprefix("fivenines-"): module.BOARD
-    for module in (services, service, region_now, vantages, fleet, store, alarms)
+    for module in (services, service, region_now, sources, fleet, store, alarms)
 }
 """The dashboards, by file name without the extension."""
 GENERATED = Path(__file__).parent / "generated"

@@ -10,7 +10,7 @@ import jinja2
 import pytest
 from hypothesis import HealthCheck, settings
 
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from tests.forked_jobs import run_forked
 from tests.proof_parts import PARTS, SIMULATED, names_part
 
@@ -60,7 +60,7 @@ def _jobs_are_forked():
 
 @pytest.fixture(autouse=True)
 def _no_earlier_troubles():
-    TROUBLES.reset()
+    INTERNAL_PROBLEMS.reset()
 
 
 @pytest.hookimpl(wrapper=True)

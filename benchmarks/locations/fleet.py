@@ -7,16 +7,17 @@ of a :class:`VirtualClock`, which a live run keeps in step with the real one.
 import random
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import replace
 from typing import NamedTuple
+
+from msgspec import structs
 
 from canary.config import CanaryConfig
 from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
 from canary.schedule.plan import Host, hosts
 from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport
+from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Level, Outcome
 from tests.simulated_monitor.canary import Canary
 from tests.simulated_monitor.clock import VirtualClock
 from tests.simulated_monitor.faults import Fault, Network, Response
@@ -78,7 +79,7 @@ class Location:
                 self.planned.update(reading.counts)
         health = batch.health
         if health and batch.sent_at - self._reported_at >= REPORT_SECONDS:
-            health, self._reported_at = replace(health, report=self.report), batch.sent_at
+            health, self._reported_at = structs.replace(health, report=self.report), batch.sent_at
         self.spool.add(BatchContent(batch.readings, batch.unobserved), health, batch.sent_at)
         self.on_results()
 

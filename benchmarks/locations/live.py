@@ -22,8 +22,8 @@ from benchmarks.target_files import free_port
 from collector.ledger.housekeeping import RESEAL_SECONDS
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.io.secret_file import bearer_header
+from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.codec import decode_intervals
-from fivenines_core.wire.observation import Level, Outcome
 from tests.processes import cpu_seconds, memory_bytes
 from tests.simulated_monitor.clock import VirtualClock
 from tests.simulated_monitor.scenario import EPOCH, service_name

@@ -30,14 +30,14 @@ from cfa.messages.message import MessageContext
 from cfa.services.open_incidents import open_incidents
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines.config import parse
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, PartReadings, ScrapeState, Series
 
 EPOCH = 1_800_000_000
 ACKNOWLEDGE_AFTER_SECONDS = 300
 LOOK_SECONDS = 60
 SERVICE = "api"
-SERIES = Series(vantage=Vantage.SERVER, host=f"{SERVICE}/a", zone="", operation=OperationClass.CHECK, table=SERVICE)
+SERIES = Series(source=Source.SERVER, host=f"{SERVICE}/a", zone="", operation=OperationClass.CHECK, resource=SERVICE)
 NOT_FOUND = "HTTP 404"
 PART_NAME = re.compile(r"\bp(\d+)\b")
 
@@ -104,7 +104,7 @@ def _with_404s(sample: PartReadings, by_part: dict[str, int], counted_by: Counte
 
 def _entry(at: float, by_part: tuple[PartReadings, ...] = (), targets: tuple[ScrapeState, ...] = ()) -> FeedEntry:
     return FeedEntry(
-        cursor=0, received_at=at, host="collector", zone="", vantage=Vantage.SERVER, by_part=by_part, targets=targets
+        cursor=0, received_at=at, host="collector", zone="", source=Source.SERVER, by_part=by_part, targets=targets
     )
 
 
@@ -144,7 +144,7 @@ class _Monitor:
             if second - since <= ACKNOWLEDGE_AFTER_SECONDS:
                 continue
             del self._unacknowledged_since[incident_id]
-            action = OperatorAction(kind="acknowledge", by="on-call", subject=incident_id)
+            action = OperatorAction(kind="acknowledge", by="on-call", object_id=incident_id)
             rejection = evaluator.check_action(action, evaluator.at)
             if rejection is None:
                 recorded = RecordedAction(number=evaluator.triage.applied + 1, after=0, at=evaluator.at, action=action)

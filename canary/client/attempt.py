@@ -34,7 +34,7 @@ from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.connection import ConnectionSettings
 from canary.config.names import format_address, host_and_port
-from fivenines_core.wire.observation import Connection, Phase
+from fivenines_core.wire.categories import Connection, Phase
 
 logger = logging.getLogger("canary")
 

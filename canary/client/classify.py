@@ -11,7 +11,7 @@ import zlib
 import msgspec
 
 from fivenines_core.model.reasons import REASONS
-from fivenines_core.wire.observation import Outcome, Phase
+from fivenines_core.wire.categories import Outcome, Phase
 from fivenines_core.wire.own_faults import OUT_OF_FILES
 
 DETAIL_LENGTH = 200

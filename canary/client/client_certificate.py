@@ -16,7 +16,7 @@ from time import monotonic
 from canary.client.trace import AttemptFailed, Trace
 from canary.config.connection import ConnectionSettings
 from fivenines_core.io.certificates import load_certificate, unverified_context
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 HANG_UPS = ("connection_reset", "connection_closed")
 MIN_WAIT_SECONDS = 0.25

@@ -15,7 +15,7 @@ from canary.config import EndpointConfig
 from canary.config.connection import ConnectionSettings, IpSettings, ProxySettings
 from canary.config.names import format_address, is_address
 from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 
 def proxy_of(settings: IpSettings | None) -> Proxy | None:

@@ -29,8 +29,8 @@ class RequestPath(msgspec.Struct, frozen=True, gc=False):
     ``node`` is the storage node.
     """
 
-    router: str | None = None
-    router_zone: str | None = None
+    address: str | None = None
+    address_zone: str | None = None
     node: str | None = None
     node_zone: str | None = None
     partition: str | None = None
@@ -122,7 +122,7 @@ class PathMap:
             # The number of versions is limited too, because each adds a set of counters.
             version = versions.admit(header_text(headers.get(header, "")), at)
             path = msgspec.structs.replace(path, software_version=version and HEADER_VERSION_PREFIX + version)
-        if path.router or not address:
+        if path.address or not address:
             return path
         if at // DAY_SECONDS != self._day:
             self._day = at // DAY_SECONDS
@@ -135,7 +135,7 @@ class PathMap:
             known.add(server)
         # An address beyond ``ADDRESSES_MAX`` was not added, and is not named.
         is_one_of_several = server in known and len(known) > 1
-        return msgspec.structs.replace(path, router=server) if is_one_of_several else path
+        return msgspec.structs.replace(path, address=server) if is_one_of_several else path
 
     def _node_zone(self, node: str) -> str | None:
         """Return the configured zone that the node's name starts with, if any."""

@@ -23,7 +23,7 @@ from canary.config import EndpointConfig
 from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
 from canary.config.names import format_address
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 
 class Closeable(Protocol):

@@ -3,7 +3,7 @@
 import msgspec
 
 from canary.client.classify import Verdict, failed, timeout_reason
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 from fivenines_core.wire.steps import TimedStep
 
 

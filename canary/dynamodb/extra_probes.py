@@ -5,7 +5,7 @@
 - :class:`CloseWatch` probes a cell frequently for about a minute after it failed in any zone.
 
 The probes of ``CloseWatch`` help to raise and clear alarms. They do not count towards availability,
-because they are aimed at failures and would skew it (:attr:`~fivenines_core.wire.observation.Level.CONFIRM`). See
+because they are aimed at failures and would skew it (:attr:`~fivenines_core.wire.categories.Level.CONFIRM`). See
 ``docs/internals/decisions/confirming-probes-are-only-evidence.md``.
 """
 

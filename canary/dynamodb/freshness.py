@@ -5,7 +5,7 @@ read from our replica, is the replication lag from that region.
 """
 
 from canary.client.classify import Verdict, failed
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 WARNING_GAP_SECONDS = 2.0
 """The minimum time between warnings. The collector stores every warning, so not every probe should carry one."""

@@ -20,7 +20,7 @@ from canary.dynamodb.rotation import candidate_key, should_keep_searching
 from canary.dynamodb.signature import Signer
 from canary.reporting.probe_errors import log_probe_error
 from canary.schedule.plan import PartitionKey
-from fivenines_core.wire.observation import Connection
+from fivenines_core.wire.categories import Connection
 from fivenines_core.wire.own_faults import CANARY_FAULT, OWN_FAULTS
 
 logger = logging.getLogger("canary")

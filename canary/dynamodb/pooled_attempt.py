@@ -10,7 +10,7 @@ from canary.client.pool import PoolKey
 from canary.client.response import Response
 from canary.client.trace import Trace
 from canary.config.names import format_address
-from fivenines_core.wire.observation import Connection, Phase
+from fivenines_core.wire.categories import Connection, Phase
 
 
 class PooledAttempt:

@@ -26,7 +26,7 @@ from canary.dynamodb.rotation import (
     peer,
 )
 from canary.schedule.plan import Cell, Host, PartitionKey
-from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.categories import OperationClass
 
 BATCH_KEYS = 4
 
@@ -98,7 +98,7 @@ class OperationBuilder:
         An item's sort key is this prefix and the name of its kind, as in ``…/standard/pooled/main``.
         """
         if host is not None:
-            return item_prefix(self._region, host.name, cell.endpoint, cell.connection)
+            return item_prefix(self._region, host.name, cell.check, cell.connection)
         known = self._prefixes.get(cell.index)
         if known is None:
             known = self._prefixes[cell.index] = self._prefix(cell, self._host)

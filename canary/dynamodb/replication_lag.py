@@ -24,7 +24,7 @@ async def exchange_heartbeats(context: HostContext, probed_table: ProbedTable) -
     table = probed_table.table
     for turn in itertools.count(context.host.rank):
         async with asyncio.TaskGroup() as group:
-            if context.selfcheck.recused:
+            if context.selfcheck.untrusted:
                 probed_table.freshness.ages.clear()
             else:
                 beat = ItemValue(turn, context.host.name, written_ms=int(context.clock.wall() * 1000))

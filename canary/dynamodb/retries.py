@@ -15,7 +15,7 @@ else is retried.
 from dataclasses import dataclass
 from typing import Literal
 
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 Mode = Literal["standard", "legacy"]
 ATTEMPTS: dict[Mode, int] = {"standard": 4, "legacy": 10}

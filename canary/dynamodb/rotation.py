@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from enum import StrEnum
 
 from canary.schedule.plan import Host
-from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.categories import OperationClass
 
 SINGLE_ITEM_OPERATIONS = frozenset({OperationClass.WRITE, OperationClass.STRONG_READ, OperationClass.EVENTUAL_READ})
 """Operations on one item."""

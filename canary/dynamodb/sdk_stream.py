@@ -21,7 +21,7 @@ from canary.dynamodb.table_probes import verdict_of
 from canary.reporting.probe_errors import log_probe_error
 from canary.reporting.recorder import ProbeResult
 from canary.schedule.plan import Cell
-from fivenines_core.wire.observation import Connection, Level, OperationClass
+from fivenines_core.wire.categories import Connection, Level, OperationClass
 from fivenines_core.wire.own_faults import CANARY_FAULT, OWN_FAULTS
 
 OPERATIONS = (OperationClass.WRITE, OperationClass.STRONG_READ, OperationClass.EVENTUAL_READ)
@@ -59,7 +59,7 @@ class SdkStream:
                 await asyncio.sleep(max(0.0, next_at - monotonic()))
                 late = monotonic() - next_at
                 cell = self._cell(number := next(self._turn))
-                if not self._table_by_endpoint[cell.endpoint].signer.has_key:
+                if not self._table_by_endpoint[cell.check].signer.has_key:
                     self._context.recorder.unobserved(cell, next_at, "key_missing")
                 elif late > cadence or not self._free_slots:
                     self._context.recorder.unobserved(cell, next_at, "late")
@@ -77,13 +77,13 @@ class SdkStream:
         try:
             await self._run_attempts(cell, number, intended)
         except Exception as error:  # noqa: BLE001 -- counted as unobserved; other calls continue
-            log_probe_error(cell.endpoint, error)
+            log_probe_error(cell.check, error)
             self._context.recorder.unobserved(cell, intended, CANARY_FAULT)
         finally:
             self._free_slots += 1
 
     async def _run_attempts(self, cell: Cell, number: int, intended: float) -> None:
-        probed_table = self._table_by_endpoint[cell.endpoint]
+        probed_table = self._table_by_endpoint[cell.check]
         operation = self._build_operation(cell, number, probed_table)
         # ``cost`` is what the latest retry took from the SDK's retry quota. A success refunds it.
         attempts = cost = 0
@@ -118,7 +118,7 @@ class SdkStream:
         calls_per_key = len(OPERATIONS) * len(self._endpoints)
         key = keys[number // calls_per_key % len(keys)]
         builder = OperationBuilder(probed_table.table, context.host, context.all_hosts, context.history)
-        item = (key.pk, f"{probed_table.table.region}/{context.host.name}/{cell.endpoint}/sdk")
+        item = (key.pk, f"{probed_table.table.region}/{context.host.name}/{cell.check}/sdk")
         probe_turn = ProbeTurn(number, keys, monotonic(), int(context.clock.wall() * 1000))
         if cell.operation is OperationClass.WRITE:
             return builder.write_item(item, key, probe_turn)
@@ -127,8 +127,8 @@ class SdkStream:
     def _request(
         self, cell: Cell, operation: PendingOperation, number: int, attempt: int, *, began: float, call_id: str
     ) -> AttemptRequest:
-        context, signer = self._context, self._table_by_endpoint[cell.endpoint].signer
-        endpoint = next(each for each in self._endpoints if each.name == cell.endpoint)
+        context, signer = self._context, self._table_by_endpoint[cell.check].signer
+        endpoint = next(each for each in self._endpoints if each.name == cell.check)
         max_attempts = self._policy.max_attempts
         return AttemptRequest(
             endpoint=endpoint,
@@ -159,7 +159,7 @@ class SdkStream:
         self._context.recorder.record(
             ProbeResult(
                 cell=cell,
-                table=self._table_by_endpoint[cell.endpoint].table.label,
+                resource=self._table_by_endpoint[cell.check].table.label,
                 intended=began,
                 started=began,
                 at=self._context.clock.wall(began),

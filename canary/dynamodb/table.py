@@ -23,7 +23,7 @@ from canary.dynamodb.credentials import NoCredentials, SdkCredentials
 from canary.dynamodb.requests import UnsignedRequest
 from canary.dynamodb.signature import Signer
 from canary.dynamodb.store import signer_of
-from fivenines_core.wire.observation import Connection
+from fivenines_core.wire.categories import Connection
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
 REQUEST_TIMEOUT_SECONDS = 30.0

@@ -32,7 +32,7 @@ from canary.reporting.recorder import ProbeResult
 from canary.schedule.confirmations import Confirmation
 from canary.schedule.plan import PartitionKey
 from canary.schedule.schedule import Tick
-from fivenines_core.wire.observation import Level, Phase
+from fivenines_core.wire.categories import Level, Phase
 from fivenines_core.wire.own_faults import CANARY_FAULT, OWN_FAULTS
 
 logger = logging.getLogger("canary")
@@ -118,7 +118,7 @@ class TableProber:
     ) -> AttemptRequest:
         context, signer, cell, call_id = self._context, self._probed_table.signer, tick.cell, new_call_id()
         return AttemptRequest(
-            self._endpoints[cell.endpoint],
+            self._endpoints[cell.check],
             cell.connection,
             address_index(tick.number, cell.index, context.host.rank, key_count),
             lambda host: requests.request(operation.request, host, signer, at, call_id=call_id),
@@ -190,7 +190,7 @@ class TableProber:
         operation, intended = probe.operation, probe.tick.intended
         result = ProbeResult(
             cell=probe.tick.cell,
-            table=self._probed_table.table.label,
+            resource=self._probed_table.table.label,
             intended=intended,
             started=self._context.recorder.started(intended, probe.started),
             at=probe.at,
@@ -226,7 +226,7 @@ class TableProber:
     def _record_internal_error(
         self, error: Exception, tick: Tick, quarantined: QuarantineTarget | None, confirmation: Confirmation | None
     ) -> None:
-        log_probe_error(tick.cell.endpoint, error)
+        log_probe_error(tick.cell.check, error)
         self._record_unobserved(CANARY_FAULT, tick, quarantined, confirmation)
 
     def _record_setup_fault(

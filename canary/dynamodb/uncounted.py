@@ -8,7 +8,7 @@ from canary.dynamodb import requests
 from canary.dynamodb.host_context import HostContext
 from canary.dynamodb.requests import UnsignedRequest
 from canary.dynamodb.store import ProbedTable
-from fivenines_core.wire.observation import Connection
+from fivenines_core.wire.categories import Connection
 
 
 async def send_uncounted(

@@ -51,7 +51,7 @@ class TableWorker:
 
     def on_failure(self, request: ConfirmationRequest, confirmer: Confirmer) -> None:
         """Add a cell that has failed to the close watch, and repeat its probe at once if ``confirmer`` accepts."""
-        now, prober = monotonic(), self._prober_by_endpoint.get(request.endpoint)
+        now, prober = monotonic(), self._prober_by_endpoint.get(request.check)
         if (confirmation := confirmer.accept(request, prober.keys if prober else (), now)) is not None:
             self._confirm(confirmation, now)
         if (cell := confirmer.cell(request)) is not None:
@@ -60,7 +60,7 @@ class TableWorker:
 
     def _confirm(self, confirmation: Confirmation, now: float) -> None:
         """Repeat a probe at once."""
-        if prober := self._prober_by_endpoint.get(confirmation.cell.endpoint):
+        if prober := self._prober_by_endpoint.get(confirmation.cell.check):
             probe = prober.prepare(Tick(confirmation.cell, next(self._extra_number), now), confirmation=confirmation)
             if probe is not None:
                 prober.start(probe)
@@ -103,7 +103,7 @@ class TableWorker:
             )
             now = monotonic()
             for target in quarantine.due(now):
-                prober = self._prober_by_endpoint[target.cell.endpoint]
+                prober = self._prober_by_endpoint[target.cell.check]
                 probe = prober.prepare(Tick(target.cell, next(self._extra_number), now), target)
                 if probe is not None:
                     prober.start(probe)

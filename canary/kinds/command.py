@@ -25,7 +25,7 @@ from fivenines_core.model.masking import SECRET_NAME, without_secrets
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.settings import File, Folder, Holds, Inherited
 from fivenines_core.wire.attributes import response_attributes
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 from fivenines_core.wire.own_faults import OUT_OF_FILES, STILL_RUNNING
 
 _CANNOT_EXECUTE = (126, 127)

@@ -21,7 +21,7 @@ from fivenines_core.io.secret_file import read_secret
 from fivenines_core.model.input_kinds import Line
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.settings import Holds, TokenFile, Unset
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 KEEP_SECONDS = 60
 """A written value expires this long after its probe's deadline, in case the probe does not get to delete it."""

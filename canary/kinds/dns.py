@@ -26,7 +26,7 @@ from canary.patterns.search import BoundedSearch
 from canary.protocols.dns_records import DnsExpectations
 from canary.protocols.echo import socket_address
 from fivenines_core.model.settings import CaFile, Holds, Inherited
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 TLS_PORT = 853
 

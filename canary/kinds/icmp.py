@@ -16,7 +16,7 @@ from canary.config.names import HostName, host_and_port
 from canary.kinds.kind import MAX_NAME_CHARS, NotPermitted, SimpleKind
 from canary.protocols.echo import TOKEN_BYTES, Echo, EchoOptions, open_socket
 from fivenines_core.model.settings import Holds
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 MAX_GAP_SECONDS = 1.0
 """The interval of ping(8), and the time after which TCP repeats a lost SYN."""

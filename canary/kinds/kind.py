@@ -9,7 +9,7 @@ from canary.client.attempt import record_failure
 from canary.client.probe import HostTools, Probe
 from canary.client.trace import AttemptFailed, Trace
 from canary.config.checks import Check
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 MAX_NAME_CHARS = 60
 """The length of a generated name, which leaves room for a number that makes it unique."""

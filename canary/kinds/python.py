@@ -17,7 +17,7 @@ from canary.web.sent_secrets import named_secrets
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.settings import File, Holds
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 if TYPE_CHECKING:
     from canary.probes.function import Function

@@ -22,7 +22,7 @@ from canary.patterns.search import BoundedSearch
 from canary.protocols.dialogue import BytesPattern, Dialogue, TalkStep, validate_dialogue
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.settings import Holds, Unset
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 MAX_RESPONSE_BYTES = 64 * 1024
 _LOGIN_COMMAND = re.compile(r"(?i)\b(?:auth|pass|login)\b(.*)")

@@ -21,7 +21,7 @@ from canary.config.connection import ConnectionSettings
 from canary.config.names import HostName, format_address
 from canary.kinds.kind import SimpleKind
 from fivenines_core.model.settings import Holds
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 
 class TlsCheck(ConnectionSettings, AddressedCheck, SimpleKind):

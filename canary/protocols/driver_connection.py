@@ -12,7 +12,7 @@ from canary.client.tls import ssl_context
 from canary.client.trace import Trace
 from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
 

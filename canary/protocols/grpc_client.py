@@ -15,7 +15,7 @@ from canary.client.trace import AttemptFailed
 from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
 from canary.protocols.driver_connection import DriverConnections, record_response_time
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 _SERVING = 1
 _STATUS_NAMES = {0: "UNKNOWN", 2: "NOT_SERVING", 3: "SERVICE_UNKNOWN"}

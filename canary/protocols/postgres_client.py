@@ -20,7 +20,7 @@ from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
 from canary.protocols.driver_connection import DriverConnections, record_response_time
 from canary.protocols.written_value import WrittenValue
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 HANG_UP_SECONDS = 1.0
 """The time for cancelling a statement and logging out. A server does not notice by itself that a waiting client left."""

@@ -10,7 +10,7 @@ from redis.asyncio import Connection
 
 from canary.client.trace import AttemptFailed, Trace
 from canary.protocols.written_value import WrittenValue
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 

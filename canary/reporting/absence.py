@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from canary.config import CanaryConfig
 from canary.reporting.counts import as_unobserved
 from canary.schedule.plan import Cell, Host, groups, phases_of
+from fivenines_core.wire.categories import Connection, OperationClass
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 
 CANARY_DOWN = "canary_down"
@@ -35,7 +35,7 @@ def missed_probes(
             number_at_end = _next_probe_number(end, phase, cadence)
             missed = number_at_end - number_at_start
             if missed > 0:
-                counts[cell.endpoint, cell.connection, cell.operation, int(start), CANARY_DOWN] = missed
+                counts[cell.check, cell.connection, cell.operation, int(start), CANARY_DOWN] = missed
             number_at_start, start = number_at_end, end
     return as_unobserved(counts)
 

@@ -13,6 +13,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
+from msgspec import structs
+
 from canary.reporting.counts import BatchContent, readings_as_unobserved
 from fivenines_core.wire import attributes
 from fivenines_core.wire.codec import Batch
@@ -98,11 +100,11 @@ def compact_unobserved(lost: Sequence[Unobserved], max_rows: int = DROPPED_ROWS_
         counts: dict[tuple[object, ...], Unobserved] = {}
         for row in rows:
             start = row.at // seconds * seconds
-            key = (row.endpoint, row.connection, row.operation, start, row.reason)
+            key = (row.check, row.connection, row.operation, start, row.reason)
             if merged := counts.get(key):
-                counts[key] = replace(merged, count=merged.count + row.count)
+                counts[key] = structs.replace(merged, count=merged.count + row.count)
             elif seconds == INTERVAL_SECONDS:
-                counts[key] = replace(row, at=start)
+                counts[key] = structs.replace(row, at=start)
             else:
                 # An hour or more may have begun long before the loss, so the merged row keeps its first row's time.
                 counts[key] = row

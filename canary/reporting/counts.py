@@ -5,8 +5,9 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 from canary.schedule.plan import Cell
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Series, Unobserved
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Connection, OperationClass, Outcome
+from fivenines_core.wire.observation import Observation
+from fivenines_core.wire.series import Reading, Series, Unobserved
 
 BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 FLUSH_THRESHOLD = 128
@@ -38,7 +39,7 @@ class BatchContent:
 
 
 def bucket_of(total_ms: float) -> int:
-    """Return a latency's bucket in the histogram of :data:`~fivenines_core.wire.series.LATENCY_BOUNDS_MS`."""
+    """Return a latency's bucket in the histogram of :data:`~fivenines_core.wire.categories.LATENCY_BOUNDS_MS`."""
     return bisect_left(LATENCY_BOUNDS_MS, total_ms)
 
 
@@ -121,7 +122,7 @@ class ResultCounts:
 
     def unobserved(self, cell: Cell, at: float, reason: str, count: int = 1) -> None:
         """Count ``count`` planned probes that gave no information about the target."""
-        key = (cell.endpoint, cell.connection, cell.operation, int(at), reason)
+        key = (cell.check, cell.connection, cell.operation, int(at), reason)
         self._unobserved[key] = self._unobserved.get(key, 0) + count
 
     def flush(self) -> BatchContent:
@@ -142,7 +143,7 @@ def _reading(series: Series, at: int, second: _SecondCounts) -> Reading:
 def as_unobserved(counts: dict[tuple[str, Connection, OperationClass, int, str], int]) -> tuple[Unobserved, ...]:
     """Convert counts keyed by (endpoint, connection, operation, second, reason) to :class:`Unobserved` rows."""
     return tuple(
-        Unobserved(endpoint=e, connection=c, operation=o, at=at, count=count, reason=reason)
+        Unobserved(check=e, connection=c, operation=o, at=at, count=count, reason=reason)
         for (e, c, o, at, reason), count in counts.items()
     )
 
@@ -154,6 +155,6 @@ def readings_as_unobserved(readings: Iterable[Reading], reason: str) -> tuple[Un
         series = reading.series
         # Readings are by the second. Summing them by the minute keeps the report of a loss far smaller than the loss.
         minute_start = reading.at // 60 * 60
-        key = (series.endpoint or "", series.connection or Connection.FRESH, series.operation, minute_start, reason)
+        key = (series.check or "", series.connection or Connection.FRESH, series.operation, minute_start, reason)
         counts[key] = counts.get(key, 0) + sum(reading.counts.values())
     return as_unobserved(counts)

@@ -12,8 +12,7 @@ from canary.reporting.probe_stats import DurationHistogram, ProbeStats
 from canary.reporting.spool import Spool
 from canary.schedule.plan import Cell
 from fivenines_core.io.process_metrics import PROCESS
-from fivenines_core.wire.observation import Level
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Level
 
 _CELL_LABELS = ("endpoint", "operation", "connection")
 _NAMING_LABELS = frozenset({"endpoint", "table"})
@@ -44,7 +43,7 @@ class _ProbeCollector(Collector):
             labels=_CELL_LABELS,
         )
         for cell, stats in list(self.attempts.items()):
-            labels = (cell.endpoint, cell.operation, cell.connection)
+            labels = (cell.check, cell.operation, cell.connection)
             for outcome, count in stats.outcomes.items():
                 attempts.add_metric((*labels, outcome), count)
             _add_histogram(duration, labels, stats.good)
@@ -55,7 +54,7 @@ class _ProbeCollector(Collector):
         )
         for cell, stats in list(self.calls.items()):
             for outcome, count in stats.outcomes.items():
-                calls.add_metric((cell.endpoint, cell.operation, outcome), count)
+                calls.add_metric((cell.check, cell.operation, outcome), count)
         lateness = HistogramMetricFamily(
             "canary_probe_lateness_seconds", "Delay between a probe's scheduled and actual start", labels=()
         )
@@ -70,7 +69,7 @@ class _ProbeCollector(Collector):
         )
         for cell, stats in list(self.confirmations.items()):
             for outcome, count in stats.outcomes.items():
-                probes.add_metric((cell.endpoint, cell.operation, cell.connection, outcome), count)
+                probes.add_metric((cell.check, cell.operation, cell.connection, outcome), count)
         requests = CounterMetricFamily(
             "canary_confirm_asks", "Requests received to confirm a failure, by result", labels=("result",)
         )
@@ -124,7 +123,9 @@ class Metrics:
             ("host",),
             registry=registry,
         )
-        self.recused = Gauge("canary_recused", "1 while the host's results are untrusted", ("host",), registry=registry)
+        self.untrusted = Gauge(
+            "canary_recused", "1 while the host's results are untrusted", ("host",), registry=registry
+        )
         self.loop_lag = Gauge(
             "canary_loop_lag_seconds", "Longest event loop stall in the last second", registry=registry
         )
@@ -144,7 +145,7 @@ class Metrics:
         """Return the counters of a cell at a level: scheduled attempts, complete SDK calls or confirmations."""
         probes = self._probes
         by_cell = {Level.ATTEMPT: probes.attempts, Level.CALL: probes.calls, Level.CONFIRM: probes.confirmations}[level]
-        cell = Cell(0, cell.endpoint, cell.operation, cell.connection)  # its index changes with the other checks
+        cell = Cell(0, cell.check, cell.operation, cell.connection)  # its index changes with the other checks
         stats = by_cell.get(cell)
         if stats is None:
             stats = by_cell[cell] = ProbeStats(_LATENCY_BOUNDS_SECONDS)
@@ -153,14 +154,14 @@ class Metrics:
     def retain(self, names: Container[str]) -> None:
         """Drop the counters of all checks and endpoints but these."""
         for by_cell in (self._probes.attempts, self._probes.calls, self._probes.confirmations):
-            for cell in [cell for cell in by_cell if cell.endpoint not in names]:
+            for cell in [cell for cell in by_cell if cell.check not in names]:
                 del by_cell[cell]
 
-    def export_host(self, name: str, spool: Spool, is_recused: Callable[[], bool]) -> None:
+    def export_host(self, name: str, spool: Spool, is_untrusted: Callable[[], bool]) -> None:
         """Export a host's gauges, which are read at each scrape."""
         self.queue.labels(name).set_function(lambda: len(spool))
         self.in_doubt.labels(name).set_function(lambda: spool.in_doubt)
-        self.recused.labels(name).set_function(is_recused)
+        self.untrusted.labels(name).set_function(is_untrusted)
         self.quarantined.labels(name).set(0)
 
     def export_confirmation_counts(self, counts: Sequence[Mapping[str, int]]) -> None:

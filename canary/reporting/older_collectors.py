@@ -4,6 +4,7 @@ from collections.abc import Container
 from dataclasses import replace
 
 import msgspec
+from msgspec import structs
 
 from fivenines_core.wire.codec import Batch
 
@@ -23,9 +24,9 @@ def without_fields(batch: Batch, names: Container[str]) -> Batch:
     readings, health = batch.readings, batch.health
     if "attributes" in names:
         readings = tuple(
-            replace(reading, failures=tuple(replace(failure, attributes=None) for failure in reading.failures))
+            replace(reading, failures=tuple(structs.replace(failure, attributes=None) for failure in reading.failures))
             for reading in readings
         )
     if "report" in names and health is not None:
-        health = replace(health, report=None)
+        health = structs.replace(health, report=None)
     return msgspec.structs.replace(batch, readings=readings, health=health)

@@ -4,6 +4,8 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
+from msgspec import structs
+
 from canary.config import CanaryConfig
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.wire.canary_report import REPORT_SECONDS, UNUSABLE_MAX, CanaryReport, UnusableCheck
@@ -45,7 +47,7 @@ class ReportTimer:
         if self._sent is not None and at - self._sent_at < REPORT_SECONDS and not _differs(report, self._sent):
             return health
         self._sent, self._sent_at = report, at
-        return replace(health, report=report)
+        return structs.replace(health, report=report)
 
 
 def _differs(report: CanaryReport, sent: CanaryReport) -> bool:

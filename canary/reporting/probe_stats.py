@@ -8,7 +8,7 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from itertools import accumulate
 
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 
 class DurationHistogram:

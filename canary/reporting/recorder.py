@@ -25,10 +25,11 @@ from canary.schedule.schedule import Missed
 from canary.self_check.selfcheck import CHECK_SECONDS, LagTicker, SelfCheckRunner
 from canary.self_check.stalls import StallLog
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
 from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT, CERTIFICATE_REPEAT_SECONDS, fitting
+from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.latency_limit import latency_bounds
-from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Level, Observation, Outcome, Vantage
+from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Observation
 from fivenines_core.wire.own_faults import HOST_FAULTS, HOST_LAG, LATE, NO_NETWORK, OWN_FAULTS, STILL_RUNNING
 from fivenines_core.wire.series import Series
 
@@ -47,7 +48,7 @@ class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     cell: Cell
-    table: str
+    resource: str
     intended: float
     started: float
     at: float
@@ -120,7 +121,7 @@ class Recorder:
             bucket = bucket_of(total_ms)
             stats.success(bucket, total_ms / 1000)
             # A service with a limit for slow responses has latency buckets of its own.
-            bounds = self._latency_bounds.get(result.table)
+            bounds = self._latency_bounds.get(result.resource)
             counter.success(result.at, bisect_left(bounds, total_ms) if bounds else bucket)
             has_expiry = self._attach_expiry(result)
             # A success is normally only counted. It is sent in full if it has step times, a warning or an expiry.
@@ -201,7 +202,7 @@ class Recorder:
         """
         trace = result.trace
         if is_check(result.cell.operation):
-            return self._paths.path_of_check(result.cell.endpoint, trace.address, trace.headers, result.at)
+            return self._paths.path_of_check(result.cell.check, trace.address, trace.headers, result.at)
         path = self._paths.path(trace.address, trace.headers, result.partition if result.one_partition else None)
         if result.one_partition or result.verdict.outcome.is_bad:
             return path
@@ -224,7 +225,7 @@ class Recorder:
 
     def _counters_for(self, result: ProbeResult, path: RequestPath) -> tuple[SeriesCounter, ProbeStats]:
         """Return the counters for the result's series, cached for all probes of the same kind."""
-        key = (result.cell, result.table, result.level, path)
+        key = (result.cell, result.resource, result.level, path)
         counters = self._counters.get(key)
         if counters is None:
             if len(self._counters) >= MAX_CACHED_SERIES:
@@ -235,16 +236,16 @@ class Recorder:
 
     def _new_series(self, result: ProbeResult, path: RequestPath) -> Series:
         return Series(
-            vantage=Vantage.CANARY,
+            source=Source.CANARY,
             host=self._host.name,
             zone=self._host.zone,
             operation=result.cell.operation,
-            table=result.table,
-            endpoint=result.cell.endpoint,
+            resource=result.resource,
+            check=result.cell.check,
             connection=result.cell.connection,
             partition=path.partition,
-            router=path.router,
-            router_zone=path.router_zone,
+            address=path.address,
+            address_zone=path.address_zone,
             node=path.node,
             node_zone=path.node_zone,
             level=result.level,
@@ -255,17 +256,17 @@ class Recorder:
         trace, verdict = result.trace, result.verdict
         return Observation(
             at=result.at,
-            endpoint=result.cell.endpoint,
+            check=result.cell.check,
             connection=result.cell.connection,
             operation=result.cell.operation,
-            table=result.table,
+            resource=result.resource,
             outcome=verdict.outcome,
             reason=verdict.reason,
             partition=path.partition,
             phase=verdict.phase,
-            address=trace.address,
-            router=path.router,
-            router_zone=path.router_zone,
+            peer=trace.address,
+            address=path.address,
+            address_zone=path.address_zone,
             node=path.node,
             node_zone=path.node_zone,
             status=trace.status,

@@ -11,9 +11,10 @@ sequence numbers, so that no collector sees gaps. Results that cannot be deliver
 
 from collections import deque
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 import msgspec
+from msgspec import structs
 
 from canary.reporting.backlog import (
     MAX_BATCH_COST,
@@ -142,7 +143,7 @@ class Spool:
         """Append content, keeping only the newest health report. ``last`` means that this run will not send it."""
         # Only some health messages carry the canary's full report, so one that is still unsent is carried over.
         if health and health.report is None and self._health:
-            health = replace(health, report=self._health.report)
+            health = structs.replace(health, report=self._health.report)
         self._health = health or self._health
         if content.readings or content.unobserved:
             for piece in split_content(content):

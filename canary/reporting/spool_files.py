@@ -31,10 +31,10 @@ from canary.reporting.counts import BatchContent
 from canary.reporting.spool_frames import HEAD_BYTES, Slot, SpoolRecord, frames, length_of, pack, pack_slot, read_slot
 from fivenines_core.io.durable_files import make_folder, replacing, sync_data, sync_folder
 from fivenines_core.io.full_disk import unless_disk_full
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
-from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.codec import WireError, decode_batch
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 logger = logging.getLogger("canary")
 
@@ -338,10 +338,10 @@ class DiskStorage:
     def _track_write_error(self, error: OSError | None) -> None:
         component = f"canary {self._folder.name}"
         if error is None:
-            TROUBLES.clear(TroubleKind.CANNOT_STORE, component)
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.CANNOT_STORE, component)
         elif error.errno not in OUT_OF_FILES_ERRORS:
             detail = f"{self._folder} cannot be written, so results wait in memory only: {error.strerror}"
-            TROUBLES.report(TroubleKind.CANNOT_STORE, component, detail)
+            INTERNAL_PROBLEMS.report(InternalProblemKind.CANNOT_STORE, component, detail)
 
     # --- recovery after a restart ---
 

@@ -33,7 +33,7 @@ from canary.schedule.schedule import Missed, Schedule, Tick, schedules_of
 from fivenines_core.io.file_shortage import FileShortages
 from fivenines_core.io.open_files import file_limit
 from fivenines_core.io.restarts import is_stopping, keep_running
-from fivenines_core.wire.observation import Level
+from fivenines_core.wire.categories import Level
 from fivenines_core.wire.own_faults import CANARY_FAULT, LATE, OUT_OF_FILES
 
 REFRESH_SECONDS = 10.0
@@ -154,7 +154,7 @@ class CheckWorker:
         schedules = schedules_of(self._config, self._host, self._host_count, checks, origin=self._origin, start=start)
         self._open_loop = OpenLoop(
             schedules,
-            prepare=lambda tick: (tick, checks[tick.cell.endpoint]),
+            prepare=lambda tick: (tick, checks[tick.cell.check]),
             start=lambda probe: self._start(*probe, Level.ATTEMPT),
             missed=self._record_missed,
             burst_limit=BurstLimit(),
@@ -183,7 +183,7 @@ class CheckWorker:
 
     def _send_retry(self, retry: Confirmation) -> None:
         tick = Tick(retry.cell, next(self._extra_number), monotonic())
-        self._start(tick, self._checks[retry.cell.endpoint], Level.CONFIRM, retry.address)
+        self._start(tick, self._checks[retry.cell.check], Level.CONFIRM, retry.address)
 
     async def _probe_safely(self, tick: Tick, running: _RunningCheck, level: Level, address: str | None) -> None:
         """Probe if the limit of open files allows it. Whatever the probe raises affects only this check.
@@ -215,7 +215,7 @@ class CheckWorker:
 
     def _record_missed(self, missed: Missed) -> None:
         self._recorder.missed(missed)
-        self._retries.record_no_result(missed.cell.endpoint, Level.ATTEMPT, None, LATE)
+        self._retries.record_no_result(missed.cell.check, Level.ATTEMPT, None, LATE)
 
     def _record_no_result(
         self,
@@ -249,7 +249,7 @@ class CheckWorker:
         is_reported = trace.verdict or trace.warning or trace.steps  # a plain success is only counted
         result = ProbeResult(
             cell=tick.cell,
-            table=check.service or check.name,
+            resource=check.service or check.name,
             intended=tick.intended,
             started=started,
             at=self._clock.wall(tick.intended),

@@ -30,7 +30,7 @@ from canary.schedule.confirmations import Confirmer
 from canary.schedule.plan import Host, cells
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
 from fivenines_core.io.restarts import keep_running
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
 from fivenines_core.wire.canary_report import CanaryReport
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.series import Health
@@ -97,7 +97,7 @@ class CanaryHost:
         )
         self.confirmer = Confirmer(host.zone, cells(config), config.confirm_probes_per_minute)
         self._confirmation_sources = surroundings.confirmations(config, token)
-        surroundings.metrics.export_host(host.name, self.transport.spool, lambda: self.selfcheck.recused)
+        surroundings.metrics.export_host(host.name, self.transport.spool, lambda: self.selfcheck.untrusted)
         self._checks = CheckWorker(
             config,
             host,
@@ -143,7 +143,7 @@ class CanaryHost:
         # The confirmer counts every request, also one for a table that is not being probed now.
         confirmation = self.confirmer.accept(request, keys=(), at=monotonic())
         if confirmation and is_for_check:
-            self._checks.confirm(request.endpoint, confirmation.address)
+            self._checks.confirm(request.check, confirmation.address)
 
     def close(self) -> None:
         """Close the checks' sockets that no task owns."""

@@ -16,7 +16,7 @@ from canary.schedule.known_checks import record_checks
 from canary.schedule.retry_journal import RetryJournal
 from canary.schedule.retry_policy import Trigger
 from canary.web.retry_after import pause_seconds
-from fivenines_core.wire.observation import Level
+from fivenines_core.wire.categories import Level
 
 TIMER_MARGIN_SECONDS = 0.001
 """uvloop rounds timers to milliseconds. Without this margin, it would wake early and spin."""
@@ -76,7 +76,7 @@ class RetrySender:
         """Send the due probes until cancelled."""
         while True:
             for confirmation in self.policies.due(monotonic()):
-                self._store(confirmation.cell.endpoint)
+                self._store(confirmation.cell.check)
                 self._send(confirmation)
             self._wakeup_at = at = self.policies.next_due()
             self._wakeup.clear()
@@ -91,7 +91,7 @@ class RetrySender:
 
     def record_result(self, result: ProbeResult, aimed_at: str | None) -> None:
         """Record a usable result. ``aimed_at`` is the address to which a retry was directed, if any."""
-        name, trace, now = result.cell.endpoint, result.trace, monotonic()
+        name, trace, now = result.cell.check, result.trace, monotonic()
         previous_offset = self._clock_offset
         self._clock_offset = self._clock.wall(now) - now
         if self._clock_offset < previous_offset - CLOCK_MARGIN_SECONDS:

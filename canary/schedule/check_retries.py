@@ -21,7 +21,7 @@ from canary.schedule.retry_policy import MAX_RESOLVED_ADDRESSES, RetryPolicy, Re
 from canary.schedule.retry_state import RetryState
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import possible_waits
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
 from fivenines_core.wire.own_faults import HOST_LAG, LATE, STILL_RUNNING
 
 PACED_PROBES_PER_SECOND = 50.0
@@ -54,7 +54,7 @@ def _configured_addresses(check: Check) -> list[str]:
     return [format_address(*host_and_port(address, check.host_and_port[1])) for address in check.addresses]
 
 
-class _AddressBook:
+class _SharedAddresses:
     """Tracks which checks share an address: by their configuration, or by the addresses they last connected to."""
 
     def __init__(self, checks: Iterable[Check]) -> None:
@@ -103,12 +103,12 @@ class CheckRetries:
     def __init__(self, config: CanaryConfig) -> None:
         self._config = config
         self._checks = {check.name: check for check in config.checks}
-        self._cells = {cell.endpoint: cell for cell in cells(config) if is_check(cell.operation)}
+        self._cells = {cell.check: cell for cell in cells(config) if is_check(cell.operation)}
         self._policies = {check.name: RetryPolicy(retry_settings(check, config)) for check in config.checks}
         self._checks_of_service: dict[str, list[str]] = {}
         for check in config.checks:
             self._checks_of_service.setdefault(check.service or check.name, []).append(check.name)
-        self._address_book = _AddressBook(config.checks)
+        self._shared_addresses = _SharedAddresses(config.checks)
         self._paced_at = -math.inf
         """The earliest time for the next paced probe."""
         self._queue: list[tuple[float, str]] = []
@@ -159,7 +159,7 @@ class CheckRetries:
     ) -> None:
         """Record the result of any probe of a check. ``aimed_at`` is the address that ``due`` named."""
         if address is not None:
-            self._address_book.record(name, address)
+            self._shared_addresses.record(name, address)
         is_first_failure = self._policies[name].record_result(
             address, is_bad=is_bad, started=started, ended=ended, is_planned=is_planned, aimed_at=aimed_at
         )
@@ -222,7 +222,7 @@ class CheckRetries:
         return tuple(probes)
 
     def _request_related(self, name: str, address: str | None, at: float) -> None:
-        neighbors = self._address_book.neighbors_to_notify(name, address, at)
+        neighbors = self._shared_addresses.neighbors_to_notify(name, address, at)
         for neighbor in neighbors:
             self._request(neighbor, Trigger.RELATED_CHECK, address, at)
         for service in self._config.inventory.dependencies_of(self._checks[name].service or name):

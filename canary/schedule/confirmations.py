@@ -10,7 +10,7 @@ from collections.abc import Iterable
 import msgspec
 
 from canary.schedule.plan import Cell, PartitionKey
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
 from fivenines_core.wire.confirmation import ConfirmationRequest
 
 MINUTE_SECONDS = 60.0
@@ -36,7 +36,7 @@ class Confirmer:
 
     def __init__(self, zone: str, cells: Iterable[Cell], per_minute: int) -> None:
         self._zone = zone
-        self._cell_by_key = {(cell.endpoint, cell.operation, cell.connection): cell for cell in cells}
+        self._cell_by_key = {(cell.check, cell.operation, cell.connection): cell for cell in cells}
         self._per_minute = per_minute
         self._accepted_times: deque[float] = deque()
         self._probed_at: dict[Cell, float] = {}
@@ -45,7 +45,7 @@ class Confirmer:
 
     def cell(self, request: ConfirmationRequest) -> Cell | None:
         """Return the cell that a request refers to, or None if this host does not probe it."""
-        return self._cell_by_key.get((request.endpoint, request.operation, request.connection))
+        return self._cell_by_key.get((request.check, request.operation, request.connection))
 
     def accept(self, request: ConfirmationRequest, keys: Iterable[PartitionKey], at: float) -> Confirmation | None:
         """Return the attempt to make for a request at monotonic time ``at``, or None to skip it.

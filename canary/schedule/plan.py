@@ -20,8 +20,8 @@ from dataclasses import dataclass
 import msgspec
 
 from canary.config import CanaryConfig
-from fivenines_core.model.subject import is_check
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.model.resources import is_check
+from fivenines_core.wire.categories import Connection, OperationClass
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class Cell(msgspec.Struct, frozen=True, gc=False):
     """
 
     index: int
-    endpoint: str
+    check: str
     operation: OperationClass
     connection: Connection
 
@@ -98,7 +98,7 @@ def groups(config: CanaryConfig) -> tuple[CadenceGroup, ...]:
     by_cadence: dict[float, list[Cell]] = {}
     for cell in cells(config):
         if is_check(cell.operation):
-            check = checks[cell.endpoint]
+            check = checks[cell.check]
             cadence = (check.cadence_seconds or config.cadence_seconds) / check.address_count
         else:
             minimum = config.fresh_cadence_seconds if cell.connection is Connection.FRESH else None
@@ -154,7 +154,7 @@ def phases_of(group: CadenceGroup, host: Host, host_count: int) -> tuple[float, 
 
 def _hashed_phase(cell: Cell, host: Host, cadence_seconds: float) -> float:
     """Return a phase that depends only on the cell's names and the host's place, in steps of ``BURST_SECONDS``."""
-    name = f"{host.zone} {cell.endpoint} {cell.operation} {cell.connection}"
+    name = f"{host.zone} {cell.check} {cell.operation} {cell.connection}"
     hashed_fraction = int.from_bytes(hashlib.sha256(name.encode()).digest()[:4]) / 2**32
     phase = (hashed_fraction + host.offset) % 1
     step = BURST_SECONDS / cadence_seconds

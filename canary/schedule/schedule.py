@@ -79,7 +79,7 @@ class Schedule:
 
     def last_ticks(self) -> dict[str, float]:
         """Return, by endpoint or check, the time of the tick before the next one."""
-        return {self._cells[index].endpoint: intended - self._cadence for intended, index, _ in self._due}
+        return {self._cells[index].check: intended - self._cadence for intended, index, _ in self._due}
 
     def step(self, now: float, ahead: float = 0.0) -> Step:
         """Return the ticks due up to ``ahead`` seconds from ``now``, in time order, and those that are too late."""
@@ -115,7 +115,7 @@ def schedules_of(
     schedules = []
     for group in groups(config):
         phased = zip(group.cells, phases_of(group, host, host_count), strict=True)
-        if selected := [(cell, phase) for cell, phase in phased if cell.endpoint in names]:
+        if selected := [(cell, phase) for cell, phase in phased if cell.check in names]:
             schedule = Schedule(
                 cells=[cell for cell, _ in selected],
                 phases=[phase for _, phase in selected],

@@ -186,7 +186,7 @@ class SelfCheckRunner:
         self._next_early_check_at = 0.0
 
     @property
-    def recused(self) -> bool:
+    def untrusted(self) -> bool:
         """True while the host's probes of tables are untrusted."""
         return bool(self._reasons)
 
@@ -205,7 +205,7 @@ class SelfCheckRunner:
             host=self._host,
             zone=self._zone,
             at=self._clock.wall(),
-            recused=self.recused,
+            untrusted=self.untrusted,
             reasons=self._reasons,
             loop_lag_ms=round(check.lag_ms, 1),
             clock_offset_ms=None if check.clock_offset_ms is None else round(check.clock_offset_ms, 1),

@@ -67,7 +67,7 @@ class Condition:
     of_length: bool = False
 
     @property
-    def subject(self) -> str:
+    def left_side(self) -> str:
         """The left-hand side."""
         return f"len({self.path})" if self.of_length else self.path
 
@@ -164,12 +164,12 @@ def _check_types(condition: Condition, right: str) -> None:
     if condition.operator in _ORDERS and _as_number(wanted) is None:
         raise ValueError(f"write a number without a unit after {condition.operator}, or $.PATH, not {right}")
     if condition.of_length and condition.operator == "contains":
-        raise ValueError(f"{condition.subject} is a number, which contains nothing; write ==, < or >")
+        raise ValueError(f"{condition.left_side} is a number, which contains nothing; write ==, < or >")
     if condition.of_length and condition.operator not in (*_ORDERS, "in") and type(wanted) is not int:
-        raise ValueError(f"compare {condition.subject} with a whole number, not {right}")
+        raise ValueError(f"compare {condition.left_side} with a whole number, not {right}")
 
 
-def impossible_subject(conditions: Iterable[Condition]) -> str | None:
+def impossible_left_side(conditions: Iterable[Condition]) -> str | None:
     """Return a left-hand side whose conditions contradict each other, or None if there is none.
 
     For ``lag < 2`` and ``lag > 5``, it is ``lag``. Only comparisons with constants are considered.
@@ -180,7 +180,7 @@ def impossible_subject(conditions: Iterable[Condition]) -> str | None:
         is_constant = not isinstance(each.wanted, _OtherPath) and not re.search(r"[${]\{", str(each.wanted))
         if is_constant and each.operator in ("==", "in", *_ORDERS):
             groups.setdefault((parse_path(each.path), each.of_length), []).append(each)
-    return next((group[0].subject for group in groups.values() if not _can_hold(group)), None)
+    return next((group[0].left_side for group in groups.values() if not _can_hold(group)), None)
 
 
 def _can_hold(group: list[Condition]) -> bool:

@@ -34,7 +34,7 @@ from fivenines_core.io.oauth2 import TokenCache
 from fivenines_core.model.http_urls import UrlTarget, parse_target, split_url
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.attributes import REDIRECTED_TO, fitting
-from fivenines_core.wire.observation import Connection, Phase
+from fivenines_core.wire.categories import Connection, Phase
 
 MAX_REPEATS = 2
 """A chain that makes the same request more often is a loop. Once more is normal after a detour to a login server."""

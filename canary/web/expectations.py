@@ -235,4 +235,4 @@ async def _verify_json(request: HttpRequest, document: object, values: Values, s
             _, _, field_name = condition.path.rpartition(".")
             is_secret = actual and isinstance(actual, str) and SECRET_NAME.search(field_name)
             shown = MASK if is_secret else Quoted(actual)
-            raise Mismatch("json_mismatch", "{} is {}, required: {}", condition.subject, shown, text)
+            raise Mismatch("json_mismatch", "{} is {}, required: {}", condition.left_side, shown, text)

@@ -10,7 +10,7 @@ from canary.web.message import Message
 from fivenines_core.io.oauth2 import TokenCache, TokenFailed, TokenRequest, TokenResponse
 from fivenines_core.model.http_urls import parse_target, summarize_request
 from fivenines_core.model.reasons import phrase_of
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
 Send = Callable[[Message, float], Awaitable[Trace]]

@@ -8,7 +8,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, JsonValue, model_va
 from canary.client.response import MAX_BODY_BYTES
 from canary.config.checks import HeaderName, JsonPath, Pattern
 from canary.config.connection import ConnectionSettings
-from canary.web.conditions import Condition, ConditionText, impossible_subject, parse_condition
+from canary.web.conditions import Condition, ConditionText, impossible_left_side, parse_condition
 from canary.web.login_settings import LoginSettings
 from canary.web.statuses import Statuses, accepted_codes
 from canary.web.templates import as_text
@@ -185,9 +185,9 @@ class HttpRequest(ClientSettings):
         if any(name.lower() in absent_headers for name in self.expect_headers):
             raise ValueError("a header in expect_headers is also in lacks_headers, so they can never match; keep one")
         values = (Condition(path, "==", wanted) for path, wanted in self.expect_json.items())
-        if subject := impossible_subject([*values, *map(parse_condition, self.require)]):
+        if left_side := impossible_left_side([*values, *map(parse_condition, self.require)]):
             raise ValueError(
-                f"{subject} can never match: no value meets all that is required of it; correct the limits, or for a "
-                f"choice write {subject} in [a, b]"
+                f"{left_side} can never match: no value meets all that is required of it; correct the limits, or for a "
+                f"choice write {left_side} in [a, b]"
             )
         return self

@@ -4,7 +4,7 @@ There are two ways, by the snapshot's version:
 
 * From version 14 on, the alerts are converted before the snapshot is loaded, while it still consists of plain
   dictionaries and lists. Version 14 goes through :func:`upgrade_monitor` first, and then through
-  :func:`name_subjects` like the later ones.
+  :func:`name_series` like the later ones.
 * Earlier versions' incidents are not converted. While one is open, :func:`without_paged_failures` keeps its failure
   out of the reports, so that no second alert opens.
 
@@ -33,10 +33,10 @@ _JOINT = 4
 # --- Snapshots of versions 14 to 16, which name a subject by a text such as ``servers/acme`` ---
 
 
-def name_subjects(monitor: list[Any]) -> None:
+def name_series(monitor: list[Any]) -> None:
     """Give the failures of a stored monitor their subjects, in place.
 
-    A ``TrafficSubject`` is stored as its source, its part and its kind. For example, the old key ``servers/acme``
+    A ``TrafficSeries`` is stored as its source, its part and its kind. For example, the old key ``servers/acme``
     becomes ``("servers", "acme", "requests")``, and ``lone client/acme`` becomes ``("clients", "acme", "lone client")``.
     """
     joint = monitor[_JOINT]
@@ -53,14 +53,14 @@ def name_subjects(monitor: list[Any]) -> None:
     stops = [each["subject"] for each in joint.get("failures", ()) if each.get("is_stop")]
     stop = stops[0] if stops else ("servers", WHOLE, "stop")
 
-    def subject_of(key: str) -> tuple[str, str, str]:
+    def series_of(key: str) -> tuple[str, str, str]:
         counted_by, _, part = key.partition("/")
         if counted_by == "lone client":
             return "clients", part, counted_by
         return stop if key == "stop" else (counted_by, part, "requests")
 
     if muted := joint.get("muted"):
-        muted["left_out"] = [subject_of(key) for key in muted.get("left_out", ())]
+        muted["left_out"] = [series_of(key) for key in muted.get("left_out", ())]
     coverage = joint.get("coverage", {})
     # The checks used to be stored among the subjects, under the key "checks". They now have fields of their own.
     coverage["news_of_checks"] = coverage.get("covered", {}).pop("checks", {}).get("news")
@@ -69,7 +69,7 @@ def name_subjects(monitor: list[Any]) -> None:
         covered["known"] = {name: covered[name] for name in ("share", "requests")}
     # These fields of ``Coverage`` are dictionaries by subject.
     for name in ("covered", "recovered_at", "passed_over_at"):
-        coverage[name] = {subject_of(key): value for key, value in coverage.get(name, {}).items()}
+        coverage[name] = {series_of(key): value for key, value in coverage.get(name, {}).items()}
 
 
 # --- Snapshots of version 14 ---

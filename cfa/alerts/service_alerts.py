@@ -103,7 +103,7 @@ class ServiceAlerts:
         """Pass each finding to its service's monitor, and return whether an alert has fired or ended."""
         has_news = False
         for finding in findings:
-            service = finding.subject.service
+            service = finding.probed.service
             monitor = self.monitors.of(service)
             try:
                 self._apply_finding(monitor, finding, at)
@@ -114,14 +114,14 @@ class ServiceAlerts:
         return has_news
 
     def _apply_finding(self, monitor: ServiceMonitor, finding: CheckFinding, at: float) -> None:
-        subject = finding.subject
+        probed = finding.probed
         if finding.successes:
             monitor.record_successes(
-                subject, finding.host, finding.second, finding.successes, is_planned=finding.is_planned, now=at
+                probed, finding.host, finding.second, finding.successes, is_planned=finding.is_planned, now=at
             )
         for failure in finding.failures:
-            self.monitors.active[subject.service] = monitor
-            monitor.record_failure(subject, failure, at)
+            self.monitors.active[probed.service] = monitor
+            monitor.record_failure(probed, failure, at)
 
     # --- Incidents and downtime ---
 
@@ -195,12 +195,12 @@ class ServiceAlerts:
     def retract(self, cut_off: CutOff, at: float) -> list[IncidentEvent]:
         """Undo the false alerts of a cut-off, and announce at once what the other locations saw instead."""
         self._recorder.retract(cut_off)
-        events = retract_closed(self.groups.book, cut_off, at)
+        events = retract_closed(self.groups.registry, cut_off, at)
         false_alerts = []
         for monitor in self.monitors.known.values():
             false_alerts += monitor.retract(cut_off)
         real_alerts = self.monitors.alerts()
-        events += retract_open(self.groups.book, cut_off, false_alerts, real_alerts, at)
+        events += retract_open(self.groups.registry, cut_off, false_alerts, real_alerts, at)
         for monitor in self.monitors.active.values():
             monitor.evaluate(at)
         return events + self.regroup(at)
@@ -234,7 +234,7 @@ class ServiceAlerts:
         """Return the state to store in a snapshot."""
         return _StoredAlerts(
             monitors={name: monitor.stored() for name, monitor in self.monitors.known.items()},
-            groups=self.groups.book.state,
+            groups=self.groups.registry.state,
             attendance=self._environment.attendance,
             evaluated_at=self._evaluated_at,
             pruned_at=self._pruned_at,
@@ -247,7 +247,7 @@ class ServiceAlerts:
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`."""
         stored = msgspec.convert(state, _StoredAlerts)
-        self.groups.book.state = stored.groups
+        self.groups.registry.state = stored.groups
         self._environment.attendance = stored.attendance
         self._evaluated_at = stored.evaluated_at
         self._pruned_at = stored.pruned_at

@@ -26,7 +26,7 @@ from cfa.services.part_graph import part_graph, unread_graph
 from cfa.services.request_graph import request_graph
 from cfa.services.source_views import source_lines
 from cfa.services.stops import stopped_times
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.part_name import typed_name
@@ -64,9 +64,9 @@ def _is_shaded(incident: Incident) -> bool:
     return incident.evidence.failures > 0 or any(each.traffic for each in incident.affected)
 
 
-def _counted_since(book: UptimeBook, service: str, starts: range) -> float:
+def _counted_since(calculator: UptimeCalculator, service: str, starts: range) -> float:
     """Return when a service's requests could first be read, or the graph's start if they never could."""
-    return min((start for start, _ in book.traffic(service).readable), default=starts.start)
+    return min((start for start, _ in calculator.traffic(service).readable), default=starts.start)
 
 
 class HistoryApi:
@@ -132,7 +132,7 @@ class HistoryApi:
         range_name, now = parse_choice(request, "range", history.RANGES), self._engine.now()
         start, end = parse_time(request, "start"), parse_time(request, "end")
         evaluator, catalogue = self._engine.evaluator, self._services.catalogue
-        catalogue.update(evaluator.statistics, evaluator.counted_tables)
+        catalogue.update(evaluator.statistics, evaluator.counted_resources)
         if start is None and end is None:
             return range_name or "1d", history.step_starts(range_name or "1d", now)
         if range_name or start is None:
@@ -153,11 +153,11 @@ class HistoryApi:
         latencies = await self._read_ledgers("latency", names, starts, cached.missing)
         incidents = await self._services.incidents(starts.start, _is_shaded)
         await self._services.uptime.refresh()
-        book = self._services.uptime.book()
+        calculator = self._services.uptime.calculator()
         for name in names:
             about = typed_name(name)
             service = about.service
-            since = _counted_since(book, service, starts)
+            since = _counted_since(calculator, service, starts)
             own_outcomes = [point for point in outcomes if point.service == name]
             own_latencies = [point for point in latencies if point.service == name]
             graph = request_graph(source, starts, own_outcomes, own_latencies, (since, now))
@@ -175,16 +175,16 @@ class HistoryApi:
         The graphs of parts whose counts have not been read are returned instead. In the cache they would hide the
         counts for seconds after those have arrived.
         """
-        books = {service: await self._parts.book(service) for service in {part.service for part in parts}}
+        calculators = {service: await self._parts.calculator(service) for service in {part.service for part in parts}}
         uptime = self._services.uptime
-        stopped = {service: stopped_times(uptime.book(), service) for service in books}
+        stopped = {service: stopped_times(uptime.calculator(), service) for service in calculators}
         unread = {}
         for part in parts:
-            book = books[part.service]
-            if book is None:
+            calculator = calculators[part.service]
+            if calculator is None:
                 unread[str(part)] = unread_graph(is_loading=not self._parts.has_read_failed(part.service))
             else:
-                cached.graphs[str(part)] = part_graph(book, part.name, cached.starts, stopped[part.service])
+                cached.graphs[str(part)] = part_graph(calculator, part.name, cached.starts, stopped[part.service])
             await asyncio.sleep(0)
         return unread
 
@@ -204,23 +204,25 @@ class HistoryApi:
             for name in names.intersection(catalogue.services_of(incident)):
                 incidents[name].append(incident)
         await self._services.uptime.refresh()
-        book = self._services.uptime.book()
+        calculator = self._services.uptime.calculator()
         evaluator = self._engine.evaluator
         for name in names:
             slow_ms = slow.limit_ms if (slow := self._engine.config.objectives.slow.get(name)) else None
             if is_fine:
                 counts = evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(name), starts)
-                latencies = evaluator.statistics.matrix.recent_latency.histograms(catalogue.endpoints_of(name), starts)
+                latencies = evaluator.statistics.matrix.recent_latency.histograms(catalogue.checks_of(name), starts)
                 graph = history.build_fine_graph(starts, counts, latencies, slow_ms)
             else:
                 graph = history.build_graph(starts, points["tables", name], points["latency", name], slow_ms)
             if not catalogue.scopes_of(name):  # without probes, all its steps are the ledger's long ones
-                graph = replace(graph, counted_since=_counted_since(book, name, starts), counted_until=book.at)
+                graph = replace(
+                    graph, counted_since=_counted_since(calculator, name, starts), counted_until=calculator.at
+                )
             if self._has_uptime(name):
-                graph = history.with_uptime(graph, book.timeline(name), starts, stopped_times(book, name))
+                graph = history.with_uptime(graph, calculator.timeline(name), starts, stopped_times(calculator, name))
             cached.graphs[name] = replace(
                 graph,
-                sources=source_lines(evaluator, book, name, starts) if in_detail else {},
+                sources=source_lines(evaluator, calculator, name, starts) if in_detail else {},
                 interval_seconds=self._engine.config.services.get(name),
                 incidents=history.incident_spans(incidents[name], name, starts),
             )
@@ -243,7 +245,7 @@ class HistoryApi:
 
         That happens with an older collector, which does not know this query.
         """
-        checks = self._services.catalogue.endpoints_of(name)
+        checks = self._services.catalogue.checks_of(name)
         missing = dict(cached.missing)  # the reads add the collectors that fail
         cells = []
         for first in range(0, len(checks), MAX_SERVICES):

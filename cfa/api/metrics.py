@@ -17,7 +17,7 @@ from prometheus_client.registry import Collector
 
 from cfa.delivery.sending.outbox import Outbox
 from cfa.engine.engine import Engine
-from cfa.engine.views import as_tables
+from cfa.engine.views import as_resources
 from cfa.statistics.metric_families import chunk_rows, counter, gauge, quantiles
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_status import Availability, Cell, Status
@@ -50,8 +50,8 @@ class CfaMetrics(Collector):
         """Yield the metrics for availability, incidents, deliveries and the feed."""
         rows, engine = self.status.availability, self._engine
         # Each service is exported under the scope ``table`` too, for queries and alerts that use that name.
-        yield from _window_metrics([*rows, *as_tables(rows)])
-        untrusted = {(host.host, host.zone): 1 for host in self.status.recused}
+        yield from _window_metrics([*rows, *as_resources(rows)])
+        untrusted = {(host.host, host.zone): 1 for host in self.status.untrusted}
         yield gauge("cfa_recused", "1 for a canary host whose results are not trusted", untrusted, "host", "zone")
         yield gauge("cfa_objective_ratio", "The default objective", self.status.objective)
         severities = Counter(page=0, ticket=0, watch=0)
@@ -141,7 +141,7 @@ def matrix_metrics(rows: list[Cell]) -> Iterator[Metric]:
 
 
 def _matrix_families(rows: list[Cell]) -> Iterator[Metric]:
-    cells = {(row.zone, row.endpoint, row.operation, row.connection): row for row in rows}
+    cells = {(row.zone, row.check, row.operation, row.connection): row for row in rows}
     results = ("good", "bad", "excluded", "unobserved")
     attempts = {(*cell, result): getattr(row, result) for cell, row in cells.items() for result in results}
     yield gauge("cfa_matrix_attempts", "Attempts of the last 60 seconds by result", attempts, *_CELL_LABELS, "result")

@@ -57,7 +57,7 @@ class NoticeApi:
             raise RequestRejected(429, "too_many", f"{MAX_NOTICES} notices are posted; end some first")
         name = f"n-{secrets.token_hex(4)}"
         await self._operators.submit(
-            OperatorAction(kind="notice", by=body.by, subject=name, text=body.text.strip(), services=services)
+            OperatorAction(kind="notice", by=body.by, object_id=name, text=body.text.strip(), services=services)
         )
         return json_response((await self._all())[name], 201)
 
@@ -65,5 +65,5 @@ class NoticeApi:
         name = request.match_info["id"]
         if all(notice.id != name for notice in await self._current()):
             raise RequestRejected(404, "unknown_notice", f"no notice {name} is posted; see: fivenines notice list")
-        await self._operators.submit(OperatorAction(kind="end_notice", by=request.query.get("by", ""), subject=name))
+        await self._operators.submit(OperatorAction(kind="end_notice", by=request.query.get("by", ""), object_id=name))
         return json_response((await self._all())[name])

@@ -10,6 +10,7 @@ from collections import deque
 from dataclasses import asdict
 from typing import Any
 
+import msgspec
 from aiohttp import web
 
 from cfa.api.parameters import team_services
@@ -83,7 +84,7 @@ class OperatorApi:
         services = body.services
         if services and (incident := await self.find_incident(name)):
             services = tuple(dict.fromkeys(_name_of_alert(incident, typed) for typed in services))
-        action = OperatorAction(kind=kind, by=body.by, subject=name, text=body.text, services=services, update=update)
+        action = OperatorAction(kind=kind, by=body.by, object_id=name, text=body.text, services=services, update=update)
         await self.submit(action)
         return json_response(await self.incident_json(name) or {})
 
@@ -114,7 +115,7 @@ class OperatorApi:
         existing = self._mutes.get(mute.id)
         if existing is not None and body.id is not None:
             return json_response(_mute_json(existing, self._engine.now()))  # a retry after a lost response
-        await self.submit(OperatorAction(kind="mute", by=body.by, subject=mute.id, text=body.comment, mute=mute))
+        await self.submit(OperatorAction(kind="mute", by=body.by, object_id=mute.id, text=body.comment, mute=mute))
         return json_response(_mute_json(mute, self._engine.now()), 201)
 
     def _build_mute(self, body: MuteBody, kind: MuteKind) -> Mute:
@@ -165,7 +166,7 @@ class OperatorApi:
         name, kind = request.match_info["id"], _mute_kind(request)
         if name not in self._mutes or self._mutes[name].kind != kind:
             raise RequestRejected(404, "unknown_silence", f"there is no {kind} {name}")
-        await self.submit(OperatorAction(kind="expire", by=request.query.get("by", ""), subject=name))
+        await self.submit(OperatorAction(kind="expire", by=request.query.get("by", ""), object_id=name))
         return json_response(asdict(self._mutes[name]))
 
     async def _list_mutes(self, request: web.Request) -> web.Response:
@@ -184,7 +185,11 @@ class OperatorApi:
             raise RequestRejected(400, "bad_value", "since must be a number of seconds since 1970") from error
         journal = await self._database.run(self._database.newest_actions, since)
         return json_response(
-            {"actions": [{"number": entry.number, "at": entry.at, **asdict(entry.action)} for entry in journal]}
+            {
+                "actions": [
+                    {"number": entry.number, "at": entry.at, **msgspec.to_builtins(entry.action)} for entry in journal
+                ]
+            }
         )
 
     @property

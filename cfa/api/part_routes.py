@@ -18,7 +18,7 @@ from cfa.services.live_parts import LiveParts, Ranking
 from cfa.services.part_state import uncounted_outages
 from cfa.services.part_summary import count_verdicts, overflow_warning, summary_of
 from cfa.uptime.burn_down import budget_spent_by_day
-from cfa.uptime.part_book import PartBook, PartUptime, divided_services
+from cfa.uptime.part_calculator import PartCalculator, PartUptime, divided_services
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.part_wording import common_label
@@ -76,11 +76,11 @@ class PartsApi:
         part = parse_part(text)
         return part if part and part.service in divided_services(self._engine.config.inventory) else None
 
-    async def book(self, service: str) -> PartBook | None:
+    async def calculator(self, service: str) -> PartCalculator | None:
         """Return the last 30 days of a service's parts, or None until their counts have been read."""
         _, live = self._parts_of(service)
         ranking = await live.ranking()
-        return live.book(ranking.counts) if ranking else None
+        return live.calculator(ranking.counts) if ranking else None
 
     def has_read_failed(self, service: str) -> bool:
         """Return whether the latest attempt to read the counts of a service's parts failed."""
@@ -127,9 +127,9 @@ class PartsApi:
         ranking = await live.ranking()
         if ranking is None:
             raise web.HTTPServiceUnavailable(text=f"no figures yet: {live.problem or 'try again in a few seconds'}")
-        book = live.book(ranking.counts)
-        part = typed if book.has_requests(typed) else part_name(typed)  # a route may be typed with its slash
-        if not book.has_requests(part):
+        calculator = live.calculator(ranking.counts)
+        part = typed if calculator.has_requests(typed) else part_name(typed)  # a route may be typed with its slash
+        if not calculator.has_requests(part):
             if overflowing := self._overflowing(service):
                 warning = overflow_warning(service, label, overflowing)
                 raise web.HTTPNotFound(text=f"{service} does not count the {label} {typed} by name. {warning}")
@@ -138,7 +138,7 @@ class PartsApi:
         traffic = self._engine.evaluator.traffic
         fault = traffic.fault_of_part(service, part) if traffic else None
         time_zone = self._engine.config.inventory.time_zone
-        return json_response(_with_outages(book, part, ranking.at, time_zone, fault))
+        return json_response(_with_outages(calculator, part, ranking.at, time_zone, fault))
 
 
 def _search(lines: list[PartUptime], text: str) -> list[PartUptime]:
@@ -156,22 +156,24 @@ def _suggestions(ranking: Ranking, part: str) -> str:
     return f"; try {', '.join(line.part for line in similar[:MAX_SUGGESTIONS])}" if similar else ""
 
 
-def _with_outages(book: PartBook, part: str, counted_at: float, time_zone: str, fault: str | None) -> PartWithOutages:
-    start, end = book.period
-    timeline = book.timeline(part)
+def _with_outages(
+    calculator: PartCalculator, part: str, counted_at: float, time_zone: str, fault: str | None
+) -> PartWithOutages:
+    start, end = calculator.period
+    timeline = calculator.timeline(part)
     rows = timeline.outage_rows(start, end)
     outages = [row for row in reversed(rows) if row.downtime_seconds]
     if fault == "failing":
-        outages = [*uncounted_outages(book.failing_times_of(part), rows), *outages]
+        outages = [*uncounted_outages(calculator.failing_times_of(part), rows), *outages]
     return PartWithOutages(
-        **msgspec.to_builtins(book.uptime(part)),
+        **msgspec.to_builtins(calculator.uptime(part)),
         at=end,
         counted_at=counted_at,
         time_zone=time_zone,
         outages=msgspec.convert(outages[:MAX_OUTAGES], list[PartOutage], from_attributes=True),
         earlier_seconds=sum(row.downtime_seconds for row in outages[MAX_OUTAGES:]),
         scattered_seconds=timeline.scattered_seconds(start, end),
-        counted_by=book.counted_by(part),
+        counted_by=calculator.counted_by(part),
         budget_spent_seconds=budget_spent_by_day(timeline, end),
         request_fault=fault,
     )

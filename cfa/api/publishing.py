@@ -103,7 +103,7 @@ class PublishingApi:
         pages = tuple(page.name for page in readers.pages)
         await self._operators.submit(
             OperatorAction(
-                kind="publish", by=body.by, subject=name, text=body.text, services=readers.services, pages=pages
+                kind="publish", by=body.by, object_id=name, text=body.text, services=readers.services, pages=pages
             )
         )
         return json_response(await self._operators.incident_json(name) or {})
@@ -114,7 +114,7 @@ class PublishingApi:
         if incident is None:
             raise RequestRejected(404, "unknown_incident", f"no incident {name} is known; see: fivenines incidents")
         services = self._services.catalogue.services_of(incident)
-        addressees = UpdateAddressees(incident, services, self._engine.config, self._services.uptime.book())
+        addressees = UpdateAddressees(incident, services, self._engine.config, self._services.uptime.calculator())
         if unknown := addressees.unknown(typed):
             reason = f"no status page or report shows {unknown[0]!r} in this incident"
             raise RequestRejected(422, "bad_value", f"{reason}; choose from: {addressees.examples()}")

@@ -72,9 +72,11 @@ class ServicesApi:
             is_current = time.monotonic() - built_at <= BOARD_CACHE_SECONDS and last_action == evaluator.triage.applied
             if is_current and board.only in (None, only):
                 return board
-        book = self.uptime.book()
+        calculator = self.uptime.calculator()
         self._counted_at = self.uptime.counted_at
-        board = ServiceBoard(evaluator, self.catalogue, self._live_incidents().values(), book.at, book, only=only)
+        board = ServiceBoard(
+            evaluator, self.catalogue, self._live_incidents().values(), calculator.at, calculator, only=only
+        )
         self._cached = (time.monotonic(), evaluator.triage.applied, board)
         return board
 
@@ -137,7 +139,7 @@ class ServicesApi:
             canaries=Canaries(heard=heard, known=len(report_times)),
             targets_down=[target for target in overview.targets if not target.up],
             destination_titles=dict(self._engine.config.inventory.destinations),
-            recused=untrusted_hosts(evaluator),
+            untrusted=untrusted_hosts(evaluator),
             mutes=active_mutes(evaluator, at),
             services_not_followed=len(self.catalogue.not_followed),
         )
@@ -154,7 +156,7 @@ class ServicesApi:
         limit = parse_page(request).stop if request.query.get("limit") else None
         evaluator = self._engine.evaluator
         detail = service_detail(evaluator, self.catalogue, board, matches[0], limit, blips=blips)
-        sources = source_figures(evaluator, board.book, name)
+        sources = source_figures(evaluator, board.calculator, name)
         counted_at = self._counted_at if sources else None
         reading_past = sorted(self.uptime.reading_past() & {name})
         return json_response(replace(detail, sources=sources, counted_at=counted_at, reading_past=reading_past))
@@ -198,7 +200,7 @@ class ServicesApi:
         """
         evaluator = self._engine.evaluator
         live = self._live_incidents()
-        self.catalogue.update(evaluator.statistics, evaluator.counted_tables)
+        self.catalogue.update(evaluator.statistics, evaluator.counted_resources)
         results = [
             incident
             for incident in live.values()

@@ -122,7 +122,7 @@ class StatusPageApi:
                 self._engine.evaluator,
                 self._services.catalogue,
                 list(self._incidents.values()),
-                uptime.book(),
+                uptime.calculator(),
                 maintenance=uptime.maintenance,
                 part_counts=part_counts,
                 counted_at=uptime.counted_at,
@@ -139,7 +139,7 @@ class StatusPageApi:
         changed = {}
         # A note or an update may be added to an incident that closed long ago. The first call reads those anyway.
         if self._read_at:
-            for name in {recorded.action.subject for recorded in journal if recorded.action.kind in ANNOTATIONS}:
+            for name in {recorded.action.object_id for recorded in journal if recorded.action.kind in ANNOTATIONS}:
                 if (stored := await self._database.run(self._database.incident, name)) and may_be_listed(stored):
                     changed[name] = stored
         # A closed incident can still change while the evaluator keeps it, so the read goes back that much further.

@@ -86,10 +86,10 @@ class Objectives(Frozen):
         # What is written in this section takes precedence over the files.
         merged = {} if imported.default is None else {"default": imported.default}
         merged |= data
-        for key in ("tables", "slow"):
+        for key, from_files in (("tables", imported.resources), ("slow", imported.slow)):
             written = data.get(key) or {}
             if isinstance(written, dict):  # anything else is left for the field's validation to reject
-                merged[key] = getattr(imported, key) | written
+                merged[key] = {**from_files, **written}
         return merged
 
 

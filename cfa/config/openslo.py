@@ -47,7 +47,7 @@ class OpenSloObjectives:
     """The objectives read, as ratios. ``default`` is None if no file sets one; ``slow`` holds latency objectives."""
 
     default: float | None
-    tables: Mapping[str, float]
+    resources: Mapping[str, float]
     slow: Mapping[str, SlowObjective]
     service_warnings: tuple[str, ...] = ()
     """A warning if the default comes from an SLO that names one service."""
@@ -66,43 +66,43 @@ def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str]
     warnings: list[str] = []
     # Read the SLOs that name a table first. If one of them covers a service, another SLO of the same type with that
     # spec.service then finds the service taken, and is read as the default instead of as a duplicate.
-    for slo in sorted(slos, key=lambda slo: _table_name(slo) is None):
+    for slo in sorted(slos, key=lambda slo: _resource_name(slo) is None):
         ratio, limit = _parse_objective(slo, indicators)
         # A table may have one objective of each type: availability (which has no limit) and latency.
         taken = ratios if limit is None else slow
-        table = _table_name(slo) or _service_name(slo, [name for name in services if name not in taken])
-        if table is None and (service := slo.get("spec", "service")):
+        resource = _resource_name(slo) or _service_name(slo, [name for name in services if name not in taken])
+        if resource is None and (service := slo.get("spec", "service")):
             problem = f"this SLO is the default for all services, not only for '{_leaf_text(service)}'"
             remedy = f"name an entry of services that has no other SLO, or annotate it with {TABLE_KEY}"
             warnings.append(str(service.error(problem, remedy)))
         # A default for latency and a second default for availability are both rejected below. If the SLO has a
         # misspelt annotation, report that instead, since it is the likely reason why no table was found.
-        if table is None and (limit is not None or None in ratios):
+        if resource is None and (limit is not None or None in ratios):
             for node, problem, remedy in _unknown_keys(slo):
                 raise node.error(problem, remedy)
-        if table in taken:
-            duplicate = "a default" if table is None else f"an objective of table {table}"
+        if resource in taken:
+            duplicate = "a default" if resource is None else f"an objective of table {resource}"
             raise slo.error(f"there is {duplicate} already", f"keep one, or annotate this one with {TABLE_KEY}")
         if limit is None:
-            ratios[table] = ratio
-        elif table is None:
+            ratios[resource] = ratio
+        elif resource is None:
             raise slo.error(
                 "a limit for all tables", f"annotate it with {TABLE_KEY}: each table has a limit of its own"
             )
         else:
-            slow[table] = SlowObjective(limit_ms=limit, objective=ratio)
+            slow[resource] = SlowObjective(limit_ms=limit, objective=ratio)
     if objects and not ratios and not slow:
         _, first_document = objects[0]
         raise first_document.error("no kind: SLO in these files", "name the file that has the objectives as well")
-    tables = {table: ratio for table, ratio in ratios.items() if table is not None}
-    return OpenSloObjectives(default=ratios.get(None), tables=tables, slow=slow, service_warnings=tuple(warnings))
+    resources = {resource: ratio for resource, ratio in ratios.items() if resource is not None}
+    return OpenSloObjectives(default=ratios.get(None), resources=resources, slow=slow, service_warnings=tuple(warnings))
 
 
 def annotation_warnings(text: str, file: str, services: Collection[str]) -> Iterator[str]:
     """Yield a warning for each misspelt annotation in a file that :func:`parse_objectives` accepts."""
     for slo in (document for document in _parse_documents(text, file) if _document_kind(document) == "SLO"):
-        table = _table_name(slo) or _service_name(slo, services)
-        effect = "" if table else ", so this SLO is the default for all services and tables"
+        resource = _resource_name(slo) or _service_name(slo, services)
+        effect = "" if resource else ", so this SLO is the default for all services and tables"
         for node, problem, remedy in _unknown_keys(slo):
             yield str(node.error(problem + effect, remedy))
 
@@ -141,11 +141,11 @@ def _annotation(slo: Node, key: str) -> Node | None:
     return annotation or label
 
 
-def _table_name(slo: Node) -> str | None:
-    table = _annotation(slo, TABLE_KEY)
-    if table and len(table.as_list()) != 1:
-        raise table.error(f"{len(table.as_list())} values of {TABLE_KEY}", "write one SLO for each table")
-    return table.as_list()[0].text() if table else None
+def _resource_name(slo: Node) -> str | None:
+    resource = _annotation(slo, TABLE_KEY)
+    if resource and len(resource.as_list()) != 1:
+        raise resource.error(f"{len(resource.as_list())} values of {TABLE_KEY}", "write one SLO for each table")
+    return resource.as_list()[0].text() if resource else None
 
 
 def _service_name(slo: Node, services: Collection[str]) -> str | None:

@@ -8,7 +8,7 @@ from bisect import bisect
 from pydantic import Field
 
 from cfa.config.destinations import Frozen
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 
 
 def check_latency_limit(limit_ms: float) -> float:

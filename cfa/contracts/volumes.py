@@ -13,7 +13,7 @@ from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.requests.downtime import Array
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.model.resources import service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.part import ServiceOrPart, WholeService
 from fivenines_core.wire.service_points import SOURCES
@@ -75,8 +75,8 @@ class Volumes:
 
     def _rows_for(self, key: TotalKey) -> tuple[int, int]:
         """Return the row of a key's service, and that of its part."""
-        number = _NUMBER_OF_SOURCE.get((key.vantage, key.level))
-        if number is None or key.recused or key.at_node:
+        number = _NUMBER_OF_SOURCE.get((key.source, key.level))
+        if number is None or key.untrusted or key.at_node:
             return _UNUSED, _UNUSED
         service = self._renames.name(service_of_key(key) or "")
         of_service = self._row(WholeService(service), number)

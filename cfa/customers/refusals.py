@@ -6,8 +6,8 @@ from math import inf
 
 from cfa.config import CfaConfig
 from cfa.customers.sent import SentReport, SentReports
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 COMPONENT = "not delivered"
 POLL_SECONDS = 10.0
@@ -36,7 +36,7 @@ class RefusalTicket:
         now = self._clock()
         reports = [report for report in self._sent.refused_since(now - REPORTED_SECONDS) if self._is_lacking(report)]
         if not reports:
-            TROUBLES.clear(TroubleKind.REPORT_REFUSED, COMPONENT)
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.REPORT_REFUSED, COMPONENT)
             self._reported_at = -inf
         elif now - self._reported_at >= UPDATE_SECONDS:
             problems = [
@@ -44,7 +44,9 @@ class RefusalTicket:
                 for report in reports
                 for address, reason in report.sent.refused.items()
             ]
-            TROUBLES.report(TroubleKind.REPORT_REFUSED, COMPONENT, list_problems(problems), since=reports[0].refused_at)
+            INTERNAL_PROBLEMS.report(
+                InternalProblemKind.REPORT_REFUSED, COMPONENT, list_problems(problems), since=reports[0].refused_at
+            )
             self._reported_at = now
 
     def _is_lacking(self, report: SentReport) -> bool:

@@ -6,8 +6,8 @@ from typing import NamedTuple
 from cfa.customers.refusals import list_problems
 from cfa.customers.sent import ReportKey
 from cfa.delivery.customer_mail.pace import FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 COMPONENT = "not made"
 
@@ -50,6 +50,6 @@ class SetAside:
     def _update_ticket(self) -> None:
         self._has_reported = True
         if problems := [failed.problem for failed in self._failed.values()]:
-            TROUBLES.report(TroubleKind.REPORT_NOT_MADE, COMPONENT, list_problems(problems))
+            INTERNAL_PROBLEMS.report(InternalProblemKind.REPORT_NOT_MADE, COMPONENT, list_problems(problems))
         else:
-            TROUBLES.clear(TroubleKind.REPORT_NOT_MADE, COMPONENT)
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.REPORT_NOT_MADE, COMPONENT)

@@ -12,7 +12,7 @@ from cfa.detectors.leads.recent import ENOUGH_FAILURES, KEPT_SECONDS, RecentTall
 from cfa.detectors.traffic.model.report import WHOLE, StandingReport, TrafficFailure, TrafficReport, most_relevant
 from cfa.engine.evaluator_state import EvaluatorState
 from fivenines_core.wire.leads import Leads
-from fivenines_core.wire.traffic import VANTAGE_OF, FailingTraffic
+from fivenines_core.wire.traffic import SOURCE_BY_NAME, FailingTraffic
 
 ARRIVAL_SECONDS = 6
 """A count arrives within so long after its end."""
@@ -45,7 +45,7 @@ def _of_failures(
     tallies: RecentTallies, service: str, failures: Sequence[TrafficFailure], at: float
 ) -> Iterator[Leads]:
     shown = most_relevant(failures)
-    for source in VANTAGE_OF:
+    for source in SOURCE_BY_NAME:
         own = [each for each in shown if each.source == source and not each.is_stop]
         other_parts = {each.part for each in failures if each.source == source} - {each.part for each in own}
         leads = _of_one_source(tallies, service, own, other_parts, at) if own else None
@@ -68,27 +68,27 @@ def _of_one_source(
     # Only the newest failure's time is compared. Over the longer time of an older failure, the newest would have too
     # few of the failed requests to be a lead.
     newest = max(failures, key=lambda each: each.shown_time)
-    vantage = VANTAGE_OF[newest.source]
+    source = SOURCE_BY_NAME[newest.source]
     shown_since, _ = newest.shown_time
     # The failure has *settled* once its first count, which is still partly healthy, has arrived.
     settled_at = max(shown_since, newest.began_by) + ARRIVAL_SECONDS
     # Servers are scraped in turn, so it takes a whole round until each has delivered its first count. Skip that round
     # too, as far as a whole round is left after it.
-    round_seconds = tallies.covered_seconds(service, vantage)
+    round_seconds = tallies.covered_seconds(service, source)
     after_first_round = settled_at + round_seconds
     start_of_latest_round = at - round_seconds
     settled_at = max(settled_at, min(after_first_round, start_of_latest_round))
-    settled = tallies.leads(service, vantage, (settled_at, at), is_wanted, newest.began_by)
+    settled = tallies.leads(service, source, (settled_at, at), is_wanted, newest.began_by)
     if settled and settled.failures >= ENOUGH_FAILURES:
         return settled
     # The first counts blur the shares, but a quiet service may need them to show a lead at all.
-    with_first = tallies.leads(service, vantage, (shown_since, at), is_wanted, newest.began_by)
+    with_first = tallies.leads(service, source, (shown_since, at), is_wanted, newest.began_by)
     if settled and with_first and settled.failures >= SETTLED_FAILURES and len(settled.found) >= len(with_first.found):
         return settled
     return with_first
 
 
 def _of_last_minutes(tallies: RecentTallies, service: str, at: float) -> Iterator[Leads]:
-    for vantage in VANTAGE_OF.values():
-        if leads := tallies.leads(service, vantage, (at - KEPT_SECONDS, at), lambda _part: True):
+    for source in SOURCE_BY_NAME.values():
+        if leads := tallies.leads(service, source, (at - KEPT_SECONDS, at), lambda _part: True):
             yield leads

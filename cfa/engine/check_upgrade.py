@@ -24,7 +24,7 @@ from cfa.incidents.alert_status import KnownDownCheck
 from cfa.incidents.incident import Incident, alerts_of
 from cfa.incidents.source import DetectorKind
 from cfa.statistics.cube import AttemptPath
-from fivenines_core.model.subject import Subject, is_check
+from fivenines_core.model.resources import ProbedTarget, is_check
 from fivenines_core.wire.incident import FailureExample
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 def move_check_incidents(evaluator: EvaluatorState) -> None:
     """Hand over the scan's open incidents in which only checks failed, and clear the scan's evidence about checks."""
     paths = evaluator.statistics.cube.paths
-    scan = evaluator.require_tables().alerts
+    scan = evaluator.require_table_probes().alerts
     if not any(is_check(path.operation) for path in paths):
         return
     for old in list(scan.open):
@@ -92,36 +92,36 @@ def _to_alerts(
     """
     last_failure_at = old.tally.last_failure_at
     stored_examples = msgspec.convert(old.tally.examples, list[FailureExample], from_attributes=True)
-    example_by_check = {example.endpoint: example for example in stored_examples}
+    example_by_check = {example.check: example for example in stored_examples}
     failures_by_reason = incident.reasons
     main_reason = max(failures_by_reason, key=lambda reason: failures_by_reason[reason], default="failed")
 
     alerts: dict[str, Alert] = {}
     for path, count in failures.items():
-        subject = Subject(
-            service=path.table,
-            check=path.endpoint or path.table,
-            address=path.router,
-            zone=path.router_zone,
+        probed = ProbedTarget(
+            service=path.resource,
+            check=path.check or path.resource,
+            address=path.address,
+            zone=path.address_zone,
             location=path.observer_zone,
         )
-        key = TargetKey(subject.check, subject.address or NO_ADDRESS)
-        example = example_by_check.get(subject.check) or FailureExample(
-            at=last_failure_at, host=path.host, reason=main_reason, endpoint=subject.check, operation=path.operation
+        key = TargetKey(probed.check, probed.address or NO_ADDRESS)
+        example = example_by_check.get(probed.check) or FailureExample(
+            at=last_failure_at, host=path.host, reason=main_reason, check=probed.check, operation=path.operation
         )
         # The old counts lack these details, so each failure is taken for an ordinary one of a scheduled probe.
         failure = FailedProbe(
-            key, subject.location, is_planned=True, is_wrong_response=False, phase=None, example=example
+            key, probed.location, is_planned=True, is_wrong_response=False, phase=None, example=example
         )
 
-        alert = alerts.setdefault(subject.service, _firing_alert(subject.service, incident))
+        alert = alerts.setdefault(probed.service, _firing_alert(probed.service, incident))
         alert.counts.add_failure(failure, count)
         alert.counts.last_failure_at = last_failure_at
         if key not in alert.targets:
             alert.targets.append(key)
 
-        results = evaluator.alerts.monitors.of(subject.service).results
-        results.record_failure(subject, path.host, last_failure_at)
+        results = evaluator.alerts.monitors.of(probed.service).results
+        results.record_failure(probed, path.host, last_failure_at)
         if alert.kind == "outage" and (target := results.get(key)):
             target.is_down = True
             target.down_from = last_failure_at

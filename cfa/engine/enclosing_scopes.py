@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from cfa.detectors.diagnosis.server_view import ServersView
 from cfa.incidents.silence import expand_scope
 from cfa.statistics.cube import AttemptPath, Cube
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 
 
 class EnclosingScopes:
@@ -42,12 +42,12 @@ class EnclosingScopes:
         return expand_scope(scope, self._region, zones, services)
 
     def _learn(self, path: AttemptPath) -> None:
-        machines = ((path.host, path.observer_zone), (path.router, path.router_zone), (path.node, path.node_zone))
+        machines = ((path.host, path.observer_zone), (path.address, path.address_zone), (path.node, path.node_zone))
         for name, zone in machines:
             if name and zone:
                 self._zones[name] = zone
-        service = service_of(path.table, path.operation)
-        for name in (path.endpoint, path.router):
+        service = service_of(path.resource, path.operation)
+        for name in (path.check, path.address):
             if not name:
                 continue
             # An address that several services share, such as a proxy's, is not covered by a silence for one of them.

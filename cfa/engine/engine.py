@@ -50,10 +50,10 @@ from cfa.incidents.incident import Incident
 from cfa.state.database import EngineDatabase
 from cfa.state.file import NotStoredError
 from cfa.uptime.record import MEMORY_SECONDS
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.api_monitoring import FeedState
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from fivenines_core.wire.series import FeedEntry
-from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("cfa.engine")
 
@@ -155,7 +155,7 @@ class Engine:
         else:
             if snapshots:
                 detail = "no snapshot is readable; open incidents begin again"
-                TROUBLES.report(TroubleKind.STATE_LOST, "alarm engine", detail)
+                INTERNAL_PROBLEMS.report(InternalProblemKind.STATE_LOST, "alarm engine", detail)
             engine = cls(config, database, feed, factory(config), planner, **clocks)
             engine.progress.missed_entries.set()
         await engine._load_stored_state()
@@ -372,7 +372,7 @@ class Engine:
         rejection = self._actions.check(action, at)
         stored = None
         if rejection is not None and rejection.reason == "unknown_incident":
-            stored = await self._database.run(self._database.incident, action.subject)
+            stored = await self._database.run(self._database.incident, action.object_id)
             if stored is not None:
                 rejection = check_stored_incident(self.counter_pipeline, action, stored, rejection)
         if rejection is not None:

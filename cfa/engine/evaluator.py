@@ -22,6 +22,8 @@ from functools import partial
 from math import ceil
 from typing import Self
 
+from msgspec import structs
+
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS, KEEP_CLOSED_SECONDS
 from cfa.detectors.fleet.status import fleet_status
@@ -32,10 +34,10 @@ from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, Rec
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent, with_figures
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.incidents.source import DetectorKind
-from fivenines_core.model.subject import is_check, trusted_readings, without_owner
+from fivenines_core.model.resources import is_check, trusted_readings, without_owner
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.fleet import Fleet
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.ping import Ping
 from fivenines_core.wire.series import FeedEntry
 
@@ -58,11 +60,11 @@ class Evaluator(EvaluatorState):
         entry = self.config.inventory.renames.entry(entry)
         # ``by_part`` holds request counts by tenant, route or table. Each table of a ``dynamodb:`` service is judged by
         # itself, so those counts are expanded into separate readings.
-        if entry.by_part and not self.config.inventory.has_traffic_alert(entry.by_part[0].series.table):
+        if entry.by_part and not self.config.inventory.has_traffic_alert(entry.by_part[0].series.resource):
             entry = entry.expanded()
         self._advance_clock(entry.received_at)
         run = self.faults.run
-        is_from_canary = entry.vantage is Vantage.CANARY
+        is_from_canary = entry.source is Source.CANARY
 
         # First apply the passing of time. Missing canaries are looked for both before and after the entry is ingested:
         # before, to notice a gap in their reports, and after, to close that incident if this entry ends the gap.
@@ -77,8 +79,8 @@ class Evaluator(EvaluatorState):
 
         events += run("canaries", self._detect_missing_canaries, self.at)
         events += run("canaries", self._update_blindness, self.at)
-        if self.tables and not self.is_blind:
-            events += run("tables", self.tables.evaluate, self.at)
+        if self.table_probes and not self.is_blind:
+            events += run("tables", self.table_probes.evaluate, self.at)
         # A cut-off says that the central machine had lost its own network, so its canaries' failures are taken back.
         if entry.cut_off:
             events += run("checks", self.alerts.retract, entry.cut_off, self.feed_at)
@@ -97,16 +99,16 @@ class Evaluator(EvaluatorState):
             run("counters", self._prepare_counters, entry)
             for detector in self.counter_detectors:
                 run("counters", detector.ingest, entry)
-        is_of_counters = entry.vantage is not Vantage.CANARY and (entry.readings or entry.by_part or entry.targets)
+        is_of_counters = entry.source is not Source.CANARY and (entry.readings or entry.by_part or entry.targets)
         # The first request counts create the detector for traffic. It then gets the canaries' entries too, so that it
         # can subtract their probes from the servers' counts.
         if self.traffic or (is_of_counters and self.config.inventory.services):
             run("traffic", handover.ingest_traffic, self, entry, self.feed_at)
         if entry.traffic_times:
             run(f"service {entry.traffic_times.service}", self.recorder.record_times, entry.traffic_times, self.feed_at)
-        if entry.vantage is Vantage.CANARY:
+        if entry.source is Source.CANARY:
             run("statistics", self._ingest_canary_entry, entry)
-        elif entry.vantage is Vantage.SERVER:
+        elif entry.source is Source.SERVER:
             run("servers", self.servers.ingest, entry)
             run("servers", self.request_outcomes.ingest, entry)
 
@@ -114,10 +116,10 @@ class Evaluator(EvaluatorState):
         is_trusted = entry.host not in self.observers.untrusted
         self.rules.ingest(entry, is_trusted=is_trusted)
         if not is_trusted:
-            entry = replace(
+            entry = structs.replace(
                 entry,
-                readings=trusted_readings(entry.readings, host_is_recused=True),
-                excluded=trusted_readings(entry.excluded, host_is_recused=True),
+                readings=trusted_readings(entry.readings, host_is_untrusted=True),
+                excluded=trusted_readings(entry.excluded, host_is_untrusted=True),
             )
         # ``excluded`` counts earlier attempts that are to be taken out of the statistics, as at an operator's request.
         run("statistics", self.statistics.exclude, entry.excluded)
@@ -126,20 +128,20 @@ class Evaluator(EvaluatorState):
     def _prepare_counters(self, entry: FeedEntry) -> None:
         """Prepare the detection of failures in the request counts that servers and customers report.
 
-        Such counts create their detector when they first arrive. A canary's entry instead adds to ``probed_tables``,
+        Such counts create their detector when they first arrive. A canary's entry instead adds to ``probed_resources``,
         the tables whose request counts that detector ignores because probes already cover them.
         """
-        if entry.vantage is not Vantage.CANARY:
+        if entry.source is not Source.CANARY:
             if entry.readings or entry.by_part or entry.traffic_times:
                 self.require_counters()
             return
         for reading in entry.readings:
             series = reading.series
-            self.probed_tables.add(series.table)
+            self.probed_resources.add(series.resource)
             # An endpoint in ``endpoint_via`` probes the host of another endpoint. The servers there count the table
             # ``shop/checkout`` as plain ``checkout``, so add that name too.
-            if series.endpoint in self.config.endpoint_via:
-                self.probed_tables.add(without_owner(series.table))
+            if series.check in self.config.endpoint_via:
+                self.probed_resources.add(without_owner(series.resource))
 
     def _ingest_canary_entry(self, entry: FeedEntry) -> None:
         """Ingest a canary's entry: its health reports first, then its results."""
@@ -154,8 +156,8 @@ class Evaluator(EvaluatorState):
         # The first probe of a table creates the detector for tables. From then on, that detector sees every canary's
         # entry, to start or extend its current run of failed probes.
         probes_tables = any(not is_check(reading.series.operation) for reading in entry.readings)
-        if self.tables or probes_tables:
-            self.require_tables().follow_episode(entry)
+        if self.table_probes or probes_tables:
+            self.require_table_probes().follow_episode(entry)
 
     def _resolve_removed(self) -> list[IncidentEvent]:
         """Close the open incidents about services or endpoints that were removed from the configuration."""
@@ -252,9 +254,9 @@ class Evaluator(EvaluatorState):
             return []
         self.is_blind = is_blind
         self.at = max(self.at, at)
-        if self.tables is None:
+        if self.table_probes is None:
             return []
-        return self.tables.set_blind(self.at, is_blind=is_blind)
+        return self.table_probes.set_blind(self.at, is_blind=is_blind)
 
     # --- Jobs ---
 
@@ -312,7 +314,7 @@ class Evaluator(EvaluatorState):
         events = self._with_current_figures(run("operator actions", self.triage.apply_action, action, self.at))
         closed: list[IncidentEvent] = []
         if action.kind == "resolve":
-            closed = run("operator actions", self._resolve, action.subject, RESOLVED)
+            closed = run("operator actions", self._resolve, action.object_id, RESOLVED)
             self.triage.record_manual_close(action, closed)
         return events + self._triage(closed, self.at)
 
@@ -402,4 +404,4 @@ class Evaluator(EvaluatorState):
 
 def _is_sign_of_life(entry: FeedEntry) -> bool:
     """Return whether an entry shows that a canary is running."""
-    return entry.vantage is Vantage.CANARY and bool(entry.readings or entry.unobserved or entry.health)
+    return entry.source is Source.CANARY and bool(entry.readings or entry.unobserved or entry.health)

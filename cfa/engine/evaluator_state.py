@@ -30,7 +30,7 @@ from cfa.engine.enclosing_scopes import EnclosingScopes
 from cfa.incidents.evidence import Evidence, Suspect, TotalFailure
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.needed_tables import owner_of_table
+from cfa.incidents.needed_tables import owner_of_resource
 from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from cfa.statistics.burn_rate import burn_rate_severities
@@ -38,7 +38,7 @@ from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
 from cfa.statistics.versions import VersionHistory
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.fault_barrier import FaultBarrier
@@ -87,7 +87,7 @@ class EvaluatorState:
     * ``versions``: request counts by deployed version, from which a deployment is judged.
     * ``tallies``: the latest requests by route, upstream and the like. They alone are in no snapshot.
     * ``lead_faults``: catches the exceptions in finding leads. Unlike other faults, they page nobody.
-    * ``probed_tables``: the tables and services that canaries probe, whose request counters are therefore ignored.
+    * ``probed_resources``: the tables and services that canaries probe, whose request counters are therefore ignored.
 
     ``checks`` and ``traffic`` find the failures of services. :mod:`cfa.engine.handover` passes those on to ``alerts``
     and to the ``recorder`` of uptime.
@@ -108,7 +108,7 @@ class EvaluatorState:
         self.servers = ServersView()
         self.request_outcomes = RequestOutcomes()
         self.versions = VersionHistory()
-        self.probed_tables: set[str] = set()
+        self.probed_resources: set[str] = set()
         self.scopes = EnclosingScopes(config.region, self.statistics.cube, self.servers)
         # These are the functions with which triage asks the detectors for their latest results.
         evidence = Evidence(
@@ -135,7 +135,7 @@ class EvaluatorState:
         self.tallies = RecentTallies()
         self.lead_faults = FaultBarrier()
         self.traffic: TrafficDetector | None = None
-        self.tables: TableProbeDetector | None = None
+        self.table_probes: TableProbeDetector | None = None
         self.counters: RequestFailureDetector | None = None
         self.slow: SlowResponseDetector | None = None
         if slow := config.objectives.slow:
@@ -163,7 +163,7 @@ class EvaluatorState:
             "jobs": self.jobs,  # the pings that jobs send, or fail to send
             "fleet": self.fleet,  # the canaries' own locations
             "rules": self.rules,  # expiring certificates and the like
-            "scan": self.tables,  # failed probes of DynamoDB tables
+            "scan": self.table_probes,  # failed probes of DynamoDB tables
             "counters": self.counters,  # failed requests that servers and customers count
             "slow": self.slow,  # slow responses, whoever timed them
         }
@@ -191,14 +191,14 @@ class EvaluatorState:
         names -= {name for name, traffic in followed.items() if traffic.has_read_ledger}
         return sorted(filter(inventory.has_traffic_alert, names))
 
-    def paged_before_upgrade(self, table: str) -> Incident | None:
+    def paged_before_upgrade(self, resource: str) -> Incident | None:
         """Return the incident that an older release has open for a part such as ``api/acme``, if there is one."""
-        return self.counters.paged_before_upgrade(table) if self.counters else None
+        return self.counters.paged_before_upgrade(resource) if self.counters else None
 
-    def require_tables(self) -> "TableProbeDetector":
+    def require_table_probes(self) -> "TableProbeDetector":
         """Return ``tables``, which is created if need be."""
-        if self.tables is None:
-            self.tables = table_probe_detector_class()(
+        if self.table_probes is None:
+            self.table_probes = table_probe_detector_class()(
                 config=self.config,
                 statistics=self.statistics,
                 observers=self.observers,
@@ -208,7 +208,7 @@ class EvaluatorState:
                 waiting_tables=self.triage.waiting_tables,
                 thresholds_for=self._page_thresholds_for,
             )
-        return self.tables
+        return self.table_probes
 
     def require_counters(self) -> "RequestFailureDetector":
         """Return ``counters``, which is created if need be."""
@@ -217,11 +217,11 @@ class EvaluatorState:
 
             config = self.config
             settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
-            self.counters = RequestFailureDetector(settings, self.triage, config.inventory, self.probed_tables)
+            self.counters = RequestFailureDetector(settings, self.triage, config.inventory, self.probed_resources)
         return self.counters
 
     @property
-    def counted_tables(self) -> Sequence[str]:
+    def counted_resources(self) -> Sequence[str]:
         """The names of the tables and routes whose requests the ``counters`` detector follows."""
         return self.counters.counter_set.table_index.tables if self.counters else ()
 
@@ -266,8 +266,8 @@ class EvaluatorState:
         statistics.rebuild_evidence(self.observers.trusted_rows(statistics.cube, recent))
         with_checks = {name for name, service in self.config.inventory.services.items() if service.checks}
         self.versions.retract(host, since, keep=with_checks)
-        if self.tables:
-            self.tables.recount(self.at)
+        if self.table_probes:
+            self.table_probes.recount(self.at)
 
     # --- What one detector needs to know of the others ---
 
@@ -321,7 +321,7 @@ class EvaluatorState:
     def _total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
         if incident.source is DetectorKind.CHECKS:
             return self.alerts.current.total_failures(incident, service)
-        return self.tables.worsenings(incident) if self.tables else []
+        return self.table_probes.worsenings(incident) if self.table_probes else []
 
     def _widely_failing_since(self, incident: Incident, service: str) -> float | None:
         return self.alerts.current.widely_failing_since(incident, service)
@@ -334,18 +334,18 @@ class EvaluatorState:
         """Return the services whose DynamoDB tables are failing, but have not caused a page yet."""
         inventory = self.config.inventory
         suspects = set()
-        if self.tables:
-            for table in self.tables.suspected_tables(at):
-                suspects.add(Suspect(owner_of_table(table, inventory), DetectorKind.TABLE_PROBES))
+        if self.table_probes:
+            for resource in self.table_probes.suspected_tables(at):
+                suspects.add(Suspect(owner_of_resource(resource, inventory), DetectorKind.TABLE_PROBES))
         if self.counters:
             from cfa.detectors.tables_and_latency.suspects import newly_failing_tables  # noqa: PLC0415
 
-            for table in newly_failing_tables(self.counters.counter_set, self.counters.alerts.open, at):
-                suspects.add(Suspect(owner_of_table(table, inventory), DetectorKind.COUNTERS))
+            for resource in newly_failing_tables(self.counters.counter_set, self.counters.alerts.open, at):
+                suspects.add(Suspect(owner_of_resource(resource, inventory), DetectorKind.COUNTERS))
         return suspects
 
     def _probes_may_locate(self, incident: Incident) -> bool:
-        return self.tables is not None and self.tables.may_locate(incident)
+        return self.table_probes is not None and self.table_probes.may_locate(incident)
 
     def _explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of other incidents that have already paged for the same failures, and so mute this one."""

@@ -29,7 +29,7 @@ class _Failing(NamedTuple):
     """A subject that a report shows failing. ``share`` is its failed requests, as a share of all the service's."""
 
     failure: TrafficFailure
-    subject: str
+    part_or_whole: str
     span: Span
     share: float
     lone_client: str | None = None
@@ -46,18 +46,18 @@ def follow_failing_times(
     outages_of_checks = [each for each in outages if each.source == "checks" and each.ended_at > since]
 
     times: dict[str, FailingTime] = {}  # the open and the new ones, by id
-    open_time_of_subject = {}
-    for open_time, subjects in recorder.open_times.get(service, []):
+    open_time_of_part = {}
+    for open_time, parts_or_whole in recorder.open_times.get(service, []):
         times[open_time.id] = open_time
-        for subject in subjects:
-            open_time_of_subject[open_time.source, open_time.lone_client, subject] = open_time
+        for part_or_whole in parts_or_whole:
+            open_time_of_part[open_time.source, open_time.lone_client, part_or_whole] = open_time
 
     failing_by_time: dict[str, list[_Failing]] = {}
-    for failing in _failing_subjects(report):
+    for failing in _failing_series(report):
         failure = failing.failure
         is_in_alert = failure.is_due and incident
         own_incident = incident if is_in_alert else _incident_of_other_source(failing, recent_times, outages_of_checks)
-        time = open_time_of_subject.get((failure.source, failing.lone_client, failing.subject))
+        time = open_time_of_part.get((failure.source, failing.lone_client, failing.part_or_whole))
         if time is None or _has_left_incident(time, failure, own_incident):
             # A lone client is recorded even without an incident, because its failures must not count as downtime.
             if not own_incident and not failing.lone_client:
@@ -76,9 +76,9 @@ def follow_failing_times(
 
 def record_past_times(state: EvaluatorState, service: str, report: TrafficReport, incident: str | None) -> None:
     """Record the times of an outage that was over before its counts arrived."""
-    subjects = list(_failing_subjects(report))
-    of_whole = [each for each in subjects if each.subject == WHOLE]
-    of_parts = [each for each in subjects if each.subject != WHOLE]
+    parts_or_whole = list(_failing_series(report))
+    of_whole = [each for each in parts_or_whole if each.part_or_whole == WHOLE]
+    of_parts = [each for each in parts_or_whole if each.part_or_whole != WHOLE]
     times = []
     for members in (of_whole, of_parts):
         if members:
@@ -89,7 +89,7 @@ def record_past_times(state: EvaluatorState, service: str, report: TrafficReport
     state.recorder.record_failing_times(service, [*state.recorder.open_times.get(service, []), *times])
 
 
-def _failing_subjects(report: TrafficReport) -> Iterator[_Failing]:
+def _failing_series(report: TrafficReport) -> Iterator[_Failing]:
     """Yield what fails in a report. An echo is divided evenly among the parts that it counts again."""
     starts = {failure.part: failure.traced_to for failure in report.failures}
     for failure in report.failures:
@@ -122,11 +122,15 @@ def _incident_of_other_source(
     A source that is sampled rarely may show a failure only after its alert has ended.
     """
     others = [time for time in times if time.source != failing.failure.source and not time.lone_client]
-    if failing.subject == WHOLE:
+    if failing.part_or_whole == WHOLE:
         known = [(time.incident, time.started_at, time.ended_at) for time in others if not time.parts]
         known += [(each.incident, each.started_at, each.ended_at) for each in outages]
     else:
-        known = [(time.incident, *time.parts[failing.subject]) for time in others if failing.subject in time.parts]
+        known = [
+            (time.incident, *time.parts[failing.part_or_whole])
+            for time in others
+            if failing.part_or_whole in time.parts
+        ]
     start, end = failing.span
     for incident, since, until in known:
         # Each of the two sources may be off by ``LATE_SECONDS``.
@@ -147,7 +151,7 @@ def _new_time(service: str, failing: _Failing, incident: str | None, now: float)
     The id does not name the part. So the parts that begin to fail in the same tick get the same id, and share a time.
     """
     source = failing.failure.source
-    kind = failing.lone_client or ("whole" if failing.subject == WHOLE else "parts")
+    kind = failing.lone_client or ("whole" if failing.part_or_whole == WHOLE else "parts")
     start, end = failing.span
     return FailingTime(
         id=f"{now:.3f} {source} {kind} {service} {incident}",
@@ -163,8 +167,8 @@ def _extended(time: FailingTime, members: Sequence[_Failing]) -> OpenTime:
     """Return a time that also covers the latest failures of its ``members``."""
     parts = dict(time.parts)
     for each in members:
-        if each.subject != WHOLE:
-            parts[each.subject] = _covering([each.span, parts.get(each.subject, each.span)])
+        if each.part_or_whole != WHOLE:
+            parts[each.part_or_whole] = _covering([each.span, parts.get(each.part_or_whole, each.span)])
     start, end = _covering([(time.started_at, time.ended_at), *(each.span for each in members)])
     # The share is the average over the whole time. After 30 s at 20 %, a further 10 s at 60 % make it 30 %.
     is_new = not time.share
@@ -175,7 +179,7 @@ def _extended(time: FailingTime, members: Sequence[_Failing]) -> OpenTime:
     remaining = [each for each in members if not each.failure.end_reason]
     is_ongoing = any(each.failure.is_failing for each in remaining)
     time = replace(time, started_at=start, ended_at=end, share=share, parts=parts, is_ongoing=is_ongoing)
-    return OpenTime(time, [each.subject for each in remaining])
+    return OpenTime(time, [each.part_or_whole for each in remaining])
 
 
 def _covering(spans: Sequence[Span]) -> Span:
@@ -189,4 +193,4 @@ def _ended(time: FailingTime, report: TrafficReport) -> OpenTime:
         # The time is then limited to the parts that began to fail within one count of its start.
         parts = [each.part for each in of_parts if abs(each.traced_to - time.started_at) <= each.sample_seconds]
         time = replace(time, parts=dict.fromkeys(parts, (time.started_at, time.ended_at)))
-    return OpenTime(replace(time, is_ongoing=False), subjects=[])
+    return OpenTime(replace(time, is_ongoing=False), parts_or_whole=[])

@@ -5,8 +5,8 @@ import logging
 import time
 from collections.abc import Callable
 
-from fivenines_core.io.troubles import TroubleBoard
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import InternalProblemBoard
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 logger = logging.getLogger("cfa.engine")
 
@@ -19,7 +19,7 @@ MAX_TRACEBACKS = 5
 class FaultReporter:
     """The handler of a :class:`fivenines_core.model.fault_barrier.FaultBarrier`."""
 
-    def __init__(self, board: TroubleBoard, monotonic: Callable[[], float] = time.monotonic) -> None:
+    def __init__(self, board: InternalProblemBoard, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._board = board
         self._monotonic = monotonic
         self._failed_at = monotonic()
@@ -31,13 +31,13 @@ class FaultReporter:
         if name not in self._logged and len(self._logged) < MAX_TRACEBACKS:
             self._logged.add(name)
             logger.error("evaluation failed for %s; everything else is still evaluated", name, exc_info=error)
-        self._board.report(TroubleKind.EVALUATION_FAILED, COMPONENT, f"{name}: {type(error).__name__}: {error}")
+        self._board.report(InternalProblemKind.EVALUATION_FAILED, COMPONENT, f"{name}: {type(error).__name__}: {error}")
 
     def poll(self) -> None:
         """Clear the trouble if nothing has failed for a while."""
         if self._monotonic() - self._failed_at >= HEALTHY_AFTER_SECONDS:
             self._logged.clear()
-            self._board.clear(TroubleKind.EVALUATION_FAILED, COMPONENT)
+            self._board.clear(InternalProblemKind.EVALUATION_FAILED, COMPONENT)
 
     async def run(self) -> None:
         """Poll until cancelled."""

@@ -39,11 +39,11 @@ def ingest_checks(state: EvaluatorState, entry: FeedEntry, at: float) -> list[In
     for finding in findings:
         if not finding.successes and not finding.failures:
             continue  # a probe that was never made has watched nothing
-        subject = finding.subject
+        probed = finding.probed
         try:
-            state.recorder.record_result(subject.service, subject.check, finding.second, at)
+            state.recorder.record_result(probed.service, probed.check, finding.second, at)
         except Exception as error:  # noqa: BLE001 -- the barrier reports it
-            state.faults.handle(f"service {subject.service}", error)
+            state.faults.handle(f"service {probed.service}", error)
     return state.alerts.follow_checks(findings, at)
 
 
@@ -70,7 +70,7 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
         # A probe may fail with a status below 500, which the servers count as a success. The recorder notes those
         # times.
         if reading.failures:
-            state.faults.run(f"service {reading.series.table}", state.recorder.record_refusals, reading)
+            state.faults.run(f"service {reading.series.resource}", state.recorder.record_refusals, reading)
 
 
 def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
@@ -178,15 +178,15 @@ def _add_to_cost(state: EvaluatorState, traffic: "TrafficDetector", service: str
     A meter also needs the times since its start (``origin``) in which the service's requests could be read.
     """
     joint = state.alerts.monitors.of(service).joint
-    for subject, meter in joint.meters.items():
+    for probed, meter in joint.meters.items():
         readable = state.recorder.watched.readable(service, meter.origin)
-        joint.measure(subject, traffic.arriving_counts(service, subject), readable)
+        joint.measure(probed, traffic.arriving_counts(service, probed), readable)
 
 
 def _start_meters(state: EvaluatorState, traffic: "TrafficDetector", service: str, joint: JointRule) -> None:
     """Start the meters that an alert lacks, with the counts that the detector has judged so far."""
     ended_at = joint.alert.ended_at if joint.alert else None  # set for an outage that was learned late
     until = ended_at or inf
-    for subject, since in joint.start_meters().items():
-        readable = state.recorder.watched.readable(service, joint.meters[subject].origin)
-        joint.measure(subject, traffic.judged_counts(service, subject, since, until), readable)
+    for probed, since in joint.start_meters().items():
+        readable = state.recorder.watched.readable(service, joint.meters[probed].origin)
+        joint.measure(probed, traffic.judged_counts(service, probed, since, until), readable)

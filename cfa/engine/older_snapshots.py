@@ -16,7 +16,7 @@ before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The st
 
 from typing import Any
 
-from cfa.alerts.older_releases import name_subjects, upgrade_monitor
+from cfa.alerts.older_releases import name_series, upgrade_monitor
 from cfa.detectors.rules import archive, no_canaries
 from cfa.detectors.traffic.older_releases import as_version_15, upgrade_service
 from cfa.engine.check_upgrade import move_check_incidents
@@ -25,11 +25,11 @@ from cfa.incidents.older_releases import number_timelines
 from cfa.statistics.cube import AttemptPath
 from cfa.uptime.older_releases import LAST_VERSION_WITHOUT_LOG_FILES, note_log_files
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.observation import Vantage
 
-LEGACY_COUNTER_DETECTORS = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
+LEGACY_COUNTER_DETECTORS = {"masked": ("", Source.SERVER), "uncovered": ("customers", Source.CUSTOMER)}
 """The two request-counter detectors of versions up to 7: snapshot key → (incident key, source of the counts)."""
 
 
@@ -49,7 +49,7 @@ def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
         for service in state.get("traffic", {}).get("services", {}).values():
             upgrade_service(service)
         for monitor in state["checks"]["monitors"].values():
-            name_subjects(monitor)
+            name_series(monitor)
     # Otherwise, 13 and later lack only fields whose defaults are right for them, such as ``known_failures``.
     if state["version"] >= 13:
         return state
@@ -182,7 +182,7 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
     # the first, and the name for the second. A name becomes a service only if no DynamoDB probe has used it too.
     services_by_table: dict[str, set[str | None]] = {}
     for path in (AttemptPath(*values) for values in state["cube"]["paths"]):
-        services_by_table.setdefault(path.table, set()).add(service_of(path.table, path.operation))
+        services_by_table.setdefault(path.resource, set()).add(service_of(path.resource, path.operation))
     services = {table for table, owners in services_by_table.items() if owners == {table}}
     # A scope of the kind "table" has a single value, the name.
     nodes = [
@@ -203,10 +203,10 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
 
 def _adopt_legacy_incidents(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     """Hand the open incidents of the two counter detectors of version 7 and earlier to the current detector."""
-    for name, (key, vantage) in LEGACY_COUNTER_DETECTORS.items():
+    for name, (key, source) in LEGACY_COUNTER_DETECTORS.items():
         # The snapshot's ``others`` has been loaded as the tickets of ``rules``, so the incident is taken from there.
         incident = evaluator.rules.tickets.open.pop(key, None)
         if incident is not None:
             # A scope of the kind "table" has a single value, the name.
             tables = [values[0] for family, values in state[name]["nodes"] if family == "table"]
-            evaluator.require_counters().adopt(incident, vantage, tables)
+            evaluator.require_counters().adopt(incident, source, tables)

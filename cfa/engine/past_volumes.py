@@ -84,5 +84,5 @@ class PastVolumeReader:
         recorder = self._engine.evaluator.recorder
         names = self._engine.config.inventory.renames.all_names(service)
         readable = union(span for name in names for span in recorder.watched.readable(name, start))
-        outages = union(each.span for name in names for each in outage_times(recorder, name) if each.subject == WHOLE)
+        outages = union(each.span for name in names for each in outage_times(recorder, name) if each.part == WHOLE)
         return subtract(clip(readable, start, end), outages)

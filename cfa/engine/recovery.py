@@ -10,8 +10,8 @@ from collections.abc import Collection, Sequence
 
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import close_incident
-from fivenines_core.model.subject import is_check
-from fivenines_core.wire.observation import Level, Outcome, Vantage
+from fivenines_core.model.resources import is_check
+from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading
 
 Cell = tuple[str, str, str, str]
@@ -28,20 +28,20 @@ def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) ->
     ``rare_operations`` are left out, because they are probed too rarely to wait for. Only scheduled probes count
     (``Level.ATTEMPT``). The extra probes that double-check another host's failure belong to no cell.
     """
-    if entry.vantage is not Vantage.CANARY:
+    if entry.source is not Source.CANARY:
         return set()
     # A ping that the canary is not permitted to send will never get a response. Its cell counts as responding, so that
     # the engine does not wait forever. A ticket tells the operator about the missing permission.
     cells = {
-        (entry.zone, unprobed.endpoint, unprobed.operation.value, unprobed.connection.value)
+        (entry.zone, unprobed.check, unprobed.operation.value, unprobed.connection.value)
         for unprobed in entry.unobserved
         if unprobed.reason == "ping_not_permitted"
     }
     for reading in entry.readings:
         series = reading.series
         is_awaited = series.level is Level.ATTEMPT and series.operation not in rare_operations
-        if is_awaited and series.endpoint is not None and series.connection is not None and _has_response(reading):
-            cells.add((series.zone, series.endpoint, str(series.operation), str(series.connection)))
+        if is_awaited and series.check is not None and series.connection is not None and _has_response(reading):
+            cells.add((series.zone, series.check, str(series.operation), str(series.connection)))
     return cells
 
 

@@ -24,8 +24,8 @@ from cfa.incidents.silence import Mute
 from cfa.statistics.cube import AttemptPath
 from cfa.statistics.packing import pack, unpack
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.resources import service_of
 from fivenines_core.model.spans import union
-from fivenines_core.model.subject import service_of
 
 State = dict[str, Any]
 _NAME_POSITIONS = {"service": 0, "table": 0, "partition": 0, "zone_service": 1}
@@ -56,7 +56,7 @@ def _takeovers(state: State, renames: Renames) -> Renames:
     # There are three detectors: for checks, for scheduled jobs, and for request counters.
     known: set[str | None] = {*state["checks"].get("monitors", ()), *state["jobs"].get("jobs", ())}
     if "counters" in state:
-        known |= {service_of(table) for table in state["counters"]["fleet"]["tables"]}
+        known |= {service_of(resource) for resource in state["counters"]["fleet"]["tables"]}
     # A scope under a new name does not prove that the name was monitored: an earlier start of the engine may have moved
     # the former name's counts there. So new names are left out.
     with_probes = {values[0] for kind, values in state["cube"]["nodes"] if kind == "service"}
@@ -84,7 +84,7 @@ def _rename_paths(paths: list[list[Any]], renames: Renames) -> None:
     known = {AttemptPath(*values) for values in paths}
     for index, values in enumerate(paths):
         path = AttemptPath(*values)
-        renamed = path._replace(table=renames.table(path.table, path.operation))
+        renamed = path._replace(resource=renames.resource(path.resource, path.operation))
         if renamed not in known:
             known.add(renamed)
             paths[index] = list(renamed)

@@ -97,7 +97,7 @@ def dump(evaluator: EvaluatorState) -> bytes:
             "cube": statistics.cube.state(),
             **{name: section.state() for name, section in _sections(evaluator).items()},
             "last_bad_at": statistics.last_bad_at,
-            "probed": sorted(evaluator.probed_tables),
+            "probed": sorted(evaluator.probed_resources),
             "recused": list(observers.untrusted.values()),
             "zones": observers.zones,
             "heard_at": observers.last_seen_at,
@@ -134,7 +134,7 @@ def _load_for_configuration(evaluator: EvaluatorState, state: dict[str, Any]) ->
     """
     # These detectors are created only on demand, and must exist before their state can be loaded.
     if "scan" in state:
-        evaluator.require_tables()
+        evaluator.require_table_probes()
     if "traffic" in state:
         evaluator.require_traffic()
     if "counters" in state:
@@ -146,7 +146,7 @@ def _load_for_configuration(evaluator: EvaluatorState, state: dict[str, Any]) ->
     def is_gone(check: str, location: str) -> bool:
         return location in evaluator.fleet.removed_locations or placement.excludes(check, location)
 
-    for detector in (evaluator.alerts, *evaluator.rules.endpoint_rules):
+    for detector in (evaluator.alerts, *evaluator.rules.warning_rules):
         detector.forget_locations(is_gone)
 
 
@@ -180,7 +180,7 @@ def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     evaluator.canary_at = progress["canary_at"]
     evaluator.is_blind = progress["is_blind"]
     evaluator.gap_ended_at = progress["gap_ended_at"]
-    evaluator.probed_tables.update(state["probed"])
+    evaluator.probed_resources.update(state["probed"])
 
     statistics = evaluator.statistics
     statistics.cube.load(state["cube"]["nodes"], state["cube"]["paths"])

@@ -85,7 +85,7 @@ def status_view(
         matrix=msgspec.convert(current_cells(cells, config), list[Cell]),
         availability=availability_view(evaluator, at, limit),
         seen_late=msgspec.convert(tables_slow_to_detect, list[Availability]),
-        recused=untrusted_hosts(evaluator),  # the API's name for them
+        untrusted=untrusted_hosts(evaluator),  # the API's name for them
         incidents_open=own_open_count + len(counter_incidents),
         false_pages_per_year=config.false_pages_per_year,
         mutes=active_mutes(evaluator, latest),
@@ -122,7 +122,7 @@ def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bo
 
     Pages about the engine itself do not count, and neither does the ticket for a service's long-standing errors.
     """
-    has_failing_tables = evaluator.tables and evaluator.tables.alerts.open
+    has_failing_tables = evaluator.table_probes and evaluator.table_probes.alerts.open
     has_failing_services = any(
         each.state == "open" and not each.is_about_standing_errors for each in evaluator.alerts.groups.last_reported()
     )
@@ -229,9 +229,9 @@ def _window(counts: Counts, allowed: float) -> Window:
 def filter_by_kind(rows: list[Availability], kind: str) -> list[Availability]:
     """Return the availability rows with one kind of scope, such as ``zone_endpoint``, or ``zone×endpoint``."""
     wanted_scope_keys = set(kind.replace("×", "_").split("_"))
-    return [row for row in (*rows, *as_tables(rows)) if set(row.scope) == wanted_scope_keys]
+    return [row for row in (*rows, *as_resources(rows)) if set(row.scope) == wanted_scope_keys]
 
 
-def as_tables(rows: list[Availability]) -> list[Availability]:
+def as_resources(rows: list[Availability]) -> list[Availability]:
     """Return copies of the service rows with the scope key ``table``, for queries and alerts that use that name."""
     return [replace(row, scope={"table": row.scope["service"]}) for row in rows if set(row.scope) == {"service"}]

@@ -53,7 +53,7 @@ def changes_of_services(
 ) -> Iterator[Change]:
     """Yield the changes of services and parts, judged by their objectives."""
     for name in names:
-        objective = before.book.inventory.services[name.service].objective
+        objective = before.calculator.inventory.services[name.service].objective
         old = before.timeline(name).uptime(period.start, period.end, objective)
         new = after.timeline(name).uptime(period.start, period.end, objective)
         if old.downtime_seconds != new.downtime_seconds:

@@ -11,7 +11,7 @@ from cfa.excluding.preview import Proposal, changes_by
 from cfa.excluding.silent_services import without_requests
 from cfa.reports.generating.collectors import open_collectors
 from cfa.reports.jobs import run_job
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from fivenines_core.model.outage_id import OutageTime
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_exclusions import Change
@@ -43,7 +43,7 @@ def silent(asked: Span, config: CfaConfig, record: UptimeRecord, now: float) -> 
 
     async def compute() -> list[str]:
         async with open_collectors(config) as ledgers:
-            return await without_requests(UptimeBook(config.inventory, record, now), ledgers, *asked)
+            return await without_requests(UptimeCalculator(config.inventory, record, now), ledgers, *asked)
 
     sys.stdout.buffer.write(msgspec.json.encode(asyncio.run(compute())))
 

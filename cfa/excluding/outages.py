@@ -11,9 +11,9 @@ from cfa.reports.generating.customers import read_lines
 from cfa.reports.model.period import Period
 from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import read_part_counts
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.gap_edges import overlapping
-from cfa.uptime.part_book import divided_services
+from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.service_gaps import unexplained_gaps
 from fivenines_core.model.outage_id import OutageTime, outage_id, parse_outage_id
 from fivenines_core.model.renames import Renames
@@ -31,15 +31,15 @@ async def read_outages(
     zone = config.report_zone
     first_month = Period.containing(start, "month", zone)
     last_month = Period.containing(end - 1, "month", zone)
-    book = UptimeBook(config.inventory, record, now, await ledger.excluded_times())
-    lines = await read_lines(book, ledger, Period.covering(first_month.start, last_month.end - 1, zone), [about])
+    calculator = UptimeCalculator(config.inventory, record, now, await ledger.excluded_times())
+    lines = await read_lines(calculator, ledger, Period.covering(first_month.start, last_month.end - 1, zone), [about])
 
     timeline = lines.timeline(about)
     rows = timeline.rows(start, end)
     has_parts = isinstance(about, WholeService) and about.service in divided_services(config.inventory)
     # A row with an incident names the parts that it hit. For the others, the parts are found from their counts.
     if has_parts and any(row.seen_by and not row.incident for row in rows):
-        rows = list(with_failing_parts(rows, await read_part_counts(ledger, book, [about.service], start, end)))
+        rows = list(with_failing_parts(rows, await read_part_counts(ledger, calculator, [about.service], start, end)))
     # A row of the kind "counted" holds scattered failures, which are summed and not listed.
     outages = [
         msgspec.convert(asdict(row) | {"id": outage_id(about, row.began_at, row.ended_at)}, Outage)
@@ -47,7 +47,7 @@ async def read_outages(
         if row.kind != "counted"
     ]
     objective = config.inventory.services[about.service].objective
-    gaps = unexplained_gaps(book, timeline, (start, end), zone)
+    gaps = unexplained_gaps(calculator, timeline, (start, end), zone)
     return Outages(
         service=str(about),
         since=start,
@@ -56,7 +56,7 @@ async def read_outages(
         downtime_seconds=timeline.uptime(start, end, objective).downtime_seconds,
         scattered_seconds=sum(row.downtime_seconds for row in rows if row.kind == "counted"),
         outages=outages,
-        exclusions=list(_exclusions(asked, outages, book)),
+        exclusions=list(_exclusions(asked, outages, calculator)),
         gaps=list(gaps.likely),
         left_out_gaps=overlapping(gaps.likely, gaps.left_out),
         recorded=recorded_for(asked, record.recorded_times, config.inventory.renames),
@@ -82,17 +82,17 @@ def _is_related(one: ServiceOrPart, other: ServiceOrPart) -> bool:
     return one.covers(other) or other.covers(one)
 
 
-def _exclusions(asked: OutageTime, outages: list[Outage], book: UptimeBook) -> Iterator[IncidentExclusion]:
+def _exclusions(asked: OutageTime, outages: list[Outage], calculator: UptimeCalculator) -> Iterator[IncidentExclusion]:
     """Yield the exclusions that concern the service or part in the time that was asked for.
 
     ``exclusion.incident`` is the id of an incident or of an outage. An outage is matched by the times in its id,
     because late counts or a rename give the same outage another id.
     """
-    for exclusion in book.record.excluded:
+    for exclusion in calculator.record.excluded:
         if outage := parse_outage_id(exclusion.incident):
             is_during = outage.start < asked.end and asked.start < outage.end
         else:
             is_during = any(each.incident == exclusion.incident for each in outages)
         whom = parse_name(exclusion.service) if exclusion.service else asked.about
-        if is_during and _is_related(book.inventory.renames.of(whom), asked.about):
+        if is_during and _is_related(calculator.inventory.renames.of(whom), asked.about):
             yield exclusion

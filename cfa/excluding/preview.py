@@ -21,8 +21,8 @@ from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
 from cfa.services.request_reading import add_excused_places
-from cfa.uptime.book import UptimeBook, UptimeRecord
-from cfa.uptime.part_book import divided_services
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
+from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.requests.runs import REACH_SECONDS
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.spans import Span, clip, union
@@ -112,23 +112,23 @@ class _Comparison:
         services = self._services.union(name.service for customer in combined for name in customer.covered)
         ledger = SelectedLedger(self._ledger, self._config.inventory, services)
         inventory = self._history.config_at(self._config, period.end).inventory
-        book = UptimeBook(inventory, self._record, self._now, await ledger.excluded_times())
+        calculator = UptimeCalculator(inventory, self._record, self._now, await ledger.excluded_times())
         counted_until = min(period.end, ceil(self._now))
-        await read_shares(book, ledger, period.start, counted_until)
+        await read_shares(calculator, ledger, period.start, counted_until)
         divided = services.intersection(divided_services(inventory))
-        counts = await read_part_counts(ledger, book, divided, period.start, counted_until)
-        volumes = await read_volumes(book, ledger, period, contracts)
+        counts = await read_part_counts(ledger, calculator, divided, period.start, counted_until)
+        volumes = await read_volumes(calculator, ledger, period, contracts)
 
         record = structs.replace(self._record, excluded=proposal.of_incidents, recorded_times=proposal.recorded_times)
-        proposed = UptimeBook(inventory, record, self._now, proposal.of_ledger, book.shares)
+        proposed = UptimeCalculator(inventory, record, self._now, proposal.of_ledger, calculator.shares)
         # The counts are shared with ``book``. A new excuse for only some parts also needs the failures of each part.
         await add_excused_places(proposed, ledger, period.start - REACH_SECONDS, counted_until + REACH_SECONDS)
-        return Lines(book, counts, volumes, period), Lines(proposed, counts, volumes, period)
+        return Lines(calculator, counts, volumes, period), Lines(proposed, counts, volumes, period)
 
     def _runs_in(self, lines: Lines) -> Iterator[Span]:
         """Yield the lasting runs of the services and of parts, as they would be without any excuse."""
         for service in self._services:
-            for source in lines.book.traffic(service).sources.values():
+            for source in lines.calculator.traffic(service).sources.values():
                 yield from source.lasting_runs(masks=[])
         for line in lines.counts.lines_with_many_failures():
             yield from lines.counts.lasting_runs(line)

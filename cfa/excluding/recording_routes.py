@@ -1,10 +1,10 @@
 """HTTP endpoints that record a time as downtime, as idle or as explained, undo that, and preview either (shell)."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 from math import ceil, floor, inf, isfinite
 
 from aiohttp import web
+from msgspec import structs
 
 from cfa.api.operators import OperatorApi, parse_body
 from cfa.api.parameters import parse_time
@@ -15,7 +15,7 @@ from cfa.excluding.silent_services import on_the_same_logs
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.recorded_times import ACTION_OF_KIND, recorded_after
 from cfa.services.live import LiveUptime
-from cfa.uptime.part_book import divided_services
+from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.record import RETENTION_SECONDS
 from cfa.uptime.requests.runs import DAY_SECONDS
 from fivenines_core.io.responses import RequestRejected, json_response
@@ -58,7 +58,7 @@ class RecordingApi:
         if body.kind == "idle":
             await self._refuse_to_replace_downtime(action)
         await self._operators.submit(action)
-        return json_response(await self._with_id(action.subject), 201)
+        return json_response(await self._with_id(action.object_id), 201)
 
     async def preview(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/recorded-times/preview?service=&start=&end=&own_time=``."""
@@ -96,8 +96,8 @@ class RecordingApi:
     async def undo(self, request: web.Request) -> web.Response:
         """Serve ``DELETE /v1/recorded-times/ID?by=&service=``, for some of its parts or for all."""
         action, _ = await self._undoing(request)
-        await self._operators.submit(replace(action, by=request.query.get("by", "")))
-        return json_response(await self._with_id(action.subject))
+        await self._operators.submit(structs.replace(action, by=request.query.get("by", "")))
+        return json_response(await self._with_id(action.object_id))
 
     async def preview_undo(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/recorded-times/ID/preview?service=``."""
@@ -121,7 +121,7 @@ class RecordingApi:
         return OperatorAction(
             kind=ACTION_OF_KIND[body.kind],
             by=body.by,
-            subject=EXPLANATION_PREFIX + record_id if body.kind == "explanation" else record_id,
+            object_id=EXPLANATION_PREFIX + record_id if body.kind == "explanation" else record_id,
             text=body.reason,
             public_reason=body.public_reason.strip(),
             services=tuple(map(str, names)),
@@ -160,7 +160,7 @@ class RecordingApi:
 
     async def _refuse_to_replace_downtime(self, action: OperatorAction) -> None:
         """Refuse an idle time that would change a figure, since nobody has seen a preview of that."""
-        for each in (await self._with_id(action.subject)).recorded:
+        for each in (await self._with_id(action.object_id)).recorded:
             if each.kind == "downtime" and action.names(each.id, each.service):
                 problem = f"that time is recorded as downtime; undo that first: fivenines downtime undo {each.id}"
                 raise RequestRejected(409, "already_recorded", problem)
@@ -177,7 +177,7 @@ class RecordingApi:
             if each not in recorded_names:
                 problem = f"{name} is recorded for {', '.join(recorded_names)}, and not for {each} alone"
                 raise RequestRejected(409, "not_recorded", problem)
-        action = OperatorAction(kind="undo_record", by="", subject=name, services=names)
+        action = OperatorAction(kind="undo_record", by="", object_id=name, services=names)
         return action, [each for each in recorded if action.names(each.id, each.service)]
 
     def _current(self, typed: str) -> ServiceOrPart:

@@ -1,10 +1,10 @@
 """HTTP endpoints that list outages, exclude one or an incident, undo that, and preview either (shell)."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Literal, NamedTuple
 
 from aiohttp import web
+from msgspec import structs
 
 from cfa.api.operators import OperatorApi, parse_body
 from cfa.api.parameters import parse_time
@@ -15,7 +15,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import is_about_parts
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
-from cfa.uptime.part_book import divided_services
+from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.inventory import BUDGET_SECONDS
@@ -99,10 +99,10 @@ class ExclusionsApi:
         body: ExcludeBody = await parse_body(request, ExcludeBody)
         target = await self._target(request)
         action = await self._action(target, "exclude", body.services)
-        action = replace(action, by=body.by, text=body.reason, public_reason=body.public_reason.strip())
+        action = structs.replace(action, by=body.by, text=body.reason, public_reason=body.public_reason.strip())
         # The reason may name the tenant that failed, and would appear on the page of the whole service.
         if action.public_reason and not body.services and target.may_spare_parts:
-            problem = f"{action.subject} may concern only some customers, so say whom the public reason is for"
+            problem = f"{action.object_id} may concern only some customers, so say whom the public reason is for"
             service = target.times[0].about.service
             raise RequestRejected(
                 422, "bad_value", f"{problem}: --for {service}/NAME, or --for {service} for everybody"
@@ -114,7 +114,7 @@ class ExclusionsApi:
         """Serve ``POST …/include``, which undoes the exclusions for some services and parts, or all."""
         body: IncidentActionBody = await parse_body(request, IncidentActionBody)
         action = await self._action(await self._target(request), "include", body.services)
-        await self._operators.submit(replace(action, by=body.by, text=body.text))
+        await self._operators.submit(structs.replace(action, by=body.by, text=body.text))
         return await self.list_exclusions(request)
 
     async def preview(self, request: web.Request) -> web.Response:
@@ -140,7 +140,7 @@ class ExclusionsApi:
             _check_undoable(target, names, await self._in_force(target.id))
         if kind == "exclude" and not names and parse_outage_id(target.id):
             names = (target.times[0].about,)  # nothing else that failed in the outage's time is excluded
-        return OperatorAction(kind=kind, by="", subject=target.id, services=tuple(map(str, names)))
+        return OperatorAction(kind=kind, by="", object_id=target.id, services=tuple(map(str, names)))
 
     async def _target(self, request: web.Request) -> _Target:
         """Return the outage or the incident whose id is in the request's path. Raises :class:`RequestRejected`."""

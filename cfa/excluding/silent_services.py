@@ -8,7 +8,7 @@ from math import ceil
 
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import read_intervals
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
@@ -20,7 +20,7 @@ def on_the_same_logs(inventory: Inventory, names: Collection[str]) -> set[str]:
     return {service.name for service in services if service.name not in names and service.log_files & files}
 
 
-async def without_requests(book: UptimeBook, ledger: LedgerSource, start: float, end: float) -> list[str]:
+async def without_requests(calculator: UptimeCalculator, ledger: LedgerSource, start: float, end: float) -> list[str]:
     """Return the services whose logs have no request in a time. ``book`` must hold no counts yet.
 
     The intervals at its edges are left out, because they also have the requests from before and after it.
@@ -29,9 +29,9 @@ async def without_requests(book: UptimeBook, ledger: LedgerSource, start: float,
     until = interval_of(end)
     if since >= until:
         return []
-    await read_intervals(book, ledger, since, until)
+    await read_intervals(calculator, ledger, since, until)
     return [
         name
-        for name, service in book.inventory.services.items()
-        if not any(counts.watched for counts in book.counts_of_requests(name, tuple(service.logged_sources)))
+        for name, service in calculator.inventory.services.items()
+        if not any(counts.watched for counts in calculator.counts_of_requests(name, tuple(service.logged_sources)))
     ]

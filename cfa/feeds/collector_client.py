@@ -18,9 +18,9 @@ from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import BY_PART_HEADER, IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.exclusion import LedgerExclusion
+from fivenines_core.wire.internal_problems import INTERNAL_PROBLEMS_PATH, InternalProblem, InternalProblemKind
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import COMPACT_HEADER, TRAFFIC_KINDS, Totals
-from fivenines_core.wire.troubles import TROUBLES_PATH, Trouble, TroubleKind
 
 RESPONSE_TIMEOUT_SECONDS = 5.0
 """The time allowed for a response beyond the requested long-poll wait."""
@@ -29,7 +29,7 @@ CONNECT_SECONDS = 2.0
 MAX_RESPONSE_BYTES = 256 * 1024 * 1024
 
 T = TypeVar("T")
-_decode_troubles = msgspec.json.Decoder(list[Trouble]).decode
+_decode_internal_problems = msgspec.json.Decoder(list[InternalProblem]).decode
 
 
 class CollectorClient:
@@ -94,10 +94,12 @@ class CollectorClient:
         body = await self._get("/v1/exclusions", {}, LEDGER_TIMEOUT_SECONDS)
         return _decode_body("/v1/exclusions", msgspec.json.Decoder(list[LedgerExclusion]).decode, body)
 
-    async def troubles(self) -> list[Trouble]:
+    async def problems(self) -> list[InternalProblem]:
         """Fetch the collector's reports on its own troubles; raise :class:`FeedUnavailable`."""
-        body = await self._get(TROUBLES_PATH, {"kinds": ",".join(TroubleKind)}, RESPONSE_TIMEOUT_SECONDS)
-        return _decode_body(TROUBLES_PATH, _decode_troubles, body)
+        body = await self._get(
+            INTERNAL_PROBLEMS_PATH, {"kinds": ",".join(InternalProblemKind)}, RESPONSE_TIMEOUT_SECONDS
+        )
+        return _decode_body(INTERNAL_PROBLEMS_PATH, _decode_internal_problems, body)
 
     async def fetch(self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]) -> T:
         """GET ``path`` and decode the response in a thread; raise :class:`FeedUnavailable` or :class:`FeedGap`."""

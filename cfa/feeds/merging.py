@@ -12,7 +12,9 @@ snapshot. See ``docs/internals/decisions/each-result-is-counted-once.md``.
 
 from collections import deque
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
+
+from msgspec import structs
 
 from cfa.feeds.port import FeedRun
 from fivenines_core.wire.feed_time import feed_time
@@ -129,7 +131,7 @@ class FeedMerger:
             source.received_at = entry.received_at
             self._received_at = entry.received_at if was_set_back else max(self._received_at, entry.received_at)
             self._extend_run(source.name, entry.cursor)
-            merged.append(replace(entry, cursor=self.index, received_at=self._received_at))
+            merged.append(structs.replace(entry, cursor=self.index, received_at=self._received_at))
         return merged
 
     def ready_at(self) -> float | None:

@@ -12,14 +12,15 @@ so only the rest is rebuilt, and it is spread over the time before the feed begi
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 from math import inf
 from typing import Any
 
+from msgspec import structs
+
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 
 STEP_SECONDS = 2
@@ -29,8 +30,8 @@ _STRIDE = 61
 _Counts = dict[Outcome, int]
 
 
-def _make_entry(at: float, host: str, zone: str, vantage: Vantage, **fields: Any) -> FeedEntry:
-    return FeedEntry(cursor=0, received_at=at, host=host, zone=zone, vantage=vantage, **fields)
+def _make_entry(at: float, host: str, zone: str, source: Source, **fields: Any) -> FeedEntry:
+    return FeedEntry(cursor=0, received_at=at, host=host, zone=zone, source=source, **fields)
 
 
 class RetainedFeed:
@@ -85,7 +86,7 @@ def rebuild_interval(
 
 def _subtract(reading: Reading, counts: dict[Series, _Counts]) -> None:
     """Subtract a reading from its series' ``counts``, which may lack the feed's newest readings."""
-    remaining = counts.get(replace(reading.series, software_version=None), {})  # the ledger keeps no versions
+    remaining = counts.get(structs.replace(reading.series, software_version=None), {})  # the ledger keeps no versions
     for outcome, count in remaining.items():
         remaining[outcome] = max(0, count - reading.counts.get(outcome, 0))
 
@@ -98,59 +99,59 @@ def _failure_entry(row: FailureRow, counts: dict[Series, _Counts]) -> FeedEntry:
     if remaining.get(observation.outcome, 0) > 0:
         remaining[observation.outcome] -= 1
     reading = Reading(series=series, at=int(observation.at), counts={observation.outcome: 1}, failures=(observation,))
-    return _make_entry(max(row.received_at, observation.at), row.host, row.zone, row.vantage, readings=(reading,))
+    return _make_entry(max(row.received_at, observation.at), row.host, row.zone, row.source, readings=(reading,))
 
 
 def _series_of(row: FailureRow, counts: dict[Series, _Counts]) -> Series:
     """Return the counted series that best matches a failure, or else one built from the failure's own fields."""
     observation = row.observation
-    wanted = (row.host, row.vantage, observation.operation, observation.table)
+    wanted = (row.host, row.source, observation.operation, observation.resource)
     matches = [
         series
         for series, remaining in counts.items()
-        if (series.host, series.vantage, series.operation, series.table) == wanted
+        if (series.host, series.source, series.operation, series.resource) == wanted
         and remaining.get(observation.outcome, 0) > 0
     ]
-    details = (observation.endpoint, observation.connection, observation.partition, observation.router)
+    details = (observation.check, observation.connection, observation.partition, observation.address)
 
     def details_in_common(series: Series) -> int:
-        of_series = (series.endpoint, series.connection, series.partition, series.router)
+        of_series = (series.check, series.connection, series.partition, series.address)
         return sum(own == other for own, other in zip(of_series, details, strict=True))
 
     if matches:
         return max(matches, key=details_in_common)
     return Series(
-        vantage=row.vantage, host=row.host, zone=row.zone, operation=observation.operation, table=observation.table,
-        endpoint=observation.endpoint, connection=observation.connection, partition=observation.partition,
-        router=observation.router, router_zone=observation.router_zone,
+        source=row.source, host=row.host, zone=row.zone, operation=observation.operation, resource=observation.resource,
+        check=observation.check, connection=observation.connection, partition=observation.partition,
+        address=observation.address, address_zone=observation.address_zone,
         node=observation.node, node_zone=observation.node_zone,
     )  # fmt: skip
 
 
 def _health_entry(span: HealthSpan) -> FeedEntry:
-    health = Health(host=span.host, zone=span.zone, at=span.since, recused=span.recused, reasons=span.reasons)
-    return _make_entry(span.since, span.host, span.zone, Vantage.CANARY, health=(health,))
+    health = Health(host=span.host, zone=span.zone, at=span.since, untrusted=span.untrusted, reasons=span.reasons)
+    return _make_entry(span.since, span.host, span.zone, Source.CANARY, health=(health,))
 
 
 def _spread_counts(start: int, end: float, counts: dict[Series, _Counts]) -> list[FeedEntry]:
     """Spread the counts evenly from ``start`` to ``end``, as one entry per step and host."""
     steps = max(1, int((end - start) // STEP_SECONDS))
     entries = []
-    hosts: dict[tuple[str, str, Vantage], list[tuple[Series, _Counts, int]]] = defaultdict(list)
+    hosts: dict[tuple[str, str, Source], list[tuple[Series, _Counts, int]]] = defaultdict(list)
     for number, (series, remaining) in enumerate(counts.items()):
         # Without a phase, all series with low counts would report in the same steps.
         phase = (number * _STRIDE % _STEPS) * steps // _STEPS
-        hosts[series.host, series.zone, series.vantage].append((series, remaining, phase))
+        hosts[series.host, series.zone, series.source].append((series, remaining, phase))
     for step in range(steps):
         at = start + step * STEP_SECONDS
-        for (host, zone, vantage), host_series in hosts.items():
+        for (host, zone, source), host_series in hosts.items():
             readings = tuple(
                 Reading(series=series, at=at, counts=step_counts)
                 for series, remaining, phase in host_series
                 if (step_counts := _counts_for_step(remaining, step, steps, phase))
             )
             if readings:
-                entries.append(_make_entry(at + 1.0, host, zone, vantage, readings=readings))
+                entries.append(_make_entry(at + 1.0, host, zone, source, readings=readings))
     return entries
 
 
@@ -179,4 +180,4 @@ class EntrySequencer:
         """Return the entry with the next cursor."""
         self._cursor += 1
         self._at = max(self._at, entry.received_at)
-        return replace(entry, cursor=self._cursor, received_at=self._at)
+        return structs.replace(entry, cursor=self._cursor, received_at=self._at)

@@ -9,6 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Literal
 
+import msgspec
+
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, validate_mute
@@ -82,8 +84,7 @@ _KINDS_WITH_SERVICES: tuple[ActionKind, ...] = (
 """The actions that can be limited to some services."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class OperatorAction:
+class OperatorAction(msgspec.Struct, frozen=True, kw_only=True):
     """An action by the operator ``by`` on ``subject``, the id of an incident, mute or notice.
 
     The kind ``mute`` creates the mute in the field ``mute``, and ``expire`` ends a mute early. ``publish`` shows
@@ -99,7 +100,7 @@ class OperatorAction:
 
     kind: ActionKind
     by: str
-    subject: str
+    object_id: str = msgspec.field(name="subject")
     text: str = ""
     mute: Mute | None = None
     services: tuple[ServiceName, ...] = ()
@@ -116,13 +117,13 @@ class OperatorAction:
     update: int | None = None
     """For a retraction: the number of the public update. None means the newest that has not been retracted."""
 
-    def names(self, subject: str, service: str | None) -> bool:
+    def names(self, object_id: str, service: str | None) -> bool:
         """Return whether this action is about ``subject``, and applies to the service or part ``service``.
 
         Callers pass the subject and the service of an earlier exclusion or recorded time, to learn whether this action
         replaces or undoes it. ``service`` is None for an exclusion that applies to all services.
         """
-        return subject == self.subject and (not self.services or service in self.services)
+        return object_id == self.object_id and (not self.services or service in self.services)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -156,7 +157,7 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
             "bad_value",
             f"the name (by) may have at most {MAX_AUTHOR_CHARACTERS} characters, and the text at most {MAX_TEXT_CHARACTERS}",
         )
-    names = [action.by, action.subject]
+    names = [action.by, action.object_id]
     if action.mute is not None:
         names += [action.mute.author, *action.mute.scope.values()]
     # Line breaks are the only control characters that are let through.
@@ -197,13 +198,13 @@ def validate_action(
         return rejection
     if action.kind in ("notice", "end_notice", *ON_RECORDED_TIMES):
         return None
-    if action.kind in ("exclude", "include") and parse_outage_id(action.subject):
+    if action.kind in ("exclude", "include") and parse_outage_id(action.object_id):
         return None
     if action.kind == "mute":
-        return _validate_new_mute(action.subject, at, mutes)
+        return _validate_new_mute(action.object_id, at, mutes)
     if action.kind == "expire":
-        return _validate_end_of_mute(action.subject, at, mutes)
-    return validate_incident_action(action, incidents.get(action.subject))
+        return _validate_end_of_mute(action.object_id, at, mutes)
+    return validate_incident_action(action, incidents.get(action.object_id))
 
 
 def _validate_new_mute(mute_id: str, at: float, mutes: Mapping[str, Mute]) -> ActionRejection | None:
@@ -227,7 +228,7 @@ def _validate_end_of_mute(mute_id: str, at: float, mutes: Mapping[str, Mute]) ->
 def validate_incident_action(action: OperatorAction, incident: Incident | None) -> ActionRejection | None:
     """Return a rejection if the incident cannot be acknowledged, annotated or resolved at present, or None."""
     if incident is None:
-        return ActionRejection("unknown_incident", f"no incident {action.subject} is known; see: fivenines incidents")
+        return ActionRejection("unknown_incident", f"no incident {action.object_id} is known; see: fivenines incidents")
     if action.kind in ANNOTATIONS:
         return _validate_annotation(action, incident)
     if incident.state == "closed":

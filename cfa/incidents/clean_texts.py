@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+from msgspec import structs
+
 from cfa.incidents.actions import OperatorAction
 from fivenines_core.model.plain_text import without_controls
 
@@ -11,6 +13,6 @@ def with_clean_texts(action: OperatorAction) -> OperatorAction:
     mute = action.mute
     if mute is not None:
         mute = replace(mute, public_message=without_controls(mute.public_message))
-    return replace(
+    return structs.replace(
         action, text=without_controls(action.text), public_reason=without_controls(action.public_reason), mute=mute
     )

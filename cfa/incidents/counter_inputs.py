@@ -13,7 +13,7 @@ from dataclasses import dataclass
 import msgspec
 
 from cfa.incidents.incident import Incident
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 
 MAX_LEAD_SECONDS = 30.0
 """The longest time by which table failures may appear to start before their cause.
@@ -38,7 +38,7 @@ class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):
     began_at: float
     operations: tuple[str, ...]
     share: float
-    table: str | None = None
+    resource: str | None = msgspec.field(name="table", default=None)
 
     def explains(self, incident: Incident) -> bool:
         """Return whether this cause can account for a table incident.
@@ -52,12 +52,12 @@ class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):
             return False
         if not set(incident.operations) <= set(self.operations):
             return False
-        if self.table is None:
+        if self.resource is None:
             # ``share_low`` is the lower confidence bound of the incident's failure ratio.
             return incident.evidence.share_low <= MAX_RATIO_FACTOR * self.share
-        table = incident.scope.get("table", "")
-        service_in_table_name = service_of(table)  # "shop" for "shop/orders"; None for an ordinary table
-        return self.table in (table, service_in_table_name, incident.scope.get("service"))
+        resource = incident.scope.get("table", "")
+        service_in_resource_name = service_of(resource)  # "shop" for "shop/orders"; None for an ordinary table
+        return self.resource in (resource, service_in_resource_name, incident.scope.get("service"))
 
 
 ActionPosition = tuple[int, float]

@@ -14,7 +14,7 @@ def after_action(exclusions: Sequence[IncidentExclusion], action: OperatorAction
     services: Sequence[str | None] = action.services or [None]
     added = [
         IncidentExclusion(
-            incident=action.subject,
+            incident=action.object_id,
             service=service,
             at=at,
             by=action.by,

@@ -19,11 +19,11 @@ from cfa.incidents.older_releases import infer_source
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.public_updates import current_updates
-from fivenines_core.model.subject import are_only_checks
+from fivenines_core.model.resources import are_only_checks
 from fivenines_core.wire.flapping import Returns
 from fivenines_core.wire.incident import AffectedService, Episode, EventName, IncidentRecord, TimelineEntry
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.troubles import TroubleKind
 
 CENTRE_CUT_OFF = "centre_cut_off"
 """The reason for closing a false alarm, raised while the centre (fivenines' own machine) had lost its network."""
@@ -46,7 +46,7 @@ Outage = tuple[float, float | None]
 """The start and the end of a failure. The end is None while it lasts."""
 
 
-def with_table_alias(scope: Mapping[str, str]) -> dict[str, str]:
+def with_service_as_resource(scope: Mapping[str, str]) -> dict[str, str]:
     """Return the scope with its ``service`` also under ``table``, so silences, routes and alerts match either key."""
     if "service" in scope:
         return {"table": scope["service"], **scope}
@@ -171,10 +171,10 @@ class Incident(IncidentRecord):
         return self.source is DetectorKind.ENGINE
 
     @property
-    def trouble(self) -> TroubleKind | None:
+    def internal_problem(self) -> InternalProblemKind | None:
         """The kind of trouble that fivenines has itself, if the incident is about one."""
         if self.is_internal and "trouble" in self.scope:
-            return TroubleKind(self.scope["trouble"])
+            return InternalProblemKind(self.scope["trouble"])
         return None
 
     @property
@@ -226,7 +226,7 @@ def alerts_of(incident: Incident) -> tuple[AlertStatus, ...]:
 def _alert_of_whole(incident: Incident) -> AlertStatus:
     alert = _derived_alert(incident, affected=None)
     # Most kinds of trouble (problems of fivenines itself) are announced only once, so their updates are not counted.
-    if incident.trouble and not incident.trouble.notifies_each_report:
+    if incident.internal_problem and not incident.internal_problem.notifies_each_report:
         return alert
     # Otherwise each update counts as a change that destinations are told of, unless it only records statistics.
     for entry in incident.timeline:

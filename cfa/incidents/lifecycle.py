@@ -253,9 +253,9 @@ def open_incident(detection: Detection, *, by: str | None = None) -> list[Incide
     return events
 
 
-def warning_example(at: float, reason: str, subject: str, detail: str | None = None) -> FailureExample:
+def warning_example(at: float, reason: str, name: str, detail: str | None = None) -> FailureExample:
     """Return the example for a problem that is not one failed request, such as a certificate that expires soon."""
-    return FailureExample(at=at, host="", reason=reason, endpoint=subject, operation="", detail=detail)
+    return FailureExample(at=at, host="", reason=reason, check=name, operation="", detail=detail)
 
 
 def internal_problem_details(
@@ -263,8 +263,8 @@ def internal_problem_details(
 ) -> IncidentDetails:
     """Return the details for an incident about a problem in the alarm engine itself. Its example holds the ``error``."""
     # The scope's first value names what has the problem.
-    subject = next(iter(scope.values()))
-    examples = (warning_example(since, "internal_error", subject, error),) if error else ()
+    name = next(iter(scope.values()))
+    examples = (warning_example(since, "internal_error", name, error),) if error else ()
     return IncidentDetails(
         source=DetectorKind.ENGINE,
         scope=scope,

@@ -105,11 +105,11 @@ class MaintenanceLog:
             elif action.mute is not None:
                 self._add_mute(action.mute, recorded)
             elif action.kind == "expire":
-                self._end_mute(action.subject, recorded.at)
+                self._end_mute(action.object_id, recorded.at)
             elif action.kind == "notice":
                 self._add_notice(recorded)
             elif action.kind == "end_notice":
-                self._end_notice(action.subject, recorded.at)
+                self._end_notice(action.object_id, recorded.at)
             elif action.kind in ("exclude", "include"):
                 self.exclusions = after_action(self.exclusions, action, recorded.at)
             elif action.kind in ON_RECORDED_TIMES:
@@ -118,7 +118,7 @@ class MaintenanceLog:
     def _add_mute(self, mute: Mute, recorded: RecordedAction) -> None:
         # The number is recorded for a silence too. If a silence reuses the id of an old maintenance, a later "expire"
         # of that id then finds the silence's number, and leaves the maintenance unchanged.
-        self._numbers[recorded.action.subject] = recorded.number
+        self._numbers[recorded.action.object_id] = recorded.number
         if mute.kind == "maintenance":
             self._created[recorded.number] = (recorded.at, mute)
 
@@ -135,8 +135,8 @@ class MaintenanceLog:
 
     def _add_notice(self, recorded: RecordedAction) -> None:
         action = recorded.action
-        self.notices[action.subject] = Notice(
-            id=action.subject, text=action.text, services=action.services, author=action.by, posted_at=recorded.at
+        self.notices[action.object_id] = Notice(
+            id=action.object_id, text=action.text, services=action.services, author=action.by, posted_at=recorded.at
         )
 
     def _end_notice(self, notice_id: str, at: float) -> None:

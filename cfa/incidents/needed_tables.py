@@ -16,7 +16,7 @@ from cfa.incidents.counter_inputs import MAX_RATIO_FACTOR
 from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import STORE, service_of
+from fivenines_core.model.resources import STORE, service_of
 from fivenines_core.wire.incident import AffectedService
 
 SAME_TIME_SECONDS = 10.0
@@ -32,12 +32,12 @@ It depends on who sees them fail: counters page only after 30 s, at their next t
 """
 
 
-def owner_of_table(table: str, inventory: Inventory) -> str:
+def owner_of_resource(resource: str, inventory: Inventory) -> str:
     """Return the name by which a ``needs`` list refers to a table, or "" if there is no such name.
 
     A name such as ``shop/checkout`` is not a database table but a route, and belongs to the service ``shop``.
     """
-    if service := service_of(table):
+    if service := service_of(resource):
         return service
     # Tables without a service go by the name "store", unless the user has given that name to a service of their own.
     return "" if STORE in inventory.services else STORE
@@ -54,7 +54,7 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
     is_about_canaries = "observer" in incident.scope or "observer_zone" in incident.scope
     if incident.category != "availability" or is_about_canaries:
         return set()
-    owners = {owner_of_table(table, inventory) for table in incident.blast_radius.tables}
+    owners = {owner_of_resource(resource, inventory) for resource in incident.blast_radius.resources}
     if incident.source is DetectorKind.COUNTERS:
         # Request counters also report routes. One failing route does not mean that its whole service fails, so only the
         # database tables count here.

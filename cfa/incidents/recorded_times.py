@@ -19,12 +19,12 @@ def recorded_after(recorded: Sequence[RecordedTime], action: OperatorAction, at:
     others = [each for each in recorded if not action.names(each.id, each.service)]
     if action.kind == "undo_record":
         return others
-    time = parse_outage_id(action.subject.removeprefix(EXPLANATION_PREFIX))
+    time = parse_outage_id(action.object_id.removeprefix(EXPLANATION_PREFIX))
     assert time is not None
     own_times = {own.service: own for own in action.own_times}
     added = [
         RecordedTime(
-            id=action.subject,
+            id=action.object_id,
             kind=_KIND_OF_ACTION[action.kind],
             service=service,
             start=own_times.get(service, time).start,

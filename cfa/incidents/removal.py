@@ -32,5 +32,5 @@ def is_removed(incident: Incident, full_scope: Mapping[str, str], removed: Mappi
     names = [f"{key}={full_scope[key]}" for key in ("service", "endpoint") if key in full_scope]
     if names:
         return any(was_removed(name) for name in names)
-    endpoints = incident.blast_radius.endpoints
-    return bool(endpoints) and all(was_removed(f"endpoint={endpoint}") for endpoint in endpoints)
+    checks = incident.blast_radius.checks
+    return bool(checks) and all(was_removed(f"endpoint={check}") for check in checks)

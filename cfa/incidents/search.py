@@ -19,8 +19,8 @@ def _searched_texts(incident: Incident) -> list[str]:
     values: list[object] = [incident.id, incident.summary, incident.finding]
     values += incident.scope.values()
     values += incident.reasons.keys()
-    values += incident.blast_radius.tables
-    values += incident.blast_radius.endpoints
+    values += incident.blast_radius.resources
+    values += incident.blast_radius.checks
     for example in incident.examples:
         values += [example.address, example.asked, example.status, example.detail, example.request_id, example.body]
     for entry in incident.timeline:
@@ -36,7 +36,7 @@ def names_part(incident: Incident, name: ServiceOrPart) -> bool:
     """Return whether ``name`` is a part that the incident names as failed."""
     if isinstance(name, WholeService):
         return False
-    named = {incident.scope.get("table"), *incident.blast_radius.tables}
+    named = {incident.scope.get("table"), *incident.blast_radius.resources}
     for affected in incident.affected:
         named.update(scope.get("table") for scope in affected.failure_scopes)
         if traffic := affected.traffic:

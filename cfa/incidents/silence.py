@@ -15,10 +15,10 @@ from math import inf
 from types import MappingProxyType
 from typing import Literal, Self
 
-from cfa.incidents.incident import with_table_alias
+from cfa.incidents.incident import with_service_as_resource
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
 from fivenines_core.model.part_scopes import parts_in, split_patterns
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 from fivenines_core.wire.incident import SEVERITY_ORDER, AffectedService, Severity
 from fivenines_core.wire.marks import MuteScope, ServiceName, Timestamp
 
@@ -226,7 +226,7 @@ def expand_scope(
     if service:
         enclosing["service"] = service
     # A mute may name a service as table=NAME too, so the service is added under both keys.
-    full_scope = with_table_alias({**enclosing, **scope})
+    full_scope = with_service_as_resource({**enclosing, **scope})
     for key in ("router", "node", "observer"):
         if key in scope and scope[key] in zones:
             full_scope.setdefault("zone", zones[scope[key]])

@@ -43,5 +43,5 @@ def revisions_due(mutes: Iterable[Mute], inventory: Inventory, region: str, at: 
         if current != mute:
             revised = replace(current, revision=mute.revision + 1)
             text = "the team's services have changed"
-            actions.append(OperatorAction(kind="mute", by="fivenines", subject=mute.id, text=text, mute=revised))
+            actions.append(OperatorAction(kind="mute", by="fivenines", object_id=mute.id, text=text, mute=revised))
     return actions

@@ -186,13 +186,13 @@ class Triage:
         The action's ``subject`` is the id of a mute for ``mute`` and ``expire``, and otherwise the id of an incident.
         """
         if action.kind == "mute" and action.mute is not None:
-            self.mutes[action.subject] = action.mute
+            self.mutes[action.object_id] = action.mute
             return []
-        if action.kind == "expire" and action.subject in self.mutes:
-            self.mutes[action.subject] = replace(self.mutes[action.subject], expired_at=at, expired_by=action.by)
+        if action.kind == "expire" and action.object_id in self.mutes:
+            self.mutes[action.object_id] = replace(self.mutes[action.object_id], expired_at=at, expired_by=action.by)
             return []
 
-        triaged = self.incidents.get(action.subject)
+        triaged = self.incidents.get(action.object_id)
         if triaged is None:
             return []
         note = action.text or None
@@ -206,9 +206,9 @@ class Triage:
 
     def record_manual_close(self, action: OperatorAction, events: Iterable[IncidentEvent]) -> None:
         """Record who has resolved an incident. ``events`` are those with which its detector has then closed it."""
-        triaged = self.incidents.get(action.subject)
+        triaged = self.incidents.get(action.object_id)
         for event in events:
-            if triaged and event.incident.id == action.subject and event.event == "closed":
+            if triaged and event.incident.id == action.object_id and event.event == "closed":
                 triaged.record_manual_close(event.entry, action.by, action.text or None)
 
     def record_restore(self, at: float) -> None:

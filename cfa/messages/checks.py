@@ -45,7 +45,7 @@ def describe_checks(situation: Situation) -> Description:
     affected_services = incident.affected or _affected_of_older(incident)
     failing = [each for each in affected_services if each.state != "recovered"] or affected_services
     first = failing[0]
-    examples = [example for example in incident.examples if example.endpoint in first.checks]
+    examples = [example for example in incident.examples if example.check in first.checks]
     responses = response_facts(example_of(first.reason, examples))
     if location := incident.scope.get("observer_zone"):
         return _describe_location(situation, location, failing, tuple(responses))
@@ -56,7 +56,7 @@ def describe_checks(situation: Situation) -> Description:
         *_blip_remark(situation, failing),
     ]
     description = Description(
-        subject=situation.names([each.service for each in affected_services]),
+        topic=situation.names([each.service for each in affected_services]),
         title=_title(situation, failing),
         lead=" ".join(sentences),
         services=_most_relevant_first(incident, failing),
@@ -80,13 +80,13 @@ def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
     """Return the affected services of an incident from an older release, which kept only their totals."""
     reason = incident.main_reason
     example = example_of(reason, incident.examples)
-    names = incident.services or incident.blast_radius.tables or (incident.scope.get("service", "a service"),)
+    names = incident.services or incident.blast_radius.resources or (incident.scope.get("service", "a service"),)
     return tuple(
         AffectedService(
             service=name,
             state="failing",
             scope=incident.scope,
-            checks=incident.blast_radius.endpoints,
+            checks=incident.blast_radius.checks,
             summary=failure_and_request(reason, incident.examples),
             reason=reason,
             status=example.status if example else None,
@@ -392,7 +392,7 @@ def _describe_location(
     first = failing[0]
     others = sorted(set.intersection(*(set(each.healthy_locations) for each in failing)))
     return Description(
-        subject=f"{names} from {location}",
+        topic=f"{names} from {location}",
         title=f"{location} cannot reach {names}: {phrase_of(first.reason, first.status)}",
         lead=f"Failing from {location} {situation.since}." + (f" Healthy from {join_names(others)}." if others else ""),
         services=tuple(each.service for each in failing),

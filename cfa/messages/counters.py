@@ -23,7 +23,7 @@ from cfa.phrases.names import MAX_NAME_CHARS, MAX_NAMES, some_of
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.requests import short_request
-from fivenines_core.model.subject import STORE, without_owner
+from fivenines_core.model.resources import STORE, without_owner
 from fivenines_core.wire.part import SUM_OF_PARTS, parse_name
 from fivenines_core.wire.traffic import UNSPLIT
 
@@ -57,7 +57,7 @@ def describe_counters(situation: Situation) -> Description:
     is_probed = any(configured[each].probes_per_second for each in services if each in configured)
     step = "check the tables' capacity and recent changes" if is_store else "check its log and its last deployment"
     return Description(
-        subject=f"{name}{where}",
+        topic=f"{name}{where}",
         title=f"{name}: {operations_text(incident) if is_store else 'requests'} fail{where}",
         lead=f"{_counts(situation)} have failed {situation.since}, {SOURCES[incident.side]}.",
         services=services,
@@ -92,7 +92,7 @@ def describe_slowness(situation: Situation) -> Description:
     zone = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
     version = f" with version {incident.scope['version']}" if "version" in incident.scope else ""
     return Description(
-        subject=f"{name}{where}",
+        topic=f"{name}{where}",
         title=f"{name}: slow responses{where or on_check_or_part}{zone}{version}",
         lead=lead,
         services=services,
@@ -105,7 +105,7 @@ def describe_slowness(situation: Situation) -> Description:
 def _slow_checks_and_parts(situation: Situation) -> list[_SlowCheckOrPart]:
     """Return what is slow now. The incident stores each check or part as one of its examples."""
     return [
-        _SlowCheckOrPart(name=_short_name(situation, example.endpoint), since=example.at, latency=example.detail)
+        _SlowCheckOrPart(name=_short_name(situation, example.check), since=example.at, latency=example.detail)
         for example in situation.incident.examples
     ]
 
@@ -140,7 +140,7 @@ def _counts(situation: Situation) -> str:
 def _where(situation: Situation) -> str:
     """Return a text such as `` for tenant acme`` or `` in several tables`` for the end of a title, or nothing."""
     scope = situation.incident.scope
-    tables = situation.incident.blast_radius.tables
+    resources = situation.incident.blast_radius.resources
     services = services_in(situation.incident)
     has_database_tables = not all(map(situation.inventory.has_traffic_alert, services))
     if not has_database_tables:
@@ -151,15 +151,15 @@ def _where(situation: Situation) -> str:
         return f" in table {scope['table']}" if is_store else f" on {without_owner(scope['table'])}"
     if "group" in scope:
         return f" in the tables of {scope['group']}"
-    if len(tables) > 1:
+    if len(resources) > 1:
         return " in several tables" if is_store else " on several routes"
     return ""
 
 
 def _worst_facts(situation: Situation) -> tuple[Fact, ...]:
     """Name the worst routes or tables. The incident lists only the first few dozen, so no total is given."""
-    tables = situation.incident.blast_radius.tables
-    names = list(tables[:MAX_NAMES])
+    resources = situation.incident.blast_radius.resources
+    names = list(resources[:MAX_NAMES])
     if len(services_in(situation.incident)) == 1:  # the title names the service, so ``api/acme`` becomes ``acme``
-        names = [without_owner(table) or table for table in names]
-    return (Fact("Worst", some_of(names)),) if len(tables) > 1 else ()
+        names = [without_owner(resource) or resource for resource in names]
+    return (Fact("Worst", some_of(names)),) if len(resources) > 1 else ()

@@ -29,7 +29,7 @@ class Description:
     ``lead`` is the first paragraph, and ``rows`` is the table that is shown if several services fail.
     """
 
-    subject: str
+    topic: str
     title: str
     lead: str
     services: tuple[str, ...] = ()

@@ -9,7 +9,7 @@ def describe_drafts(situation: Situation) -> Description:
     incident = situation.incident
     period = incident.scope["drafts"]
     return Description(
-        subject=f"customers' reports for {period}",
+        topic=f"customers' reports for {period}",
         title=incident.summary,
         lead=f"Counted at {situation.time(incident.opened_at)}. Nothing is broken. A draft waits until you send it.",
         steps=(f"check and send the drafts under Customers, or run: fivenines customers send --month {period}",),

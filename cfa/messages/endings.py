@@ -46,33 +46,33 @@ class Ending(NamedTuple):
 def describe_ending(situation: Situation, description: Description) -> Ending:
     """Describe the end of a closed incident."""
     incident = situation.incident
-    subject = description.subject
+    topic = description.topic
     began = situation.time(incident.first_failure_at)
     ended = situation.time(incident.ended_at or situation.at)
     lasted = duration(incident.duration_seconds or 0.0)
     if incident.folded_into:
         lead = f"This is not over. It began at {began} and goes on as part of a wider incident."
-        return Ending(f"{subject}: now part of a wider incident", lead, ("follow the wider incident",))
+        return Ending(f"{topic}: now part of a wider incident", lead, ("follow the wider incident",))
     if incident.closed_reason == "witnesses_recused":
-        return Ending(f"{subject}: false alarm", "The canaries that reported it were faulty themselves.")
+        return Ending(f"{topic}: false alarm", "The canaries that reported it were faulty themselves.")
     if incident.closed_reason == CENTRE_CUT_OFF:
         lead = (
             f"From {began} the centre reached nothing, while other locations kept probing. Its failed probes are not "
             "downtime. Any outage that the others saw is reported separately."
         )
-        return Ending(f"{subject}: false alarm, the centre had lost its network", lead, ("check the centre's network",))
+        return Ending(f"{topic}: false alarm, the centre had lost its network", lead, ("check the centre's network",))
     if incident.is_about_drafts:
-        return _describe_end_of_drafts(incident, subject)
+        return _describe_end_of_drafts(incident, topic)
     if incident.is_test:
-        return Ending(f"{subject} has ended", "Nothing was wrong.")
+        return Ending(f"{topic} has ended", "Nothing was wrong.")
     if incident.closed_reason == "learned_late":
-        return _describe_late_outage(incident, subject, f"From {began} to {ended}", lasted)
+        return _describe_late_outage(incident, topic, f"From {began} to {ended}", lasted)
     if incident.closed_reason == LOCATION_REMOVED:
         lead = f"It began at {began}. Nothing is probed from there any more."
-        return Ending(f"{subject}: removed after {lasted}", lead, ("check that other locations run its checks",))
+        return Ending(f"{topic}: removed after {lasted}", lead, ("check that other locations run its checks",))
     if incident.closed_reason == STANDING_ERRORS:
         lead = f"It began at {began}, and goes on. It has moved to the ticket for standing errors."
-        return Ending(f"{subject}: not fixed after {lasted}", lead, ("follow that ticket",))
+        return Ending(f"{topic}: not fixed after {lasted}", lead, ("follow that ticket",))
     if incident.closed_reason in _MEASURED:
         if resumed_at := end_of_gap_after_last_failure(incident):
             return _describe_recovery_in_gap(situation, description, resumed_at)
@@ -81,26 +81,26 @@ def describe_ending(situation: Situation, description: Description) -> Ending:
         lead = f"They stopped at {began}, and are no longer expected."
         # If the services miss different things, general words are used.
         missing, *other_wordings = {what_is_missing(each.traffic) for each in incident.affected if each.traffic}
-        title = f"{subject}: {'good requests' if other_wordings else missing} have not come back"
+        title = f"{topic}: {'good requests' if other_wordings else missing} have not come back"
         return Ending(title, lead, ("check that this is intended",))
     if incident.closed_reason == NO_RECENT_RESULTS and (share := _missing_after_errors(incident)):
-        title = f"{subject}: errors have ceased, but {failed_percent(share)} of good requests are missing"
+        title = f"{topic}: errors have ceased, but {failed_percent(share)} of good requests are missing"
         lead = f"It began at {began}. Recovery was not confirmed, because fewer requests succeed than before."
         return Ending(title, lead, ("try it from outside; check that the proxy still forwards to it",))
     by = _closed_by(incident)
     how = f"closed by {by}" if by else _UNMEASURED.get(incident.closed_reason or "", "closed")
     lead = f"It began at {began}. Recovery was not confirmed."
-    return Ending(f"{subject}: {how} after {lasted}", lead, ("check that it works",))
+    return Ending(f"{topic}: {how} after {lasted}", lead, ("check that it works",))
 
 
-def _describe_late_outage(incident: Incident, subject: str, period: str, lasted: str) -> Ending:
+def _describe_late_outage(incident: Incident, topic: str, period: str, lasted: str) -> Ending:
     """Describe an outage that was over before fivenines learned of it."""
     traffic = incident.affected[0].only_traffic if len(incident.affected) == 1 else None
     if traffic:
         lead = f"{period}: {how_much_fails(traffic)}. The counts arrived only after it had recovered."
-        return Ending(f"{subject}: {whose_requests(traffic)} failed for {lasted}", lead)
+        return Ending(f"{topic}: {whose_requests(traffic)} failed for {lasted}", lead)
     lead = f"{period}. The results arrived only after it had recovered."
-    return Ending(f"{subject} {'were' if len(incident.affected) > 1 else 'was'} down for {lasted}", lead)
+    return Ending(f"{topic} {'were' if len(incident.affected) > 1 else 'was'} down for {lasted}", lead)
 
 
 def _missing_after_errors(incident: Incident) -> float:
@@ -113,10 +113,10 @@ def _closed_by(incident: Incident) -> str | None:
     return next((entry.by for entry in incident.timeline[::-1] if entry.event == "closed"), None)
 
 
-def _describe_end_of_drafts(incident: Incident, subject: str) -> Ending:
+def _describe_end_of_drafts(incident: Incident, topic: str) -> Ending:
     if by := _closed_by(incident):
-        return Ending(f"{subject}: closed by {by}", "The remaining drafts can still be sent.")
-    return Ending(f"{subject}: no draft is waiting", "The list of customers shows which reports have been mailed.")
+        return Ending(f"{topic}: closed by {by}", "The remaining drafts can still be sent.")
+    return Ending(f"{topic}: no draft is waiting", "The list of customers shows which reports have been mailed.")
 
 
 def _unmuted_since(incident: Incident) -> float | None:
@@ -136,7 +136,7 @@ def _describe_recovery_in_gap(situation: Situation, description: Description, re
         f"{situation.time(incident.ended_at or situation.at)}. It was over after a gap in the results, which ended at "
         f"{situation.time(resumed_at)}."
     )
-    return Ending(f"{description.subject}: {description.recovery} after at most {lasted}", lead)
+    return Ending(f"{description.topic}: {description.recovery} after at most {lasted}", lead)
 
 
 def _describe_recovery(situation: Situation, description: Description) -> Ending:
@@ -174,4 +174,4 @@ def _describe_recovery(situation: Situation, description: Description) -> Ending
     if unwatched_seconds >= MIN_UNWATCHED_SECONDS:
         lasted = f"at most {lasted}"
         lead += f" fivenines has no results for {duration(unwatched_seconds)} of that time."
-    return Ending(f"{description.subject}: {description.recovery} after {lasted}", lead)
+    return Ending(f"{description.topic}: {description.recovery} after {lasted}", lead)

@@ -18,7 +18,7 @@ def describe_job(situation: Situation) -> Description:
     name = situation.names(incident.services)
     problem, lead, step = _wording(situation, job)
     return Description(
-        subject=name,
+        topic=name,
         title=f"{name}: {problem}",
         lead=lead,
         services=incident.services,

@@ -1,6 +1,6 @@
 """Give an incident the name and the labels by which receivers recognise and route it (pure)."""
 
-from cfa.incidents.incident import Incident, with_table_alias
+from cfa.incidents.incident import Incident, with_service_as_resource
 
 ALERT_NAMES = {
     "latency": "SlowAnswers",
@@ -33,7 +33,7 @@ def alert_name(incident: Incident) -> str:
 
 def alert_labels(incident: Incident, region: str) -> dict[str, str]:
     """Return the incident's bounded set of alert labels: name, severity, scope and affected operations."""
-    scope = {key: value for key, value in with_table_alias(incident.scope).items() if key != "region"}
+    scope = {key: value for key, value in with_service_as_resource(incident.scope).items() if key != "region"}
     return {
         "alertname": alert_name(incident),
         "severity": incident.severity,

@@ -16,7 +16,7 @@ def describe_silence(situation: Situation) -> Description:
     if recovery := situation.incident.recovery:
         return _describe_past_silence(situation, recovery.last_failure_at)
     return Description(
-        subject="monitoring",
+        topic="monitoring",
         title="monitoring is down: no probe results arrive",
         lead=f"No results for any service {situation.since}. An outage could go unnoticed.",
         steps=(
@@ -31,7 +31,7 @@ def _describe_past_silence(situation: Situation, ended_at: float) -> Description
     began_at = situation.incident.first_failure_at
     period = f"from {situation.time(began_at)} to {situation.time(ended_at)}"
     return Description(
-        subject="monitoring",
+        topic="monitoring",
         title=f"monitoring was down for {duration(ended_at - began_at)}",
         lead=f"No results arrived {period}. They arrive again, but an outage in that time may have been missed.",
         steps=("unless fivenines was stopped on purpose, look for the cause in its log",),
@@ -41,7 +41,7 @@ def _describe_past_silence(situation: Situation, ended_at: float) -> Description
 def describe_repeated_gaps(situation: Situation) -> Description:
     """Describe the gaps of a process that keeps restarting."""
     return Description(
-        subject="monitoring",
+        topic="monitoring",
         title="monitoring keeps stopping",
         lead=f"Results have had repeated gaps {situation.since}, in which an outage could go unnoticed. "
         "This ticket stands for further short gaps, and ends after ten minutes without one.",
@@ -57,13 +57,13 @@ def describe_rejection(situation: Situation) -> Description:
     """
     incident = situation.incident
     examples = [example for example in incident.examples if example.reason in OWN_FAULTS]
-    names = some_of([example.endpoint for example in examples] or [incident.scope.get("endpoint", "some endpoints")])
+    names = some_of([example.check for example in examples] or [incident.scope.get("endpoint", "some endpoints")])
     causes = list(dict.fromkeys(OWN_FAULTS[example.reason] for example in examples))
     places = {example.detail for example in examples}
     if len(places) == 1 and (place := places.pop()):
         names += f" from {shorten(place, 40)}"
     return Description(
-        subject=f"monitoring of {names}",
+        topic=f"monitoring of {names}",
         title=f"monitoring of {names} has stopped",
         lead=f"No usable probe results {situation.since}. An outage could go unnoticed.",
         facts=tuple(Fact("Cause", cause) for cause in causes[:MAX_LISTED]),
@@ -77,7 +77,7 @@ def describe_destination(situation: Situation) -> Description:
     """Describe a destination that accepts no pages."""
     name = situation.inventory.destination_title(situation.incident.scope["destination"])
     return Description(
-        subject=f"delivery to {name}",
+        topic=f"delivery to {name}",
         title=f"{name} does not accept notifications from fivenines",
         lead=f"Another page has been undelivered {situation.since}. Delivery is being retried.",
         facts=_error_facts(situation.incident),
@@ -90,7 +90,7 @@ def describe_late_test(situation: Situation) -> Description:
     incident = situation.incident
     name = situation.inventory.destination_title(incident.scope["fire_drill"])
     return Description(
-        subject=f"delivery to {name}",
+        topic=f"delivery to {name}",
         title=f"a test page did not reach {name} in time",
         lead=f"It was sent at {situation.time(incident.first_failure_at)}. A real page could be just as late.",
         facts=_error_facts(incident),
@@ -103,7 +103,7 @@ def describe_task(situation: Situation) -> Description:
     """Describe a background task of the alarm engine that fails."""
     name = shorten(situation.incident.scope["task"], 40)
     return Description(
-        subject=f"background task {name}",
+        topic=f"background task {name}",
         title=f"fivenines: background task {name} failed",
         lead=f"It failed at {situation.time(situation.incident.first_failure_at)} and restarts by itself.",
         facts=_error_facts(situation.incident),
@@ -116,7 +116,7 @@ def describe_test(situation: Situation) -> Description:
     """Describe a test page."""
     by = next((f" by {entry.by}" for entry in situation.incident.timeline[:1] if entry.by), "")
     return Description(
-        subject="test page",
+        topic="test page",
         title="nothing is wrong; this only tests that pages reach you",
         lead=f"Started{by} at {situation.time(situation.incident.first_failure_at)}.",
         steps=("acknowledge it like a real page, or let it end by itself",),

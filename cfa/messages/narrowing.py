@@ -3,6 +3,8 @@
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
+from msgspec import structs
+
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.lifecycle import close_incident
 from cfa.statistics.objective import jeffreys_interval
@@ -19,24 +21,24 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
         return incident
     still_failing = [each for each in affected_services if each.state != "recovered"]
     # The scope and the summary describe the services that still fail, or all of them once none does.
-    subjects = still_failing or affected_services
+    headlined = still_failing or affected_services
     names = tuple(each.service for each in affected_services)
     checks = tuple(sorted({check for each in affected_services for check in each.checks}))
-    summary = "; ".join(f"{each.service}: {each.summary}" for each in subjects[:20])
+    summary = "; ".join(f"{each.service}: {each.summary}" for each in headlined[:20])
     began_at = min(each.since or incident.first_failure_at for each in affected_services)
     view = replace(
         incident,
-        scope=subjects[0].scope if all(each.scope == subjects[0].scope for each in subjects) else incident.scope,
+        scope=headlined[0].scope if all(each.scope == headlined[0].scope for each in headlined) else incident.scope,
         first_failure_at=began_at,
         faults=tuple(each for each in incident.faults if each.service in names and each.since >= began_at),
         summary=incident.summary if incident.is_retracted else summary,
         evidence=_evidence(incident.evidence, affected_services),
-        examples=tuple(example for example in incident.examples if example.endpoint in checks),
-        blast_radius=replace(incident.blast_radius, endpoints=checks, tables=tuple(sorted(names))),
+        examples=tuple(example for example in incident.examples if example.check in checks),
+        blast_radius=structs.replace(incident.blast_radius, checks=checks, resources=tuple(sorted(names))),
         services=names,
         checks=checks,
         affected=affected_services,
-        cause=incident.cause if incident.cause in names and len(subjects) > 1 else None,
+        cause=incident.cause if incident.cause in names and len(headlined) > 1 else None,
     )
     if still_failing:
         return view

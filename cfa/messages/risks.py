@@ -9,7 +9,7 @@ from cfa.messages.message import Fact
 from cfa.messages.store import place_of, services_in
 from cfa.phrases.names import some_of
 from fivenines_core.model.reasons import REASONS
-from fivenines_core.model.subject import STORE
+from fivenines_core.model.resources import STORE
 
 MAX_LISTED = 5
 _END = re.compile(r"ends at (\d{4}-\d\d-\d\d \d\d:\d\d) UTC")
@@ -18,13 +18,13 @@ _END = re.compile(r"ends at (\d{4}-\d\d-\d\d \d\d:\d\d) UTC")
 def describe_certificates(situation: Situation) -> Description:
     """Describe certificates that expire soon. Each example names a check and the certificate's end."""
     incident, reason = situation.incident, REASONS["certificate_expires_soon"]
-    name = situation.names(incident.blast_radius.tables)
+    name = situation.names(incident.blast_radius.resources)
     return Description(
-        subject=f"certificate of {name}",
+        topic=f"certificate of {name}",
         title=f"{name}: {_expiry(situation) or reason.phrase}",
         lead=f"Still valid, so requests succeed. First seen at {situation.time(incident.first_failure_at)}.",
-        services=incident.blast_radius.tables,
-        facts=tuple(Fact(f"Check {e.endpoint}", e.detail) for e in incident.examples[:MAX_LISTED] if e.detail),
+        services=incident.blast_radius.resources,
+        facts=tuple(Fact(f"Check {e.check}", e.detail) for e in incident.examples[:MAX_LISTED] if e.detail),
         steps=(f"{reason.step}, and reload the servers",),
         recovery="no more warnings",
     )
@@ -45,7 +45,7 @@ def describe_replicas(situation: Situation) -> Description:
     incident, services = situation.incident, services_in(situation.incident)
     sources = some_of(sorted({example.detail or "" for example in incident.examples} - {""}) or ["another region"])
     return Description(
-        subject=f"replication to {situation.names(services)}",
+        topic=f"replication to {situation.names(services)}",
         title=f"{situation.names(services)}: no recent writes from {sources}",
         lead=f"Stale {situation.since}. Requests here succeed, but may read old data.",
         services=services,
@@ -57,7 +57,7 @@ def describe_archive(situation: Situation) -> Description:
     """Describe storage nodes whose write-ahead log is not archived. The servers' detail says how full the log is."""
     incident, where = situation.incident, place_of(situation.incident.scope).where
     return Description(
-        subject=f"log archiving {where}",
+        topic=f"log archiving {where}",
         title=f"{STORE}: the write-ahead log is not archived {where}",
         lead=f"Stalled {situation.since}. Recent writes have no backup.",
         facts=(Fact("Log space", incident.servers.detail),) if incident.servers.detail else (),

@@ -5,14 +5,14 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from cfa.incidents.incident import Incident
-from cfa.incidents.needed_tables import owner_of_table
+from cfa.incidents.needed_tables import owner_of_resource
 from cfa.messages.description import Description, Situation, response_facts
 from cfa.messages.gaps import is_state_unknown
 from cfa.messages.message import Fact
 from cfa.phrases.failures import example_of, failure_phrase
 from fivenines_core.model.formatting import failed_percent
 from fivenines_core.model.reasons import step_of
-from fivenines_core.model.subject import STORE, service_of
+from fivenines_core.model.resources import STORE, service_of
 
 
 class ScopeWording(NamedTuple):
@@ -86,8 +86,8 @@ def services_in(incident: Incident) -> tuple[str, ...]:
     """Return the services whose tables an incident is about. Tables of no service belong to the bundled store."""
     if "service" in incident.scope:
         return (incident.scope["service"],)
-    tables = incident.blast_radius.tables or (incident.scope.get("table", ""),)
-    return tuple(sorted({service_of(table) or STORE for table in tables}))
+    resources = incident.blast_radius.resources or (incident.scope.get("table", ""),)
+    return tuple(sorted({service_of(resource) or STORE for resource in resources}))
 
 
 def operations_text(incident: Incident) -> str:
@@ -114,7 +114,7 @@ def describe_store(situation: Situation) -> Description:
     # For these failures the reason says more about what to do than the place does, so its step comes first.
     needs_own_step = incident.finding == "correctness" or reason.startswith(("dns_", "certificate_", "tls_"))
     description = Description(
-        subject=f"{name}{where.replace(' only ', ' ')}",
+        topic=f"{name}{where.replace(' only ', ' ')}",
         title=f"{name}: {problem}",
         lead=f"Failing{' again' if incident.earlier else ''} {situation.since}{_how_many_fail(incident, place)}.",
         services=services,
@@ -155,7 +155,7 @@ def _how_many_fail(incident: Incident, place: ScopeWording) -> str:
 def dependent_facts(situation: Situation) -> Iterator[Fact]:
     """Name the services that need the failing tables. The page usually goes out before their own failure is certain."""
     inventory = situation.inventory
-    owners = {owner_of_table(table, inventory) for table in situation.incident.blast_radius.tables}
+    owners = {owner_of_resource(resource, inventory) for resource in situation.incident.blast_radius.resources}
     if names := [name for name in inventory.services if owners & inventory.dependencies_of(name)]:
         yield Fact("Needed by", situation.names(names))
 

@@ -9,14 +9,14 @@ from cfa.messages.checks import describe_checks
 from cfa.messages.counters import describe_counters, describe_slowness
 from cfa.messages.description import Description, Situation
 from cfa.messages.drafts import describe_drafts
+from cfa.messages.internal_problems import describe_internal_problem
 from cfa.messages.jobs import describe_job
 from cfa.messages.locations import describe_locations
 from cfa.messages.message import Fact
 from cfa.messages.store import describe_store
 from cfa.messages.traffic import describe_standing_errors
-from cfa.messages.troubles import describe_trouble
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import are_only_checks
+from fivenines_core.model.resources import are_only_checks
 
 NO_INVENTORY = Inventory()
 
@@ -25,7 +25,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.is_about_drafts, describe_drafts),
     (lambda incident: incident.is_about_delivery, monitoring.describe_destination),
     (lambda incident: incident.is_internal and "fire_drill" in incident.scope, monitoring.describe_late_test),
-    (lambda incident: incident.is_internal and "trouble" in incident.scope, describe_trouble),
+    (lambda incident: incident.is_internal and "trouble" in incident.scope, describe_internal_problem),
     (lambda incident: incident.is_internal, monitoring.describe_task),
     (lambda incident: incident.reason == "canaries_refused", monitoring.describe_rejection),
     (lambda incident: incident.reason == "monitoring_keeps_stopping", monitoring.describe_repeated_gaps),
@@ -60,7 +60,7 @@ def describe(situation: Situation) -> Description:
 def _describe_by_summary(situation: Situation, error: Exception) -> Description:
     incident = situation.incident
     return Description(
-        subject=f"incident {incident.id}",
+        topic=f"incident {incident.id}",
         title=incident.summary,
         lead=f"It began at {situation.time(incident.first_failure_at)}.",
         services=incident.services,

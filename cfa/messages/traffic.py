@@ -203,7 +203,7 @@ def describe_standing_errors(situation: Situation) -> Description:
         facts.append(Fact("Cost", f"{budget_percent(spent_daily)} of the 30-day error budget a day, at this rate"))
     counts = f"{traffic.failures:,} of {traffic.requests:,} requests ({failed_percent(traffic.share)})"
     return Description(
-        subject=name,
+        topic=name,
         title=f"{name}: {how_requests_fail(traffic)}",
         lead=f"Outside outages, {counts} failed within a day. These errors page nobody.",
         services=(affected.service,),

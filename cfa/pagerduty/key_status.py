@@ -4,8 +4,8 @@ import logging
 import math
 
 from cfa.delivery.destinations.port import DeliveryFailed
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 logger = logging.getLogger("cfa.pagerduty")
 
@@ -44,8 +44,8 @@ class KeyStatus:
             logger.warning("%s: cannot ask PagerDuty: %s", self._component, failure)
         if failure.permanent or now - self._failing_since >= UNANSWERED_SECONDS:
             detail = f"acknowledgements in PagerDuty are not seen; check api_key and api_url ({failure})"
-            TROUBLES.report(TroubleKind.DESTINATION_UNUSABLE, self._component, detail)
+            INTERNAL_PROBLEMS.report(InternalProblemKind.DESTINATION_UNUSABLE, self._component, detail)
 
     def withdraw_report(self) -> None:
         """End the trouble, if there is one."""
-        TROUBLES.clear(TroubleKind.DESTINATION_UNUSABLE, self._component)
+        INTERNAL_PROBLEMS.clear(InternalProblemKind.DESTINATION_UNUSABLE, self._component)

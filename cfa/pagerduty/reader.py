@@ -181,7 +181,7 @@ class AcknowledgementReader:
             kind="acknowledge",
             by=acknowledgement.by,
             given_at=acknowledgement.at,
-            subject=page.incident,
+            object_id=page.incident,
             services=tuple(service for service in covered if service != WHOLE_INCIDENT),
             worse_since=tuple(service for service in covered if service in worse),
         )

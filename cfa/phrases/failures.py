@@ -11,7 +11,7 @@ from fivenines_core.wire.incident import FailureExample
 
 def on_request(failures: Collection[FailureExample]) -> str:
     """Return " on <request>" if all failures are of one request, or else " on <n> checks"."""
-    requests = {failure.asked or failure.endpoint for failure in failures}
+    requests = {failure.asked or failure.check for failure in failures}
     if len(requests) != 1:
         return f" on {len(requests)} checks" if requests else ""
     return f" on {shorten(short_request(min(requests)), MAX_NAME_CHARS)}"

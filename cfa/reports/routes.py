@@ -26,7 +26,7 @@ from cfa.reports.publishing.edition import edition_name, list_editions, media_ty
 from cfa.reports.publishing.schedule import next_due_at
 from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
-from cfa.uptime.part_book import divided_services
+from cfa.uptime.part_calculator import divided_services
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.interval import INTERVAL_SECONDS

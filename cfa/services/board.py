@@ -33,11 +33,11 @@ from cfa.services.states import ServiceStates
 from cfa.services.window_counts import LONGEST, SHOWN_WINDOWS, WINDOW_SECONDS, service_counts, windows_view
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import PageAfterReason, page_after
-from fivenines_core.model.subject import WHOLE_STORE
+from fivenines_core.model.resources import WHOLE_STORE
 from fivenines_core.wire.api_services import Service, ServiceIncident
 from fivenines_core.wire.api_status import WindowCounts
 
@@ -70,21 +70,23 @@ class ServiceBoard:
         catalogue: ServiceCatalogue,
         incidents: Iterable[Incident],
         at: float,
-        book: UptimeBook | None = None,
+        calculator: UptimeCalculator | None = None,
         *,
         only: str | None = None,
     ) -> None:
         """Without a ``book``, uptime comes from the evaluator's own record alone."""
         self.at = at
         self.only = only
-        self.book = book or UptimeBook(evaluator.config.inventory, evaluator.uptime_record(since=0.0), at)
+        self.calculator = calculator or UptimeCalculator(
+            evaluator.config.inventory, evaluator.uptime_record(since=0.0), at
+        )
         self._config = evaluator.config
         self._allowed_by_name = cache(evaluator.statistics.objective.allowed)
         self._store_name = catalogue.store
         self._first_probed_at = partial(catalogue.first_probed_at, windows=evaluator.statistics.windows)
 
         evaluator.statistics.windows.advance(at)
-        catalogue.update(evaluator.statistics, evaluator.counted_tables)
+        catalogue.update(evaluator.statistics, evaluator.counted_resources)
         by_service = incidents_by_service(evaluator, catalogue, incidents)
         # The names are copied last, because grouping the incidents may have added a service to the catalogue.
         self.names = list(catalogue.numbers)
@@ -128,16 +130,18 @@ class ServiceBoard:
         """
         if not self.has_uptime(number):
             return Uptime()
-        timeline = self.book.timeline(self.names[number])
+        timeline = self.calculator.timeline(self.names[number])
         end = ceil(self.at)
         start = end - seconds
-        if not self.book.has_ledger and self._needs_ledger(number, timeline, start):
+        if not self.calculator.has_ledger and self._needs_ledger(number, timeline, start):
             return Uptime()
         return timeline.uptime(start, end, objective=1.0 - self._allowed_failure_ratio(number))
 
     def _needs_ledger(self, number: int, timeline: Timeline, start: float) -> bool:
         """Return whether the record is not enough. It lacks scattered failed requests, and all before its start."""
-        return self.book.counts_traffic(self.names[number]) or self._was_probed_before_record(number, timeline, start)
+        return self.calculator.counts_traffic(self.names[number]) or self._was_probed_before_record(
+            number, timeline, start
+        )
 
     def _was_probed_before_record(self, number: int, timeline: Timeline, start: float) -> bool:
         """Return whether a service was probed after ``start`` but before the record began, as after an upgrade."""
@@ -173,7 +177,7 @@ class ServiceBoard:
     def _update_spent_budgets(self, catalogue: ServiceCatalogue) -> None:
         """Update the catalogue's cache of spent budgets in time: first the missing entries, and then the oldest."""
         spent = catalogue.budget_spent
-        with_failures = self.book.services_with_failures() & catalogue.numbers.keys()
+        with_failures = self.calculator.services_with_failures() & catalogue.numbers.keys()
         missing = [catalogue.numbers[name] for name in with_failures if catalogue.numbers[name] not in spent]
         for number in [*missing, *spent][:MAX_RANKED]:
             spent.pop(number, None)  # so that it moves to the end, and is the last to be computed again
@@ -331,9 +335,9 @@ class ServiceBoard:
 
     def _counted_since(self, number: int) -> float | None:
         """Return since when a service without probes has been counted, or None if that is unknown or over 30 days."""
-        if not self.has_uptime(number) or not self.book.has_ledger:
+        if not self.has_uptime(number) or not self.calculator.has_ledger:
             return None
-        since = min((start for start, _ in self.book.timeline(self.names[number]).watched), default=None)
+        since = min((start for start, _ in self.calculator.timeline(self.names[number]).watched), default=None)
         return since if since is not None and self.at - since < BUDGET_SECONDS - HOUR else None
 
     def _burn_rate(self, number: int) -> float | None:

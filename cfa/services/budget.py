@@ -13,7 +13,7 @@ days.
 """
 
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
-from fivenines_core.model.subject import WHOLE_STORE
+from fivenines_core.model.resources import WHOLE_STORE
 
 
 def full_budgets(inventory: Inventory, store_objective: float) -> dict[str, float]:

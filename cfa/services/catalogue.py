@@ -6,7 +6,7 @@ them to service numbers:
 * ``of_node``: by scope, such as a service or a table. The index of scopes is called the cube.
 * ``of_path``: by probe path, the combination of host, endpoint, table and so on that a probe used.
 * ``of_cell``: by cell of the status matrix, a combination of zone, endpoint, operation and connection type.
-* ``of_subject``: by row of the request counters, which is one table as counted by servers or by clients.
+* ``of_series``: by row of the request counters, which is one table as counted by servers or by clients.
 """
 
 from collections.abc import Collection, Sequence
@@ -15,8 +15,8 @@ from cfa.incidents.incident import Incident
 from cfa.statistics.cube import NO_NODE, AttemptPath, Cube
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import RollingWindows
-from fivenines_core.model.subject import STORE, WHOLE_STORE, are_only_checks, is_check, service_of
-from fivenines_core.wire.observation import OperationClass
+from fivenines_core.model.resources import STORE, WHOLE_STORE, are_only_checks, is_check, service_of
+from fivenines_core.wire.categories import OperationClass
 
 
 class ServiceCatalogue:
@@ -33,19 +33,19 @@ class ServiceCatalogue:
         """The service number of each scope whose counts are part of that service's total."""
         self.of_path: list[int] = []
         self.of_cell: dict[int, int] = {}
-        self.of_subject: list[int] = []
+        self.of_series: list[int] = []
         self.not_followed: set[int] = set()
         """The services that are not tracked because the limit on the number of scopes was reached."""
         self.checked: set[int] = set()
         """The services for which results of checks have arrived."""
         self.budget_spent: dict[int, float] = {}
         """A cache that :mod:`cfa.services.board` fills and sorts by: the spent fraction of each downtime budget."""
-        self._of_endpoint: dict[str, int] = {}
+        self._of_check: dict[str, int] = {}
         self._nodes: dict[int, set[int]] = {}
         """The reverse of ``of_node``: the scopes of each service number."""
         self._first_probed_at: dict[int, float] = {}
 
-    def update(self, statistics: CanaryStatistics, counted_tables: Sequence[str]) -> None:
+    def update(self, statistics: CanaryStatistics, counted_resources: Sequence[str]) -> None:
         """Index the paths, cells and tables that were added since the last call.
 
         The evaluator only appends to its lists, so the new items are those beyond the length of the index here.
@@ -55,21 +55,21 @@ class ServiceCatalogue:
         cells = statistics.matrix.cells
         has_unindexed_cells = len(self.of_cell) < len(cells)
         if has_unindexed_cells:
-            for index, (_zone, endpoint, _operation, _connection) in enumerate(cells):
-                if endpoint in self._of_endpoint:
-                    self.of_cell[index] = self._of_endpoint[endpoint]
-        for table in counted_tables[len(self.of_subject) :]:
-            self.of_subject.append(self.number(service_of(table)))
+            for index, (_zone, check, _operation, _connection) in enumerate(cells):
+                if check in self._of_check:
+                    self.of_cell[index] = self._of_check[check]
+        for resource in counted_resources[len(self.of_series) :]:
+            self.of_series.append(self.number(service_of(resource)))
 
     def _add_path(self, path: AttemptPath, cube: Cube) -> None:
-        service = service_of(path.table, path.operation)  # None for an ordinary database table
+        service = service_of(path.resource, path.operation)  # None for an ordinary database table
         number = self.number(service)
         self.of_path.append(number)
-        self._of_endpoint[path.endpoint or ""] = number
+        self._of_check[path.check or ""] = number
         if is_check(path.operation):
             self.checked.add(number)
         # A service has a scope of its own. The store's total is the sum of its tables' scopes.
-        kind, name = ("service", service) if service else ("table", path.table)
+        kind, name = ("service", service) if service else ("table", path.resource)
         node = cube.node_index((kind, (name,)))
         if node == NO_NODE:
             self.not_followed.add(number)
@@ -87,10 +87,10 @@ class ServiceCatalogue:
             return []
         return sorted(self._nodes.get(self.numbers[name], ()))
 
-    def endpoints_of(self, name: str) -> list[str]:
+    def checks_of(self, name: str) -> list[str]:
         """Return the checks or database endpoints through which a service was probed."""
         number = self.numbers.get(name)
-        return sorted(endpoint for endpoint, owner in self._of_endpoint.items() if owner == number)
+        return sorted(check for check, owner in self._of_check.items() if owner == number)
 
     def first_probed_at(self, number: int, windows: RollingWindows) -> float | None:
         """Return the start of the hour of a service's oldest known probe, or None if it has none."""
@@ -110,10 +110,10 @@ class ServiceCatalogue:
         if "service" in incident.scope:
             return [incident.scope["service"]]
         # The blast radius lists what has failed. Without any table, the empty name selects the catch-all service.
-        tables = incident.blast_radius.tables or (incident.scope.get("table", ""),)
-        return sorted({self._service_of_table(table, incident.blast_radius.operations) for table in tables})
+        resources = incident.blast_radius.resources or (incident.scope.get("table", ""),)
+        return sorted({self._service_of_resource(resource, incident.blast_radius.operations) for resource in resources})
 
-    def _service_of_table(self, table: str, operations: Sequence[str]) -> str:
+    def _service_of_resource(self, resource: str, operations: Sequence[str]) -> str:
         """Return the service of a name in an incident's list of tables.
 
         ``shop/cart`` is always a part of the service shop. A plain ``shop`` is that service if it comes from a check,
@@ -122,6 +122,6 @@ class ServiceCatalogue:
         # Older incidents may mix checks and database tables. There, a name is taken to come from a check if a service
         # of that name is known.
         includes_checks = any(is_check(operation) for operation in operations)
-        is_checked = are_only_checks(operations) or (includes_checks and table in self.numbers)
-        service = service_of(table, OperationClass.CHECK) if is_checked else service_of(table)
+        is_checked = are_only_checks(operations) or (includes_checks and resource in self.numbers)
+        service = service_of(resource, OperationClass.CHECK) if is_checked else service_of(resource)
         return service or self.store

@@ -22,7 +22,7 @@ from cfa.incidents.incident import Incident
 from cfa.messages.titles import title_of
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.services.window_counts import GOOD_AND_BAD, subject_counts, windows_view
+from cfa.services.window_counts import GOOD_AND_BAD, series_counts, windows_view
 from cfa.services.zone_grid import zone_grid
 from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
@@ -55,25 +55,27 @@ def service_detail(
     that ended too soon to page.
     """
     row = board.row(number)  # the service's entry in the list of services, which the detail view extends
-    # ``of_cell`` and ``of_subject`` give the number of the service that owns each cell and each subject.
+    # ``of_cell`` and ``of_series`` give the number of the service that owns each cell and each subject.
     cells = [cell for cell, owner in catalogue.of_cell.items() if owner == number]
     allowed_failure_ratio = 1 - row.objective
     matrix = evaluator.statistics.matrix.view(board.at, allowed_failure_ratio, cells)
-    subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
-    lines = [*_probed_lines(evaluator, catalogue, number), *_counted_lines(evaluator, subjects, limit)]
+    series_numbers = [series for series, owner in enumerate(catalogue.of_series) if owner == number]
+    lines = [*_probed_lines(evaluator, catalogue, number), *_counted_lines(evaluator, series_numbers, limit)]
     # ``removed`` has a key such as "endpoint=NAME" for everything that was taken out of the configuration.
     removed = evaluator.config.removed
     current_lines = [each for each in lines if f"endpoint={each.scope.get('endpoint')}" not in removed]
     zones = zone_grid(evaluator, _own_scopes(evaluator, catalogue, number), board.at) if row.kind == "store" else ()
     counts_by_window = board.counts[:, number]
-    spent = [] if row.downtime_seconds is None else budget_spent_by_day(board.book.timeline(row.name), ceil(board.at))
+    spent = (
+        [] if row.downtime_seconds is None else budget_spent_by_day(board.calculator.timeline(row.name), ceil(board.at))
+    )
     detail = ServiceDetail(
         **msgspec.structs.asdict(row),
         at=board.at,
         windows=windows_view(counts_by_window),
         matrix=msgspec.convert(current_cells(matrix, evaluator.config), list[Cell]),
         parts=current_lines,
-        parts_omitted=len(subjects) - len(subjects[:limit]),
+        parts_omitted=len(series_numbers) - len(series_numbers[:limit]),
         zones=list(zones),
         checks=list(_checks(evaluator, row.name, board.at)),
         time_zone=evaluator.config.inventory.time_zone,
@@ -86,13 +88,13 @@ def service_detail(
 
 def _with_gaps(detail: ServiceDetail, board: ServiceBoard) -> ServiceDetail:
     """Name all gaps if they could use up the budget, and otherwise those that are longer than all of it."""
-    book = board.book
-    if detail.downtime_seconds is None or not book.counts_traffic(detail.name):
+    calculator = board.calculator
+    if detail.downtime_seconds is None or not calculator.counts_traffic(detail.name):
         return detail
     period = (ceil(board.at) - BUDGET_SECONDS, ceil(board.at))
-    timeline = book.timeline(detail.name)
+    timeline = calculator.timeline(detail.name)
     figures = timeline.uptime(*period, detail.objective)
-    gaps = unexplained_gaps(book, timeline, period, book.inventory.time_zone)
+    gaps = unexplained_gaps(calculator, timeline, period, calculator.inventory.time_zone)
     decisive = list(gaps.likely) if could_miss(figures, length(gaps.longest)) else []
     long = [] if decisive else gaps.longer_than(figures.downtime_allowed_seconds or 0.0)
     left_out = overlapping(decisive or long, gaps.left_out)
@@ -186,24 +188,24 @@ def _probed_lines(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int
         by_window_and_side = evaluator.statistics.windows.sums[:, scope_number, :, GOOD_AND_BAD]
         # The snapshot of an earlier release may hold negative counts.
         counts = np.maximum(by_window_and_side.sum(axis=1), 0)
-        yield ServiceComponent(scope=scope, vantage="canary", windows=windows_view(counts))
+        yield ServiceComponent(scope=scope, source="canary", windows=windows_view(counts))
 
 
-def _counted_lines(evaluator: Evaluator, subjects: list[int], limit: int | None) -> Iterator[ServiceComponent]:
+def _counted_lines(evaluator: Evaluator, series_numbers: list[int], limit: int | None) -> Iterator[ServiceComponent]:
     """Yield a line for each subject. With a ``limit``, only that many are yielded: those with most failures."""
     if evaluator.counters is None:
         return
     table_index = evaluator.counters.counter_set.table_index
-    counts = subject_counts(evaluator.counters.counter_set)
+    counts = series_counts(evaluator.counters.counter_set)
     # ``counts`` is indexed by [window, subject, good or bad], shortest window first. Subjects are ranked by their
     # failures in the shortest window, and ties by the next. lexsort sorts by its last row first, hence the flip.
-    failures_by_window = counts[:, subjects, BAD]
+    failures_by_window = counts[:, series_numbers, BAD]
     worst_first = np.lexsort(-np.flip(failures_by_window, axis=0))
-    shown = [subjects[index] for index in worst_first[:limit].tolist()]
-    for subject in sorted(shown, key=lambda subject: (table_index.tables[subject], subject)):
+    shown = [series_numbers[index] for index in worst_first[:limit].tolist()]
+    for series in sorted(shown, key=lambda series: (table_index.tables[series], series)):
         yield ServiceComponent(
-            scope={"table": table_index.tables[subject]},
-            vantage=str(table_index.counted_by(subject)),
-            windows=windows_view(counts[:, subject]),
-            objective=round(1 - table_index.allowed(subject), 15),
+            scope={"table": table_index.tables[series]},
+            source=str(table_index.counted_by(series)),
+            windows=windows_view(counts[:, series]),
+            objective=round(1 - table_index.allowed(series), 15),
         )

@@ -32,9 +32,9 @@ async def look_up(evaluator: Evaluator, uptime: LiveUptime, looked_up: dict[str,
         del known[service]
     if new := starts.items() - looked_up.items():
         await uptime.read_ledger()
-        book = uptime.book()
+        calculator = uptime.calculator()
         for service, start in new:
-            before = book.timeline(service).uptime(start - BUDGET_SECONDS, start, objective=1.0)
+            before = calculator.timeline(service).uptime(start - BUDGET_SECONDS, start, objective=1.0)
             # Outages are recorded in whole seconds, so a fraction of this one may lie before its start.
             known[service] = int(before.downtime_seconds or 0.0)
             await asyncio.sleep(0)  # the alarm engine shares this event loop

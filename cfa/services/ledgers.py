@@ -102,8 +102,8 @@ async def _read_same_rows(source: LedgerSource, wanted: Totals) -> list[Totals]:
         return []
     # The sums are quick to read, and usually show that this collector does not count those parts at all.
     sums = await source.totals("tables", *_span_of(wanted.start), "summed")
-    counted = {(key.table, key.vantage) for key in sums.keys}
-    is_counted = np.array([(key.table, key.vantage) in counted for key in wanted.keys])
+    counted = {(key.resource, key.source) for key in sums.keys}
+    is_counted = np.array([(key.resource, key.source) in counted for key in wanted.keys])
     wanted = wanted.take(is_counted[wanted.key])
     found = []
     chunks = wanted.start // DETAILED_SECONDS
@@ -123,7 +123,7 @@ def _is_among(rows: Totals, others: Totals) -> NDArray[np.bool_]:
     numbers: dict[object, int] = {}
 
     def codes(totals: Totals) -> Ints:
-        parts = [(key.table, key.vantage, key.level, key.operation, key.at_node) for key in totals.keys]
+        parts = [(key.resource, key.source, key.level, key.operation, key.at_node) for key in totals.keys]
         of_key = np.array([numbers.setdefault(part, len(numbers)) for part in parts], np.int64)
         # The interval and the part are packed into one number. There are no more parts than keys, so no two collide.
         return totals.start * (len(rows.keys) + len(others.keys)) + of_key[totals.key]

@@ -1,6 +1,6 @@
 """Keep the data behind the running engine's uptime figures up to date, whenever they are asked for (shell).
 
-The figures come from an ``UptimeBook``, which combines the engine's record, the maintenance windows in the journal of
+The figures come from an ``UptimeCalculator``, which combines the engine's record, the maintenance windows in the journal of
 operators' actions, and the ledgers' counts and exclusions.
 
 The counts of 90 days are read once and kept. After that, only the latest intervals are read, unless older ones may have
@@ -24,15 +24,15 @@ from cfa.incidents.maintenance import MaintenanceLog
 from cfa.services.ledgers import CombinedLedgers
 from cfa.services.reading import read_intervals, read_surroundings
 from cfa.state.database import EngineDatabase
-from cfa.uptime.book import KeptTraffic, UptimeBook, UptimeRecord
+from cfa.uptime.calculator import KeptTraffic, UptimeCalculator, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.ledger.estimate import LedgerShares
 from cfa.uptime.masks import Mask
 from cfa.uptime.record import MEMORY_SECONDS
 from cfa.uptime.requests.runs import REACH_SECONDS
 from fivenines_core.io.background_refresh import BackgroundRefresh
+from fivenines_core.model.resources import service_of
 from fivenines_core.model.spans import Span, clip, subtract, union
-from fivenines_core.model.subject import service_of
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.recorded_times import RecordedTime
@@ -78,19 +78,21 @@ class LiveUptime:
         self._read: list[Span] = []
         """The times whose counts have been read, and will not change."""
         self._basis: _ReadingBasis | None = None
-        self._book_read_at = -inf
+        self._calculator_read_at = -inf
         """When the latest read of counts began, by the engine's clock."""
         self._read_ended_at = -inf
         self._looked_back_at = -inf
         """When the latest read of counts ended, and the latest that included the last day, by the monotonic clock."""
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
 
-    def book(self) -> UptimeBook:
+    def calculator(self) -> UptimeCalculator:
         """Return the book of the last 90 days, with the maintenance and counts that :meth:`refresh` last read."""
         evaluated_until = self._engine.evaluator.at
         at = max(self._engine.now(), evaluated_until)
         record = self._record(interval_of(at - MEMORY_SECONDS), at)
-        return UptimeBook(self._engine.config.inventory, record, at, self._exclusions, self._shares, kept=self._traffic)
+        return UptimeCalculator(
+            self._engine.config.inventory, record, at, self._exclusions, self._shares, kept=self._traffic
+        )
 
     async def record(self, since: float) -> UptimeRecord:
         """Return a copy of the record from ``since`` on, for a report. Older outages are read from the database."""
@@ -138,7 +140,7 @@ class LiveUptime:
         """The time of the book's counts of requests. None before the first read, and if no service has real traffic."""
         if self._basis is None or not self._basis.has_counted_services:
             return None
-        return self._book_read_at
+        return self._calculator_read_at
 
     async def refresh(self) -> None:
         """Read new maintenance, start a read of the ledgers if one is due, and wait briefly for that read."""
@@ -203,32 +205,34 @@ class LiveUptime:
         The mask of a running window grows all the time, which does not make it new. So masks are compared only up to
         the time after which the counts are read again anyway.
         """
-        final_until = self._book_read_at - UNSEALED_SECONDS
+        final_until = self._calculator_read_at - UNSEALED_SECONDS
         known = {(service, mask.until(final_until)) for service, mask in self._masks}
         new = (mask for service, mask in masks if (service, mask.until(final_until)) not in known)
         return min((interval_of(mask.start) for mask in new), default=inf)
 
-    def _have_requests_failed(self, book: UptimeBook) -> bool:
+    def _have_requests_failed(self, calculator: UptimeCalculator) -> bool:
         """Return whether an incident has had failed requests that the last read may lack."""
-        times = (each for by_id in book.record.failing_times.values() for each in by_id.values())
-        return any(each.ended_at > self._book_read_at - COUNTS_REFRESH_SECONDS for each in times)
+        times = (each for by_id in calculator.record.failing_times.values() for each in by_id.values())
+        return any(each.ended_at > self._calculator_read_at - COUNTS_REFRESH_SECONDS for each in times)
 
-    def _still_valid(self, book: UptimeBook, end: float, masked_from: float, *, looks_back: bool) -> list[Span]:
+    def _still_valid(
+        self, calculator: UptimeCalculator, end: float, masked_from: float, *, looks_back: bool
+    ) -> list[Span]:
         """Return the times that have been read and need no further read, if the ``_ReadingBasis`` is the same.
 
         ``end`` is the end of the current interval, and ``masked_from`` is the start of the earliest new mask. With
         ``looks_back``, the last day is to be read again.
         """
-        start = book.record.since
+        start = calculator.record.since
         valid = clip(self._read, start, end - LOOK_BACK_SECONDS) if looks_back else self._read
         # A count that ends after the valid time may have begun in it, and then changes intervals that had seemed final.
         # Those are read again, but for at most a day back.
         read_until = max((until for _, until in valid), default=start)
-        for spans in book.record.watched.late.values():
+        for spans in calculator.record.watched.late.values():
             for since, until in spans:
                 if until > read_until:
                     valid = clip(valid, start, max(interval_of(since), end - LOOK_BACK_SECONDS))
-        return clip(valid, start, min(masked_from, self.counts_valid_until(self._book_read_at)))
+        return clip(valid, start, min(masked_from, self.counts_valid_until(self._calculator_read_at)))
 
     def _services_with_checks(self) -> set[str]:
         """Return the services that have checks now, or of which the engine has recorded some in the past."""
@@ -240,7 +244,7 @@ class LiveUptime:
         """Return the services whose real requests are counted now, are configured to be, or were in the past."""
         evaluator = self._engine.evaluator
         # Requests are counted by "table", which names a service, a route, or a database table that is no service.
-        services = {service for table in evaluator.counted_tables if (service := service_of(table))}
+        services = {service for resource in evaluator.counted_resources if (service := service_of(resource))}
         services |= {name for name, service in self._engine.config.inventory.services.items() if service.part_labels}
         services |= evaluator.recorder.watched.traffic.keys()
         return services
@@ -258,43 +262,45 @@ class LiveUptime:
         # These are the past times whose requests were read afterwards from a log or Prometheus. New ones force a read.
         read_back = deepcopy(evaluator.recorder.watched.read_back)
         is_unchanged = basis == self._basis and self._shares is not None and read_back == self._shares.read_back
-        book = self.book()
-        masks = {(service, mask) for service, own in book.limited_masks.items() for mask in own}
+        calculator = self.calculator()
+        masks = {(service, mask) for service, own in calculator.limited_masks.items() for mask in own}
         masked_from = self._start_of_new(masks)
         is_recent = time.monotonic() - self._read_ended_at < COUNTS_REFRESH_SECONDS
-        if is_unchanged and is_recent and masked_from == inf and not self._have_requests_failed(book):
+        if is_unchanged and is_recent and masked_from == inf and not self._have_requests_failed(calculator):
             return
 
-        start = book.record.since
-        end = interval_of(book.at) + INTERVAL_SECONDS
+        start = calculator.record.since
+        end = interval_of(calculator.at) + INTERVAL_SECONDS
         looks_back = basis.has_counted_services and time.monotonic() - self._looked_back_at >= LOOK_BACK_EVERY_SECONDS
-        already_read = self._still_valid(book, end, masked_from, looks_back=looks_back) if basis == self._basis else []
+        already_read = (
+            self._still_valid(calculator, end, masked_from, looks_back=looks_back) if basis == self._basis else []
+        )
         needed: list[Span] = []
         if basis.has_counted_services:
             needed = [(start, end)]
         elif with_checks:
-            needed = book.unrecorded(start, end)
+            needed = calculator.unrecorded(start, end)
 
         # read_intervals adds the new counts to ``book.shares``. No request sees this book, so none gets half-read counts.
-        book.shares = LedgerShares(inventory)
+        calculator.shares = LedgerShares(inventory)
         for since, until in subtract(needed, already_read):
-            await read_intervals(book, ledgers, int(since), int(until))
+            await read_intervals(calculator, ledgers, int(since), int(until))
         if basis.has_counted_services and not already_read:
-            await read_surroundings(book, ledgers, int(start), end)  # a run may reach into the oldest days
+            await read_surroundings(calculator, ledgers, int(start), end)  # a run may reach into the oldest days
         if self._shares is None or not already_read:
             self._shares = LedgerShares(inventory)
         # Drop the counts that are too old, and those after ``final_until``, which have just been read again.
         final_until = max((until for _, until in already_read), default=start)
         self._shares.keep(start - REACH_SECONDS, final_until)
-        self._shares.merge(book.shares)
+        self._shares.merge(calculator.shares)
         self._shares.read_back = read_back
-        self._shares.read_at = ceil(book.at)
-        self._shares.parts_counted_until = book.record.parts_counted_until
+        self._shares.read_at = ceil(calculator.at)
+        self._shares.parts_counted_until = calculator.record.parts_counted_until
         self._masks = masks
 
         self._read = clip(union([*already_read, *needed]), start, end - UNSEALED_SECONDS)
         self._basis = basis
-        self._book_read_at = book.at
+        self._calculator_read_at = calculator.at
         self._read_ended_at = time.monotonic()
         if looks_back:
             self._looked_back_at = self._read_ended_at

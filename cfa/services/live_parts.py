@@ -15,7 +15,7 @@ from cfa.services.live import Corrections, LiveUptime
 from cfa.services.part_reading import read_part_counts
 from cfa.services.part_summary import count_verdicts
 from cfa.uptime.ledger.part_counts import PartCounts
-from cfa.uptime.part_book import PartBook, PartUptime, worst_part_first
+from cfa.uptime.part_calculator import PartCalculator, PartUptime, worst_part_first
 from fivenines_core.io.background_refresh import BackgroundRefresh
 from fivenines_core.model.inventory import BUDGET_SECONDS
 
@@ -78,11 +78,11 @@ class LiveParts:
         await self.ranking()
         await self._refresh.wait()
 
-    def book(self, counts: PartCounts) -> PartBook:
+    def calculator(self, counts: PartCounts) -> PartCalculator:
         """Return the parts with these counts, and with the outages and the planned work of this moment."""
-        book = self._uptime.book()
-        end = ceil(book.at)
-        return PartBook(book, counts, self._service, (end - BUDGET_SECONDS, end))
+        calculator = self._uptime.calculator()
+        end = ceil(calculator.at)
+        return PartCalculator(calculator, counts, self._service, (end - BUDGET_SECONDS, end))
 
     async def close(self) -> None:
         """Cancel a computation that is in progress."""
@@ -114,9 +114,11 @@ class LiveParts:
 
     async def _compute(self) -> Ranking:
         ledger = await self._uptime.read_ledger()
-        book = self._uptime.book()
-        counts = await read_part_counts(ledger, book, [self._service], book.at - BUDGET_SECONDS, book.at)
-        parts = self.book(counts)
+        calculator = self._uptime.calculator()
+        counts = await read_part_counts(
+            ledger, calculator, [self._service], calculator.at - BUDGET_SECONDS, calculator.at
+        )
+        parts = self.calculator(counts)
         lines = []
         paused_at = time.monotonic()
         for line in parts.uptimes():

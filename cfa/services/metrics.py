@@ -84,7 +84,7 @@ def _source_metric(board: ServiceBoard, services: list[Service]) -> Metric:
     end = ceil(board.at)
     ratios = {}
     for row in services:
-        for source in sources_of(board.book, row.name):
+        for source in sources_of(board.calculator, row.name):
             for window, index in SHOWN_WINDOWS.items():
                 ratios[row.name, source.name, window] = source.between(end - WINDOW_SECONDS[index], end).uptime
     labels = ("service", "source", "window")

@@ -131,11 +131,11 @@ def incidents_by_service(
     # An incident from request counters names only its worst tables. The others are taken from the detector's alert,
     # which lists all as *subjects*: their indexes among the counters. The catalogue knows each subject's service.
     counter_alerts = evaluator.counters.alerts.open if evaluator.counters else []
-    subjects = {alert.incident.id: alert.subjects().tolist() for alert in counter_alerts if alert.incident}
+    series_numbers = {alert.incident.id: alert.subjects().tolist() for alert in counter_alerts if alert.incident}
     by_service: dict[int, list[Incident]] = {}
     for incident in worst_first(incidents):
         numbers = {catalogue.number(service) for service in catalogue.services_of(incident)}
-        numbers |= {catalogue.of_subject[subject] for subject in subjects.get(incident.id, ())}
+        numbers |= {catalogue.of_series[series] for series in series_numbers.get(incident.id, ())}
         for number in numbers:
             by_service.setdefault(number, []).append(incident)
     return by_service

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from cfa.services.history import build_graph, with_uptime
-from cfa.uptime.part_book import PartBook
+from cfa.uptime.part_calculator import PartCalculator
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_history import OF_PART, Graph
 
@@ -15,14 +15,14 @@ def unread_graph(*, is_loading: bool) -> Graph:
     return Graph(source=OF_PART, loading=is_loading)
 
 
-def part_graph(book: PartBook, part: str, starts: range, stopped: Sequence[Span] = ()) -> Graph:
+def part_graph(calculator: PartCalculator, part: str, starts: range, stopped: Sequence[Span] = ()) -> Graph:
     """Return a graph with only uptime and downtime. It is empty before the book's period."""
     empty = replace(build_graph(starts, outcomes=(), latencies=()), source=OF_PART)
-    if not book.has_requests(part):
+    if not calculator.has_requests(part):
         return empty
-    known_from, _ = book.period
+    known_from, _ = calculator.period
     unknown = [None for start in starts if start < known_from]
-    graph = with_uptime(empty, book.timeline(part), starts[len(unknown) :], stopped)
+    graph = with_uptime(empty, calculator.timeline(part), starts[len(unknown) :], stopped)
     return replace(
         graph, uptime=[*unknown, *(graph.uptime or ())], downtime_seconds=[*unknown, *(graph.downtime_seconds or ())]
     )

@@ -11,7 +11,7 @@ from prometheus_client.core import Metric
 
 from cfa.services.metrics import VERDICTS
 from cfa.statistics.metric_families import gauge
-from cfa.uptime.part_book import PartUptime
+from cfa.uptime.part_calculator import PartUptime
 
 MAX_EXPORTED_PARTS = 10
 

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
-from cfa.uptime.part_book import PartUptime
+from cfa.uptime.part_calculator import PartUptime
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.part_wording import common_label, plural_label
 from fivenines_core.model.uptime_wording import uptime_text

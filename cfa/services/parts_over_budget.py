@@ -9,7 +9,7 @@ from math import inf
 
 from cfa.engine.evaluator import Evaluator
 from cfa.services.live_parts import LiveParts
-from cfa.uptime.part_book import divided_services
+from cfa.uptime.part_calculator import divided_services
 
 POLL_SECONDS = 5.0
 RENEW_SECONDS = 30.0

@@ -88,22 +88,22 @@ class PublishedCounts:
         """Replace the counts, and return the seconds that the unsettled ones took."""
         ledger = await self._uptime.read_ledger()
         exclusions = await ledger.excluded_times()
-        book = self._uptime.book()
-        until = (book.at - LOOK_BACK_SECONDS) // DAY_SECONDS * DAY_SECONDS
+        calculator = self._uptime.calculator()
+        until = (calculator.at - LOOK_BACK_SECONDS) // DAY_SECONDS * DAY_SECONDS
         if self._settled and self._uptime.counts_valid_until(self._settled.read_at) < until:
             self._settled = None  # old counts have arrived since
         if self._settled is None or self._settled.until != until or self._settled.exclusions != exclusions:
-            settled = PartCounts({part.service for part in self._parts}, book.inventory.renames, only=self._parts)
-            inside = await add_period(settled, ledger, book, book.record.since, until)
-            await RunReader(settled, ledger, book, inside).read_earlier()
+            settled = PartCounts({part.service for part in self._parts}, calculator.inventory.renames, only=self._parts)
+            inside = await add_period(settled, ledger, calculator, calculator.record.since, until)
+            await RunReader(settled, ledger, calculator, inside).read_earlier()
             await read_silences(settled, ledger)
-            self._settled = _Settled(until, exclusions, settled, book.at)
+            self._settled = _Settled(until, exclusions, settled, calculator.at)
 
         started_at = time.monotonic()
         counts = self._settled.counts.copy()
-        await add_period(counts, ledger, book, until, book.at)
+        await add_period(counts, ledger, calculator, until, calculator.at)
         await read_silences(counts, ledger)
         self._counts = counts
-        self.counted_at = book.at
+        self.counted_at = calculator.at
         self._read_at = time.monotonic()
         return self._read_at - started_at

@@ -19,7 +19,7 @@ from cfa.state.action_rows import read_actions
 from cfa.state.customer_rows import read_terms
 from cfa.state.outage_rows import read_failing_times, read_outages
 from cfa.statistics.run_tally import RunTally
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
 from cfa.uptime.older_releases import LAST_VERSION_WITHOUT_LOG_FILES, note_log_files
 from cfa.uptime.record import RecordedOutage, WatchedTime
@@ -34,41 +34,41 @@ from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import ALL_SOURCES
 
 
-async def add_totals(book: UptimeBook, ledger: LedgerSource, tables: Totals) -> None:
+async def add_totals(calculator: UptimeCalculator, ledger: LedgerSource, resources: Totals) -> None:
     """Add a chunk of totals by service (``tables``) to the book, in two passes.
 
     These totals show in which intervals any check of a service failed. How much downtime that was depends on how many
     locations saw it. So the larger totals by check and location are read as well, but only for those intervals.
     """
-    if not len(tables.start):
+    if not len(resources.start):
         return
-    start = int(tables.start.min())
-    end = int(tables.start.max()) + INTERVAL_SECONDS
-    all_failing = book.shares.add_tables(tables, book.unrecorded(start, end))
-    await add_requests(book, ledger, tables, start, end)
+    start = int(resources.start.min())
+    end = int(resources.start.max()) + INTERVAL_SECONDS
+    all_failing = calculator.shares.add_resources(resources, calculator.unrecorded(start, end))
+    await add_requests(calculator, ledger, resources, start, end)
     if not all_failing:
         return
-    for since, until in split(start, end, chunk_seconds(book.inventory, "checks")):
+    for since, until in split(start, end, chunk_seconds(calculator.inventory, "checks")):
         if services := {service for service, at in all_failing if since <= at < until}:
             by_check = await ledger.totals("checks", since, until, "large")
             # unexplained_share leaves out the failures that belong to a recorded outage, so that none counts twice.
-            book.shares.add_checks(by_check, services, book.unexplained_share)
+            calculator.shares.add_checks(by_check, services, calculator.unexplained_share)
 
 
-async def read_intervals(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
+async def read_intervals(calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int) -> None:
     """Add the ledger's intervals that begin in ``[start, end)`` to the book."""
-    for span in split(start, end, chunk_seconds(book.inventory, "tables")):
-        await add_totals(book, ledger, await ledger.totals("tables", *span, "large"))
+    for span in split(start, end, chunk_seconds(calculator.inventory, "tables")):
+        await add_totals(calculator, ledger, await ledger.totals("tables", *span, "large"))
 
 
-async def read_shares(book: UptimeBook, ledger: LedgerSource, start: int, end: int) -> None:
+async def read_shares(calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int) -> None:
     """Add all counts that the figures of a period depend on to the book."""
-    await read_intervals(book, ledger, start, end)
-    await read_surroundings(book, ledger, start, end)
+    await read_intervals(calculator, ledger, start, end)
+    await read_surroundings(calculator, ledger, start, end)
 
 
 async def read_surroundings(
-    book: UptimeBook, ledger: LedgerSource, start: int, end: int, *, known_from: int | None = None
+    calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int, *, known_from: int | None = None
 ) -> None:
     """Add the time around a period, so that its runs of failures and its gaps are the same in any period.
 
@@ -76,39 +76,41 @@ async def read_surroundings(
     read, and more only where the counts so far call for it. The book may already have the intervals from ``known_from``
     to the period's start.
     """
-    services = [service for service in book.services() if book.counts_traffic(service)]
+    services = [service for service in calculator.services() if calculator.counts_traffic(service)]
     if not services:
         return
     known_from = start if known_from is None else known_from
-    earliest, until = whole_intervals(start - SURROUNDING_SECONDS, min(end + SURROUNDING_SECONDS, book.at))
-    await read_intervals(book, ledger, end, until)
-    await read_intervals(book, ledger, earliest, known_from)
+    earliest, until = whole_intervals(start - SURROUNDING_SECONDS, min(end + SURROUNDING_SECONDS, calculator.at))
+    await read_intervals(calculator, ledger, end, until)
+    await read_intervals(calculator, ledger, earliest, known_from)
     since = min(earliest, known_from)
     # From here on, ``since`` and ``until`` are the edges of the time that has been read.
 
     # A silence is compared with the weeks around it, in which a run may also go on. A service with a success in every
     # interval has neither.
-    if not all(_has_always_worked(book, service, (earliest, until)) for service in services):
-        compared_from, compared_until = compared_time((start, end), book.at)
-        await read_intervals(book, ledger, compared_from, since)
-        await read_intervals(book, ledger, until, compared_until)
+    if not all(_has_always_worked(calculator, service, (earliest, until)) for service in services):
+        compared_from, compared_until = compared_time((start, end), calculator.at)
+        await read_intervals(calculator, ledger, compared_from, since)
+        await read_intervals(calculator, ledger, until, compared_until)
         since = min(compared_from, since)
         until = max(until, compared_until)
-    if any(_may_have_open_run(book, service, (end, until)) for service in services):
-        await read_intervals(book, ledger, *whole_intervals(until, min(end + REACH_SECONDS, book.at)))
+    if any(_may_have_open_run(calculator, service, (end, until)) for service in services):
+        await read_intervals(calculator, ledger, *whole_intervals(until, min(end + REACH_SECONDS, calculator.at)))
 
     # A run is a *total outage*, which counts for every tenant, if enough of them worked in the hour before it. So go
     # back until that hour has been read, however long ago the run began.
-    while any(_has_run_through(book, service, since + MINUTES.max_silence_seconds, start) for service in services):
+    while any(
+        _has_run_through(calculator, service, since + MINUTES.max_silence_seconds, start) for service in services
+    ):
         twice_as_far = since - (start - since)
-        await read_intervals(book, ledger, twice_as_far, since)
+        await read_intervals(calculator, ledger, twice_as_far, since)
         since = twice_as_far
 
 
-def _has_always_worked(book: UptimeBook, service: str, span: Span) -> bool:
+def _has_always_worked(calculator: UptimeCalculator, service: str, span: Span) -> bool:
     """Return whether each source had a success in every finished interval of a time, while the service was watched."""
-    traffic = book.traffic(service)
-    watched = union([*traffic.readable, *book.evidence(service, ALL_SOURCES).read_time])
+    traffic = calculator.traffic(service)
+    watched = union([*traffic.readable, *calculator.evidence(service, ALL_SOURCES).read_time])
     if not watched:
         return True
     finished = clip([span], watched[0][0], interval_of(watched[-1][1]))
@@ -118,19 +120,19 @@ def _has_always_worked(book: UptimeBook, service: str, span: Span) -> bool:
     return not any(subtract(finished, worked) for worked in by_source)
 
 
-def _may_have_open_run(book: UptimeBook, service: str, after: Span) -> bool:
+def _may_have_open_run(calculator: UptimeCalculator, service: str, after: Span) -> bool:
     """Return whether a source has had failures, and no success in the time ``after`` a period."""
     _, until = after
-    for source in book.traffic(service).sources.values():
+    for source in calculator.traffic(service).sources.values():
         has_failed_lately = source.requests.between(until - DAYS.max_silence_seconds, until).has_failures
         if has_failed_lately and not clip(source.requests.worked, *after):
             return True
     return False
 
 
-def _has_run_through(book: UptimeBook, service: str, start: float, end: float) -> bool:
+def _has_run_through(calculator: UptimeCalculator, service: str, start: float, end: float) -> bool:
     """Return whether a run that may be a total outage lasts all the way from ``start`` to ``end``."""
-    for source in book.traffic(service).sources.values():
+    for source in calculator.traffic(service).sources.values():
         requests = source.requests.between(start - MINUTES.max_silence_seconds, end + MINUTES.max_silence_seconds)
         if any(since <= start and end <= until for since, until in possible_total_outages(requests, source.readable)):
             return True

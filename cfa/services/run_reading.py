@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from cfa.services.chunks import chunks_of_parts, split
 from cfa.services.ledgers import LedgerSource
 from cfa.services.request_reading import read_failing_parts
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.ledger.edge_walk import EdgeWalk, Summed
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.runs import DAYS, HOUR_SECONDS, REACH_SECONDS, SURROUNDING_SECONDS
@@ -33,28 +33,32 @@ class RunReader:
     ``inside`` holds the lines' sums for each chunk of the period, in order. The period's edges are whole intervals.
     """
 
-    def __init__(self, counts: PartCounts, ledger: LedgerSource, book: UptimeBook, inside: Sequence[Summed]) -> None:
+    def __init__(
+        self, counts: PartCounts, ledger: LedgerSource, calculator: UptimeCalculator, inside: Sequence[Summed]
+    ) -> None:
         self._counts = counts
         self._ledger = ledger
-        self._book = book
+        self._calculator = calculator
         self._inside = inside
         self._start, _ = inside[0].span
         _, self._end = inside[-1].span
 
     async def read_earlier(self) -> None:
         """Follow the runs that may have begun before the period."""
-        margin = chunks_of_parts(self._book.inventory, self._start - SURROUNDING_SECONDS, self._start)
-        further = chunks_of_parts(self._book.inventory, self._start - REACH_SECONDS, self._start - SURROUNDING_SECONDS)
+        margin = chunks_of_parts(self._calculator.inventory, self._start - SURROUNDING_SECONDS, self._start)
+        further = chunks_of_parts(
+            self._calculator.inventory, self._start - REACH_SECONDS, self._start - SURROUNDING_SECONDS
+        )
         await self._walk(self._inside, margin[::-1], further[::-1])
 
     async def read_later(self) -> None:
         """Follow the runs that may go on after the period, and find out which of them are still open."""
-        now = self._book.at
+        now = self._calculator.at
         if self._end >= now:
             return
         margin_end = min(now, self._end + SURROUNDING_SECONDS)
-        margin = chunks_of_parts(self._book.inventory, self._end, margin_end)
-        further = chunks_of_parts(self._book.inventory, margin_end, min(now, self._end + REACH_SECONDS))
+        margin = chunks_of_parts(self._calculator.inventory, self._end, margin_end)
+        further = chunks_of_parts(self._calculator.inventory, margin_end, min(now, self._end + REACH_SECONDS))
         walk = await self._walk(self._inside[::-1], margin, further if margin_end < now else [])
 
         def unknown_of(line: int) -> list[Span]:
@@ -73,7 +77,7 @@ class RunReader:
         # them is limited, so they are looked for only that far out. If the period reaches to the present, there is no
         # later failure, and no such run.
         seconds_for_idle_lines: float = 0
-        if self._end < self._book.at:
+        if self._end < self._calculator.at:
             seconds_for_idle_lines = DAYS.max_silence_seconds - (self._end - self._start)
         walk = EdgeWalk(inside, counts.line_count, seconds_for_idle_lines)
         for span in (*margin, *further):
@@ -84,7 +88,9 @@ class RunReader:
             walk.step(summed)
         for (start, end), lines in walk.failing_times().items():
             if (start, end) not in margin:
-                counts.add_failing(await read_failing_parts(self._book, self._ledger, int(start), int(end)), lines)
+                counts.add_failing(
+                    await read_failing_parts(self._calculator, self._ledger, int(start), int(end)), lines
+                )
         return walk
 
 

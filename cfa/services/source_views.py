@@ -9,7 +9,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.services.history import uptime_by_step
 from cfa.services.stops import stopped_times
 from cfa.services.unreadable import unreadable_sources
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.sources import sources_of
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.api_services import SourceFigures
@@ -19,23 +19,23 @@ from fivenines_core.wire.status_counts import StatusCounts
 _ROLES = {"servers": "server", "clients": "client"}
 
 
-def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list[SourceFigures]:
+def source_figures(evaluator: Evaluator, calculator: UptimeCalculator, service: str) -> list[SourceFigures]:
     """Return each source's figures of the last 30 days."""
-    unreadable = unreadable_sources(evaluator, service, book.at)
+    unreadable = unreadable_sources(evaluator, service, calculator.at)
     pending = evaluator.alerts.current.pending_sources(service)
-    failing = _failing_sources(book, service) | pending.keys()
-    end = ceil(book.at)
+    failing = _failing_sources(calculator, service) | pending.keys()
+    end = ceil(calculator.at)
     figures = []
-    for source in sources_of(book, service):
-        part_labels = book.inventory.services[service].part_labels
+    for source in sources_of(calculator, service):
+        part_labels = calculator.inventory.services[service].part_labels
         month = source.between(end - BUDGET_SECONDS, end)
         targets = _targets_of(evaluator, service, source.name)
         are_read = [is_read for target in targets for is_read in _are_servers_read(target)]
         statuses = [target.statuses for target in targets if target.statuses]
-        stopped = stopped_times(book, service, source.name)
+        stopped = stopped_times(calculator, service, source.name)
         warnings = [warning for target in targets for warning in target.warnings]
         pushed = evaluator.servers.pushed.get(f"{service}/{source.name}")
-        if pushed and book.at - pushed.at < PUSHED_DOUBT_SECONDS:
+        if pushed and calculator.at - pushed.at < PUSHED_DOUBT_SECONDS:
             warnings += pushed.warnings
         figures.append(
             SourceFigures(
@@ -59,13 +59,15 @@ def source_figures(evaluator: Evaluator, book: UptimeBook, service: str) -> list
     return figures
 
 
-def source_lines(evaluator: Evaluator, book: UptimeBook, service: str, starts: range) -> dict[str, list[float | None]]:
+def source_lines(
+    evaluator: Evaluator, calculator: UptimeCalculator, service: str, starts: range
+) -> dict[str, list[float | None]]:
     """Return each source's uptime in the steps of a graph. A line ends where its source became unreadable."""
-    unreadable = unreadable_sources(evaluator, service, book.at)
+    unreadable = unreadable_sources(evaluator, service, calculator.at)
     lines: dict[str, list[float | None]] = {}
-    for source in sources_of(book, service):
+    for source in sources_of(calculator, service):
         read_until = unreadable.get(source.name, inf)
-        stopped = stopped_times(book, service, source.name)
+        stopped = stopped_times(calculator, service, source.name)
         steps = zip(starts, uptime_by_step(source.timeline, starts, stopped), strict=True)
         lines[source.name] = [step.uptime if start < read_until else None for start, step in steps]
     return lines
@@ -85,7 +87,9 @@ def _are_servers_read(target: ScrapeState) -> list[bool]:
     return list(target.is_read_by_host.values())
 
 
-def _failing_sources(book: UptimeBook, service: str) -> set[str]:
+def _failing_sources(calculator: UptimeCalculator, service: str) -> set[str]:
     """Return the sources with an outage on record that goes on."""
-    of_checks = {outage.source for outage in book.record.outages.get(service, {}).values() if outage.is_ongoing}
-    return of_checks | {time.source for time in book.record.failing_times.get(service, {}).values() if time.is_ongoing}
+    of_checks = {outage.source for outage in calculator.record.outages.get(service, {}).values() if outage.is_ongoing}
+    return of_checks | {
+        time.source for time in calculator.record.failing_times.get(service, {}).values() if time.is_ongoing
+    }

@@ -36,8 +36,8 @@ from cfa.services.state_rule import (
 from cfa.services.unreadable import uncounted_seconds
 from cfa.services.window_counts import LONGEST, SHORTEST, WINDOW_SECONDS, ServiceCounts, keys_and_values, probe_counts
 from cfa.statistics.windows import BAD, GOOD
+from fivenines_core.model.resources import is_check
 from fivenines_core.model.stops import is_of_whole_service
-from fivenines_core.model.subject import is_check
 from fivenines_core.wire.marks import NEVER
 
 RECENT_SECONDS = 20

@@ -2,14 +2,14 @@
 
 from math import inf
 
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from fivenines_core.model.spans import Span, union
 
 
-def stopped_times(book: UptimeBook, service: str, source: str | None = None) -> list[Span]:
+def stopped_times(calculator: UptimeCalculator, service: str, source: str | None = None) -> list[Span]:
     """Return the times in which requests had stopped at one ``source``, or else at all. The last may have no end."""
-    recorded = book.record.watched.stops
-    stops = [stop for name in book.inventory.renames.all_names(service) for stop in recorded.get(name, ())]
+    recorded = calculator.record.watched.stops
+    stops = [stop for name in calculator.inventory.renames.all_names(service) for stop in recorded.get(name, ())]
     if source is None:
         stops = [stop for stop in stops if not stop.still_counting]
     else:

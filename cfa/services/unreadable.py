@@ -6,8 +6,8 @@ from cfa.detectors.traffic.counts.writers import Writers
 from cfa.detectors.traffic.model import thresholds
 from cfa.engine.evaluator import Evaluator
 from cfa.statistics.count_policy import TICK_SECONDS
+from fivenines_core.wire.internal_problems import UNREADABLE_SECONDS
 from fivenines_core.wire.traffic import TrafficSource
-from fivenines_core.wire.troubles import UNREADABLE_SECONDS
 
 PROMETHEUS_LOOKBACK_SECONDS = 120.0
 """A Prometheus seems to be readable for this long after its last sample of a service."""

@@ -38,7 +38,7 @@ def windows_view(counts: Counts) -> dict[str, WindowCounts]:
     return view
 
 
-def subject_counts(counter_set: "CounterSet") -> Counts:
+def series_counts(counter_set: "CounterSet") -> Counts:
     """Return good and bad request counts, reads plus writes, indexed by ``[window, subject]``.
 
     A subject is one table as counted by one source: the servers or the clients.
@@ -46,9 +46,9 @@ def subject_counts(counter_set: "CounterSet") -> Counts:
     tables = counter_set.tables
     by_row = np.stack([tables.rings.sums[kind][:, : tables.rows] for kind in (GOOD, BAD)], axis=-1)
     # Each subject has two rows in turn: one for its reads, and one for its writes.
-    by_subject = by_row[:, _READS::2] + by_row[:, _WRITES::2]
+    by_series = by_row[:, _READS::2] + by_row[:, _WRITES::2]
     # Each window holds only what it adds to the next shorter one: the hour's counts lack those of the last 5 minutes.
-    return np.cumsum(by_subject, axis=0)
+    return np.cumsum(by_series, axis=0)
 
 
 def keys_and_values(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
@@ -74,8 +74,8 @@ def probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
 
 def counter_counts(counter_set: "CounterSet", catalogue: ServiceCatalogue) -> tuple[Counts, Counts]:
     """Return each service's request counts from servers, and those from clients."""
-    counts = subject_counts(counter_set)
-    owners = np.array(catalogue.of_subject, np.int64)
+    counts = series_counts(counter_set)
+    owners = np.array(catalogue.of_series, np.int64)
     is_server = counter_set.table_index.is_server
     of_servers = _sum_by_service(counts[:, is_server], owners[is_server], len(catalogue.numbers))
     of_clients = _sum_by_service(counts[:, ~is_server], owners[~is_server], len(catalogue.numbers))

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from cfa.engine.evaluator import Evaluator
 from cfa.services.window_counts import GOOD_AND_BAD
 from cfa.statistics.objective import cell_verdict
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 from fivenines_core.wire.api_services import ZoneCell
 
 SLOT_SECONDS = 10
@@ -39,10 +39,10 @@ def zone_grid(evaluator: Evaluator, scopes: Iterable[int], at: float) -> Iterato
         bad[cell] += failures
 
     for cell in sorted(good):
-        zone, endpoint = cell
+        zone, check = cell
         allowed = allowed_failure_ratios.get(cell, statistics.objective.allowed())
         verdict = cell_verdict(good[cell], bad[cell], allowed)
-        yield ZoneCell(zone=zone, endpoint=endpoint, good=good[cell], bad=bad[cell], verdict=str(verdict))
+        yield ZoneCell(zone=zone, check=check, good=good[cell], bad=bad[cell], verdict=str(verdict))
 
 
 def _probes_without_zone(evaluator: Evaluator, since: float) -> Iterator[tuple[tuple[str, ...], int, int]]:
@@ -52,6 +52,6 @@ def _probes_without_zone(evaluator: Evaluator, since: float) -> Iterator[tuple[t
     rows = rows.compress((rows["at"] >= since) & ~rows["confirm"])
     for path_index, good, bad in rows[["place", "good", "bad"]].tolist():
         path = cube.paths[path_index]
-        is_served = path.router_zone or path.node_zone
-        if not is_served and path.endpoint and service_of(path.table, path.operation) is None:
-            yield (path.observer_zone, path.endpoint), good, bad
+        is_served = path.address_zone or path.node_zone
+        if not is_served and path.check and service_of(path.resource, path.operation) is None:
+            yield (path.observer_zone, path.check), good, bad

@@ -33,13 +33,13 @@ from cfa.standby.pings import relay_ping
 from cfa.state.database import EngineDatabase
 from cfa.statistics.metric_families import counter, gauge
 from fivenines_core.io.access import AccessPolicy, Token
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
-from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_monitoring import EnginePair
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from fivenines_core.wire.ping import PING_PATH
-from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("cfa.pair.side")
 
@@ -140,9 +140,9 @@ class PairMember(Collector):
         """Report or clear the mistake that both engines are configured with the same name."""
         self._name_problem = f"the other alarm engine is also named {self._pair.name}" if is_taken else None
         if self._name_problem:
-            TROUBLES.report(TroubleKind.ENGINE_NAME_TAKEN, "alarm engine", self._name_problem)
+            INTERNAL_PROBLEMS.report(InternalProblemKind.ENGINE_NAME_TAKEN, "alarm engine", self._name_problem)
         else:
-            TROUBLES.clear(TroubleKind.ENGINE_NAME_TAKEN, "alarm engine")
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.ENGINE_NAME_TAKEN, "alarm engine")
 
     async def _may_lead(self, follower: ReplicationClient) -> bool:
         self._note_namesake(is_taken=self._lease.is_name_taken)

@@ -52,11 +52,11 @@ class ActionRows:
             recorded = _decode_action(row)
             action = recorded.action
             if action.kind == "notice" or (action.mute is not None and action.mute.repeat):
-                lasting.setdefault(action.subject, []).append(recorded.number)
+                lasting.setdefault(action.object_id, []).append(recorded.number)
                 continue
             expired.append(recorded.number)
-            if action.kind in ("expire", "end_notice") and action.subject in lasting:
-                expired += lasting.pop(action.subject)
+            if action.kind in ("expire", "end_notice") and action.object_id in lasting:
+                expired += lasting.pop(action.object_id)
         self._db.executemany("DELETE FROM actions WHERE number = ?", [(number,) for number in expired])
 
     def _reset_action_positions(self) -> None:

@@ -14,9 +14,9 @@ from pathlib import Path
 
 from cfa.state.salvage import UNREADABLE, copy_readable_rows, is_intact
 from fivenines_core.io.durable_files import SQLITE_FULL_SYNC
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.private_files import make_database_private
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 COMPONENT = "alarm engine"
 RETRY_SECONDS = 5.0
@@ -65,7 +65,7 @@ class StateFile:
         except UNREADABLE as error:
             self._start_in_memory(error)
         else:
-            TROUBLES.clear(TroubleKind.CANNOT_STORE, COMPONENT)
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.CANNOT_STORE, COMPONENT)
             if not is_intact(self.db):
                 self._repair(self.db, "it failed SQLite's check")
         self.write_back()
@@ -121,7 +121,7 @@ class StateFile:
     def _retry_later(self, error: Exception) -> None:
         self.problem = f"{self._path}: {error}"
         self._retry_at = time.monotonic() + RETRY_SECONDS
-        TROUBLES.report(TroubleKind.CANNOT_STORE, COMPONENT, self.problem)
+        INTERNAL_PROBLEMS.report(InternalProblemKind.CANNOT_STORE, COMPONENT, self.problem)
 
     def _repair(self, source: sqlite3.Connection, damage: str) -> None:
         memory = _connect()
@@ -158,7 +158,7 @@ class StateFile:
         self.db = database
         self.is_in_memory = False
         memory.close()
-        TROUBLES.clear(TroubleKind.CANNOT_STORE, COMPONENT)
+        INTERNAL_PROBLEMS.clear(InternalProblemKind.CANNOT_STORE, COMPONENT)
 
     def _overwrite(self) -> sqlite3.Connection:
         """Replace the file's contents in one transaction, which is safe beside its readers."""
@@ -186,7 +186,9 @@ class StateFile:
             new.replace(self._path)
         finally:
             new.unlink(missing_ok=True)
-        TROUBLES.report(TroubleKind.DATA_DAMAGED, COMPONENT, f"{self._damage}; the file is now {aside}")
+        INTERNAL_PROBLEMS.report(
+            InternalProblemKind.DATA_DAMAGED, COMPONENT, f"{self._damage}; the file is now {aside}"
+        )
         self._damage = None
         # The pattern leaves out the write-ahead logs, whose names do not end in a digit.
         oldest_first = sorted(self._path.parent.glob(f"{self._path.name}.damaged-*[0-9]"))

@@ -14,7 +14,6 @@ counts the attempts made at one time on one path. Readers filter out those of un
 """
 
 from bisect import bisect_left
-from dataclasses import dataclass
 from typing import Any, TypedDict
 
 import msgspec
@@ -42,8 +41,7 @@ Rows = NDArray[np.void]
 """An array of ``ROW``. Filter with ``rows.compress(mask)``; ``rows[mask]`` copies by field and is ten times slower."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class FailedAttempt:
+class FailedAttempt(msgspec.Struct, frozen=True, kw_only=True):
     """The details of one failed attempt, for use in incidents.
 
     ``sequence`` identifies its row, and ``place`` is its path's index. For a check, ``asked`` is the request that was
@@ -57,7 +55,7 @@ class FailedAttempt:
     host: str
     reason: str
     phase: str | None
-    endpoint: str
+    check: str = msgspec.field(name="endpoint")
     operation: str
     request_id: str | None = None
     address: str | None = None

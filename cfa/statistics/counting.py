@@ -7,8 +7,8 @@ by whom. The key's ``vantage`` is who counted: canaries (the processes that prob
 
 import numpy as np
 
+from fivenines_core.wire.categories import BAD, Level, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 PROCESSED: frozenset[Outcome] = frozenset(
@@ -24,24 +24,24 @@ def is_counted(key: TotalKey) -> bool:
     excluded, requests that a storage node counted a second time (``at_node``), and the retries with which a canary
     confirms a failure (``CONFIRM``).
     """
-    return not (key.recused or key.excluded or key.at_node or key.level is Level.CONFIRM)
+    return not (key.untrusted or key.excluded or key.at_node or key.level is Level.CONFIRM)
 
 
-def bad_outcomes(vantage: str) -> frozenset[Outcome]:
+def bad_outcomes(source: str) -> frozenset[Outcome]:
     """Return the outcomes that count as failures. For servers, only requests that they answered count."""
-    return frozenset(BAD & PROCESSED if vantage == Vantage.SERVER else BAD)
+    return frozenset(BAD & PROCESSED if source == Source.SERVER else BAD)
 
 
 def good_and_bad(totals: Totals) -> tuple[Ints, Ints]:
     """Return the number of good and of bad requests in each row of ``totals``."""
-    is_key_of_server = np.array([key.vantage is Vantage.SERVER for key in totals.keys], dtype=np.bool_)
+    is_key_of_server = np.array([key.source is Source.SERVER for key in totals.keys], dtype=np.bool_)
     bad = np.zeros(len(totals.key), dtype=np.int64)
     for outcome in BAD:
         counts = totals.counts[OUTCOMES.index(outcome)]
         if not counts.any():  # most outcomes never occur
             continue
         # A request without an answer, such as a timeout, is no failure in the rows that servers counted.
-        if outcome not in bad_outcomes(Vantage.SERVER) and is_key_of_server.any():
+        if outcome not in bad_outcomes(Source.SERVER) and is_key_of_server.any():
             counts = np.where(is_key_of_server[totals.key], 0, counts)
         bad += counts
     good = totals.counts[OUTCOMES.index(Outcome.SUCCESS)]

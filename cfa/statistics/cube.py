@@ -20,8 +20,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import MAX_NODES
-from fivenines_core.model.subject import is_check, service_of
-from fivenines_core.wire.observation import Connection, Observation, OperationClass
+from fivenines_core.model.resources import is_check, service_of
+from fivenines_core.wire.categories import Connection, OperationClass
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX
 
@@ -51,13 +52,13 @@ class AttemptPath(NamedTuple):
 
     host: str
     observer_zone: str
-    endpoint: str | None
+    check: str | None
     connection: str
     operation: str
-    table: str
+    resource: str
     partition: str | None
-    router: str | None
-    router_zone: str | None
+    address: str | None
+    address_zone: str | None
     node: str | None
     node_zone: str | None
     version: str | None = None
@@ -75,13 +76,13 @@ def path_of(series: Series, failure: Observation | None = None) -> AttemptPath:
     return AttemptPath(
         series.host,
         series.zone,
-        source.endpoint,
+        source.check,
         str(source.connection or Connection.FRESH),
         str(source.operation),
-        source.table,
+        source.resource,
         source.partition or series.partition,
-        source.router or series.router,
-        source.router_zone or series.router_zone,
+        source.address or series.address,
+        source.address_zone or series.address_zone,
         source.node or series.node,
         source.node_zone or series.node_zone,
         # A version from a check's response header gets no scope, because two services may have the same number.
@@ -94,28 +95,28 @@ def nodes_of(path: AttemptPath, region: str, via: Mapping[str, str]) -> list[Nod
 
     ``via`` maps an endpoint to another endpoint through which it is reached; the attempt counts towards both.
     """
-    zones = sorted({z for z in (path.router_zone, path.node_zone) if z})
+    zones = sorted({z for z in (path.address_zone, path.node_zone) if z})
     nodes: list[Node] = [("region", (region,)), ("operation", (path.operation,))]
     nodes += [("zone", (zone,)) for zone in zones]
-    service = service_of(path.table, path.operation)
+    service = service_of(path.resource, path.operation)
     if service:
         nodes.append(("service", (service,)))
         nodes += [("zone_service", (zone, service)) for zone in zones]
-    if path.table != service:
-        nodes.append(("table", (path.table,)))
-    reached_via = via.get(path.endpoint or "")
-    for endpoint in dict.fromkeys(filter(None, (path.endpoint, reached_via))):  # those that are known, each once
-        nodes.append(("endpoint", (endpoint,)))
-        nodes += [("zone_endpoint", (zone, endpoint)) for zone in zones]
+    if path.resource != service:
+        nodes.append(("table", (path.resource,)))
+    reached_via = via.get(path.check or "")
+    for check in dict.fromkeys(filter(None, (path.check, reached_via))):  # those that are known, each once
+        nodes.append(("endpoint", (check,)))
+        nodes += [("zone_endpoint", (zone, check)) for zone in zones]
     if path.partition:
-        nodes.append(("partition", (path.table, path.partition)))
-    if path.router:
-        nodes.append(("router", (path.router,)))
+        nodes.append(("partition", (path.resource, path.partition)))
+    if path.address:
+        nodes.append(("router", (path.address,)))
     if path.node:
         nodes.append(("node", (path.node,)))
     # The kind "path" is the network between a router's zone and a storage node, and not an ``AttemptPath``.
-    if path.router_zone and path.node:
-        nodes.append(("path", (path.router_zone, path.node)))
+    if path.address_zone and path.node:
+        nodes.append(("path", (path.address_zone, path.node)))
     if path.version:
         nodes.append(("version", (path.version,)))
     return [*nodes, ("observer", (path.host,)), ("observer_zone", (path.observer_zone,))]

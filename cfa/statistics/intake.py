@@ -26,8 +26,9 @@ from cfa.statistics.evidence import SequentialTest
 from cfa.statistics.matrix import StatusMatrix
 from cfa.statistics.objective import Objective
 from cfa.statistics.windows import GOOD, KINDS, RESOLUTIONS, RollingWindows, sum_by_kind
-from fivenines_core.model.subject import is_check
-from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
+from fivenines_core.model.resources import is_check
+from fivenines_core.wire.categories import Connection, Level, Outcome
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Reading
 
 Counts = NDArray[np.int64]
@@ -162,7 +163,7 @@ class CanaryStatistics:
         allowed = self.allowed_by_node
         allowed += [self.objective.strictest] * (len(self.cube.nodes) - len(allowed))
         for path_index in range(self._reserved_paths, len(self.cube.paths)):
-            path_allowed = self.objective.allowed(self.cube.paths[path_index].table)
+            path_allowed = self.objective.allowed(self.cube.paths[path_index].resource)
             for node in self.cube.membership[path_index].tolist():
                 if node != NO_NODE:
                     allowed[node] = max(allowed[node], path_allowed)
@@ -193,10 +194,10 @@ class CanaryStatistics:
                     host=entry.host,
                     reason=failure.reason,
                     phase=None if failure.phase is None else str(failure.phase),
-                    endpoint=failure.endpoint,
+                    check=failure.check,
                     operation=str(failure.operation),
                     request_id=failure.request_id,
-                    address=failure.address,
+                    address=failure.peer,
                     status=failure.status,
                     detail=failure.detail,
                     asked=failure.asked,
@@ -237,14 +238,14 @@ class CanaryStatistics:
         # The matrix takes its counts as (good, bad, excluded, unobserved).
         for reading in (each for each in readings if trusted or is_check(each.series.operation)):
             series = reading.series
-            cell = self._matrix_cell(series.zone, series.endpoint, str(series.operation), series.connection)
+            cell = self._matrix_cell(series.zone, series.check, str(series.operation), series.connection)
             self.matrix.add(cell, reading.at, (*sum_by_kind(reading.counts), 0), reading.latency)
         for unobserved in (each for each in entry.unobserved if trusted or is_check(each.operation)):
-            cell = self._matrix_cell(entry.zone, unobserved.endpoint, str(unobserved.operation), unobserved.connection)
+            cell = self._matrix_cell(entry.zone, unobserved.check, str(unobserved.operation), unobserved.connection)
             self.matrix.add(cell, unobserved.at, (0, 0, 0, unobserved.count))
 
-    def _matrix_cell(self, zone: str, endpoint: str | None, operation: str, connection: Connection | None) -> int:
-        return self.matrix.cell_index((zone, endpoint or "", operation, str(connection or Connection.FRESH)))
+    def _matrix_cell(self, zone: str, check: str | None, operation: str, connection: Connection | None) -> int:
+        return self.matrix.cell_index((zone, check or "", operation, str(connection or Connection.FRESH)))
 
     def _update_evidence(self, groups: list[AttemptGroup], host: str, at: float) -> None:
         host_index = self.evidence.host_index(host)
@@ -257,7 +258,7 @@ class CanaryStatistics:
     def _series_key(self, path_index: int) -> tuple[str, ...]:
         """Return the series (host and probe) of a path; bursts of failures are tracked per series."""
         path = self.cube.paths[path_index]
-        return (path.host, path.endpoint or "", path.connection, path.operation, path.table)
+        return (path.host, path.check or "", path.connection, path.operation, path.resource)
 
     def _count_failure(self, group: AttemptGroup, host_index: int, at: float) -> None:
         members = self.cube.membership[group.path_index]
@@ -296,7 +297,7 @@ class CanaryStatistics:
             self.windows.add(second, -self._counts_by_node(counts))
             for group in counts:
                 path = self.cube.paths[group.path_index]
-                cell = self._matrix_cell(path.observer_zone, path.endpoint, path.operation, Connection(path.connection))
+                cell = self._matrix_cell(path.observer_zone, path.check, path.operation, Connection(path.connection))
                 self.matrix.add(cell, second, (-group.good, -group.bad, -group.excluded, 0))
 
     def rebuild_evidence(self, rows: Rows) -> None:

@@ -11,8 +11,8 @@ import numpy as np
 from cfa.statistics.cube import SIDES, AttemptPath, path_of
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import EXCLUDED, KIND_OF, KINDS, RESOLUTIONS
+from fivenines_core.wire.categories import Level, Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import TotalKey, Totals
 
@@ -45,7 +45,7 @@ class LedgerCounts:
     def add_paths(self, all_series: Iterable[Series]) -> None:
         """Create the scopes of these series."""
         for series in all_series:
-            if series.vantage is Vantage.CANARY and series.level is Level.ATTEMPT:
+            if series.source is Source.CANARY and series.level is Level.ATTEMPT:
                 self._statistics.cube.path_index(path_of(series))
         self._statistics.reserve()
 
@@ -81,10 +81,10 @@ class LedgerCounts:
     def _path_of(self, key: TotalKey) -> int | None:
         paths: list[AttemptPath] = self._statistics.cube.paths
         for number, path in enumerate(paths[self._indexed :], start=self._indexed):
-            self._paths.setdefault((path.observer_zone, path.endpoint, path.operation, path.table), number)
+            self._paths.setdefault((path.observer_zone, path.check, path.operation, path.resource), number)
         self._indexed = len(paths)
-        return self._paths.get((key.zone, key.endpoint, key.operation.value, key.table))
+        return self._paths.get((key.zone, key.check, key.operation.value, key.resource))
 
 
 def _is_usable(key: TotalKey) -> bool:
-    return key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT and not key.recused
+    return key.source is Source.CANARY and key.level is Level.ATTEMPT and not key.untrusted

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from cfa.statistics.objective import availability, cell_verdict
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.recent_latency import RecentLatency
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 
 SECONDS = 60
 OLD_SLOTS = 64
@@ -91,11 +91,11 @@ class StatusMatrix:
         """Add (good, bad, excluded, unobserved) counts for the second ``at``, unless it is more than a minute old."""
         if self._second is None or int(at) <= self._second - SECONDS:
             return
-        zone, endpoint, _operation, _connection = self.cells[cell]
+        zone, check, _operation, _connection = self.cells[cell]
         second = min(int(at), self._second)
         histogram = latency if len(latency) == BUCKETS else _NO_LATENCY
         self._rows_by_second.setdefault(second, array("q")).extend((cell, *counts, *histogram))
-        self.recent_latency.add(endpoint, second, histogram)
+        self.recent_latency.add(check, second, histogram)
         if any(counts[:UNOBSERVED]):
             self.last_at[cell] = max(at, self.last_at[cell] or at)
             self._record_zone_activity(zone, at)

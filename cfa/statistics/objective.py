@@ -12,7 +12,7 @@ from math import exp, lgamma, log, log1p, nan
 
 from cfa.config.policy import MIN_CELL_ATTEMPTS, VERDICT_ALPHA
 from cfa.statistics.beta import quantile
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 
 
 class Verdict(StrEnum):
@@ -29,21 +29,21 @@ class Objective:
     """The default availability objective and its overrides by table or service, as ratios such as 0.9999."""
 
     default: float
-    tables: Mapping[str, float]
+    resources: Mapping[str, float]
 
     @property
     def strictest(self) -> float:
         """The smallest allowed failure ratio of any objective."""
-        return 1.0 - max([self.default, *self.tables.values()])
+        return 1.0 - max([self.default, *self.resources.values()])
 
-    def allowed(self, table: str | None = None) -> float:
+    def allowed(self, resource: str | None = None) -> float:
         """Return the allowed failure ratio of a table or service, or the default one.
 
         A part of a service, such as ``shop/checkout``, inherits its service's objective.
         """
-        if table is None:
+        if resource is None:
             return 1.0 - self.default
-        return 1.0 - self.tables.get(table, self.tables.get(owner_of(table), self.default))
+        return 1.0 - self.resources.get(resource, self.resources.get(owner_of(resource), self.default))
 
 
 def availability(good: int, bad: int) -> float | None:

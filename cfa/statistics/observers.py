@@ -64,7 +64,7 @@ class ObserverTrust:
     def apply_self_check(self, health: Health, at: float) -> bool:
         """Apply a host's self-check result; return True if the host has just become untrusted."""
         untrusted = self.untrusted.get(health.host)
-        if health.recused:
+        if health.untrusted:
             since = untrusted.since if untrusted is not None else at
             self.untrusted[health.host] = UntrustedHost(
                 host=health.host,

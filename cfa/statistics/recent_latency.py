@@ -25,9 +25,9 @@ class RecentLatency:
     def __init__(self) -> None:
         self._rows: dict[str, array[int]] = {}
 
-    def add(self, endpoint: str, second: int, histogram: Sequence[int]) -> None:
+    def add(self, check: str, second: int, histogram: Sequence[int]) -> None:
         """Add the probes of one second, and forget those of an hour before."""
-        rows = self._rows.setdefault(endpoint, array("I"))
+        rows = self._rows.setdefault(check, array("I"))
         start = second - second % STEP_SECONDS
         for bucket, count in enumerate(histogram):
             if count > 0:
@@ -36,11 +36,11 @@ class RecentLatency:
         while rows and rows[_START] < start - KEPT_SECONDS:
             del rows[:_ROW_WIDTH]
 
-    def histograms(self, endpoints: Iterable[str], starts: range) -> NDArray[np.int64]:
+    def histograms(self, checks: Iterable[str], starts: range) -> NDArray[np.int64]:
         """Return the probes of these endpoints by ``[step, bucket]``, for the steps that begin at ``starts``."""
         sums = np.zeros((len(starts), BUCKETS), np.int64)
-        for endpoint in endpoints:
-            rows = np.array(self._rows.get(endpoint, ()), np.int64).reshape(-1, _ROW_WIDTH)
+        for check in checks:
+            rows = np.array(self._rows.get(check, ()), np.int64).reshape(-1, _ROW_WIDTH)
             rows = rows[(starts.start <= rows[:, _START]) & (rows[:, _START] < starts.stop)]
             steps = (rows[:, _START] - starts.start) // starts.step
             np.add.at(sums, (steps, rows[:, _BUCKET]), rows[:, _COUNT])

@@ -17,10 +17,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.statistics.packing import pack, unpack
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
+from fivenines_core.wire.categories import BAD, Level, Outcome, Source
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.marks import ServiceName, Timestamp
-from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VERSIONS_MAX
 
@@ -92,7 +92,7 @@ class VersionHistory:
         """
         if at - self._swept_at >= _SWEEP_SECONDS:
             self._sweep(at)
-        if entry.vantage is not Vantage.CUSTOMER:
+        if entry.source is not Source.CUSTOMER:
             for reading in entry.readings_with_totals():
                 if reading.series.level is Level.ATTEMPT:
                     slot = int(max(0, min(reading.at, at)) // SLOT_SECONDS)  # a future time counts as now
@@ -102,9 +102,9 @@ class VersionHistory:
         """Add a reading to the slot whose column 0 is the cell ``first_cell``."""
         series = reading.series
         source = NODES if series.node else SERVERS
-        if series.vantage is Vantage.CANARY:
+        if series.source is Source.CANARY:
             source = CANARIES
-        observers = self.services.setdefault(service_of(series.table, series.operation), {})
+        observers = self.services.setdefault(service_of(series.resource, series.operation), {})
         observer = VersionObserver(
             source, series.host, (series.software_version or UNNAMED).removeprefix(HEADER_VERSION_PREFIX)
         )

@@ -30,8 +30,8 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import WINDOWS
 from cfa.statistics.packing import pack, unpack
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import Outcome
 
 Counts = NDArray[np.int64]
 KINDS = 3

@@ -39,7 +39,7 @@ class Excuse(msgspec.Struct, frozen=True):
     ``exclusion`` is the id of the window's copy in the ledger, if there is one.
 
     ``needs`` maps each dependent service to the services under maintenance that it needs. With ``{"shop": ["db"]}``,
-    shop's downtime is planned too, but only while db is down. :mod:`cfa.uptime.book` applies this.
+    shop's downtime is planned too, but only while db is down. :mod:`cfa.uptime.calculator` applies this.
     """
 
     start: float
@@ -139,8 +139,8 @@ def _scope_of(where: Mapping[str, str], renames: Renames) -> dict[str, str]:
     """
     narrowing_conditions = where.items() - _ALL_CHECKS
     scope = dict(narrowing_conditions)
-    table = scope.pop("table", "")
-    about = renames.of(parse_name(table or scope.get("service", "")))
+    resource = scope.pop("table", "")
+    about = renames.of(parse_name(resource or scope.get("service", "")))
     if about.service:
         scope["service"] = about.service
     if isinstance(about, Part):

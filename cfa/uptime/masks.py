@@ -7,7 +7,7 @@ from typing import NamedTuple
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import FailingTime, RecordedOutage
 from fivenines_core.model.spans import Span, union
-from fivenines_core.wire.traffic import VANTAGE_OF
+from fivenines_core.wire.traffic import SOURCE_BY_NAME
 
 
 class Mask(NamedTuple):
@@ -66,7 +66,7 @@ def lone_client_masks(failing_times: Iterable[FailingTime]) -> Iterator[Mask]:
     """Yield the masks of the clients that failed alone. Their failures are not even listed as excused downtime."""
     for time in failing_times:
         if time.lone_client is not None:
-            scope = {"vantage": VANTAGE_OF[time.source].value}
+            scope = {"vantage": SOURCE_BY_NAME[time.source].value}
             if time.lone_client != UNNAMED_CLIENT:
                 scope["host"] = glob.escape(time.lone_client)
             yield Mask(time.started_at, time.ended_at, tuple(scope.items()))

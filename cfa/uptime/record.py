@@ -132,7 +132,7 @@ class WatchedTime(msgspec.Struct):
     estimated_until: Timestamp = NEVER
     """The time of the last result before this record began, for example at an upgrade.
 
-    :mod:`cfa.uptime.book` estimates the uptime before then from the collector's counts of probes.
+    :mod:`cfa.uptime.calculator` estimates the uptime before then from the collector's counts of probes.
     """
     late: dict[str, list[Span]] = {}
     """The spans of ``traffic`` whose failed requests were counted only afterwards."""

@@ -13,9 +13,9 @@ from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, FailingTime, Re
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
 from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import CutOff, Reading, TrafficTimes
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
@@ -29,7 +29,7 @@ class OpenTime(NamedTuple):
     """A failing time, and the ``subjects`` whose failures may still prolong it (:mod:`cfa.engine.failing_times`)."""
 
     time: FailingTime
-    subjects: list[str]
+    parts_or_whole: list[str]
 
 
 class UptimeRecorder:
@@ -177,11 +177,11 @@ class UptimeRecorder:
 
     def record_refusals(self, reading: Reading) -> None:
         """Note if probes have failed with a status that the servers count as a success. The ledger has no statuses."""
-        service = self._inventory.services.get(reading.series.table)
-        route = service.probed_parts.get(reading.series.endpoint or "") if service else None
+        service = self._inventory.services.get(reading.series.resource)
+        route = service.probed_parts.get(reading.series.check or "") if service else None
         statuses = [each.status for each in reading.failures if each.status and each.outcome is Outcome.SERVER_FAULT]
         if route is not None and any(status < HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses):
-            by_route = self.watched.refused_probes.setdefault(reading.series.table, {})
+            by_route = self.watched.refused_probes.setdefault(reading.series.resource, {})
             insert(by_route.setdefault(route, []), *whole_intervals(reading.at, reading.at + 1))
 
     def _continues(self, span: Span, at: float) -> bool:
@@ -272,7 +272,7 @@ class UptimeRecorder:
         """Replace a service's open times. Those without subjects have ended."""
         for time, _ in times:
             self._record_time(time)
-        self.open_times[service] = [each for each in times if each.subjects]
+        self.open_times[service] = [each for each in times if each.parts_or_whole]
 
     def end_failing_times(self, service: str) -> None:
         """End a service's open times as they are."""

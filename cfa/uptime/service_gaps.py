@@ -8,7 +8,7 @@ from math import inf
 
 import numpy as np
 
-from cfa.uptime.book import DOWN_SHARE, UptimeBook
+from cfa.uptime.calculator import DOWN_SHARE, UptimeCalculator
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.gap_edges import Gaps, with_edges
 from cfa.uptime.gaps import Traffic, find_gaps
@@ -38,17 +38,17 @@ def compared_time(period: Span, now: float) -> tuple[int, int]:
 
 
 def gaps_of(
-    book: UptimeBook, service: str, period: Span, zone: str, sources: Sequence[EvidenceSource] | None = None
+    calculator: UptimeCalculator, service: str, period: Span, zone: str, sources: Sequence[EvidenceSource] | None = None
 ) -> Gaps:
     """Return the gaps of a service's requests at the sources that count, unless an operator has recorded their time."""
-    sources = sources or book.sources_of(service)
-    counted = book.counts_of_requests(service, sources)
+    sources = sources or calculator.sources_of(service)
+    counted = calculator.counts_of_requests(service, sources)
     with_requests = union(span for counts in counted for span in counts.watched)
     if not with_requests:
         return Gaps()
-    evidence = book.evidence(service, sources)
+    evidence = calculator.evidence(service, sources)
     known = union([*with_requests, *evidence.read_time])
-    since, until = compared_time(period, book.at)
+    since, until = compared_time(period, calculator.at)
     start = interval_of(max(since, with_requests[0][0]))
     end = interval_of(min(until, known[-1][1]))
     if not subtract(clip([period], start, end), with_requests):
@@ -61,37 +61,37 @@ def gaps_of(
     last_with_requests = np.flatnonzero(requests).max(initial=-1)
     is_known[last_with_requests + 1 :] = False
     traffic = Traffic(start, requests, is_known)
-    recorded = [*idle_times(book, service), *evidence.recorded_downtime]
-    gaps = find_gaps(traffic, period, {zone, book.inventory.time_zone, "UTC"}, recorded)
+    recorded = [*idle_times(calculator, service), *evidence.recorded_downtime]
+    gaps = find_gaps(traffic, period, {zone, calculator.inventory.time_zone, "UTC"}, recorded)
 
     if any(map(is_short, gaps)):
         ordinary = unexplained_in(Timeline(evidence), clip(known, start, end))
         pauses = pauses_among(subtract([(start, end)], with_requests), ordinary)
         gaps = [gap for gap in gaps if not is_usual_pause(gap, pauses, zone)]
 
-    with_lines = _times_with_lines(book, service, sources)
+    with_lines = _times_with_lines(calculator, service, sources)
     left_out = union(span for counts in counted for span in counts.only_left_out)
     dated = Gaps.united(with_edges(gap, traffic, with_lines, left_out) for gap in gaps)
     return dated.within(subtract([period], union(recorded)))
 
 
-def idle_times(book: UptimeBook, service: str) -> list[Span]:
+def idle_times(calculator: UptimeCalculator, service: str) -> list[Span]:
     """Return the times that operators have marked as idle."""
-    return union((each.start, each.end) for each in book.recorded_times(WholeService(service), "idle"))
+    return union((each.start, each.end) for each in calculator.recorded_times(WholeService(service), "idle"))
 
 
-def _times_with_lines(book: UptimeBook, service: str, sources: Sequence[EvidenceSource]) -> list[Span]:
+def _times_with_lines(calculator: UptimeCalculator, service: str, sources: Sequence[EvidenceSource]) -> list[Span]:
     """Return when a service's log has lines, or nothing if the record mixes those times with another source's."""
-    settings = book.inventory.services.get(service)
+    settings = calculator.inventory.services.get(service)
     if settings is None or not settings.logged_sources.intersection(sources).issuperset(settings.part_labels):
         return []
-    names = book.inventory.renames.all_names(service)
-    return union(span for name in names for span in book.record.watched.traffic.get(name, ()))
+    names = calculator.inventory.renames.all_names(service)
+    return union(span for name in names for span in calculator.record.watched.traffic.get(name, ()))
 
 
-def unexplained_gaps(book: UptimeBook, timeline: Timeline, period: Span, zone: str) -> Gaps:
+def unexplained_gaps(calculator: UptimeCalculator, timeline: Timeline, period: Span, zone: str) -> Gaps:
     """Return the gaps that remain for a service or part under fivenines' own figure."""
-    gaps = gaps_of(book, timeline.service, period, zone)
+    gaps = gaps_of(calculator, timeline.service, period, zone)
     return gaps.within(unexplained_in(timeline, gaps.longest))
 
 

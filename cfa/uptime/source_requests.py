@@ -26,11 +26,11 @@ from cfa.uptime.requests.masking import without_places, without_times
 from cfa.uptime.requests.rules import NOTHING_SHARED, Shared
 from cfa.uptime.requests.runs import failed_slots, open_run
 from fivenines_core.model.spans import Span, length, subtract, union
+from fivenines_core.wire.categories import OperationClass
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import OperationClass
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.slots import whole_slots
-from fivenines_core.wire.traffic import VANTAGE_OF, TrafficSource
+from fivenines_core.wire.traffic import SOURCE_BY_NAME, TrafficSource
 
 
 class Charged(NamedTuple):
@@ -141,13 +141,11 @@ class SourceRequests:
             requests = without_times(requests, masked, self.readable)
         return requests
 
-    def _masked_places(
-        self, masks: Sequence[Mask], of_subject: Sequence[Span]
-    ) -> Iterator[tuple[Requests, list[Span]]]:
+    def _masked_places(self, masks: Sequence[Mask], of_line: Sequence[Span]) -> Iterator[tuple[Requests, list[Span]]]:
         """Yield each place's requests, with the times in which it is masked and nothing larger is.
 
         No failure may be taken off twice. So a part leaves out the times in which the whole subject is masked
-        (``of_subject``), and a part at one host leaves out those of its whole part.
+        (``of_line``), and a part at one host leaves out those of its whole part.
         """
         by_part = defaultdict(list)
         for mask in masks:
@@ -157,7 +155,7 @@ class SourceRequests:
             scopes = [{"table": str(Part(name, place.part))} for name in self.service_names]
             of_part = self._times(applicable, scopes)
             if place.host is None:
-                times = subtract(of_part, of_subject)
+                times = subtract(of_part, of_line)
             else:
                 scopes_at_host = [scope | {"zone": place.zone, "host": place.host} for scope in scopes]
                 of_host = self._times(applicable, scopes_at_host)
@@ -168,6 +166,6 @@ class SourceRequests:
     def _times(self, masks: Sequence[Mask], scopes: Sequence[dict[str, str]]) -> list[Span]:
         """Return the slots of the masks that cover this source's requests in any of the scopes."""
         # A service's requests are stored under the operation ``CHECK``, like its checks.
-        of_source = {"vantage": VANTAGE_OF[self.source].value, "operation": OperationClass.CHECK.value}
+        of_source = {"vantage": SOURCE_BY_NAME[self.source].value, "operation": OperationClass.CHECK.value}
         covering = (mask for mask in masks if any(lies_inside(scope | of_source, mask.scope) for scope in scopes))
         return union(whole_slots(mask.start, mask.end) for mask in covering)

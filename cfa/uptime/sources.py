@@ -8,7 +8,7 @@ does not grow with the number of tenants or routes.
 from math import inf
 from typing import NamedTuple
 
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.estimate import CLIENTS, SERVERS
 from cfa.uptime.timeline import Timeline, Uptime
@@ -30,12 +30,12 @@ class SourceTimeline(NamedTuple):
         return self.timeline.uptime(start, end, objective=1.0)
 
 
-def sources_of(book: UptimeBook, service: str) -> list[SourceTimeline]:
+def sources_of(calculator: UptimeCalculator, service: str) -> list[SourceTimeline]:
     """Return the sources that are configured or have counts. A service with only checks has nothing to compare."""
-    if not book.inventory.has_traffic_alert(service):
+    if not calculator.inventory.has_traffic_alert(service):
         return []
-    settings = book.inventory.services[service]
-    counted = {name: _intervals_with_counts(book, service, name) for name in _IN_LEDGER}
+    settings = calculator.inventory.services[service]
+    counted = {name: _intervals_with_counts(calculator, service, name) for name in _IN_LEDGER}
     # ``part_labels`` has an entry for each configured source of traffic, even for one without parts.
     of_traffic = [name for name in counted if counted[name] or name in settings.part_labels]
     if not of_traffic:
@@ -43,18 +43,18 @@ def sources_of(book: UptimeBook, service: str) -> list[SourceTimeline]:
 
     timelines: dict[EvidenceSource, Timeline] = {}
     if settings.checks:
-        timelines["checks"] = book.source_timeline(service, "checks")
+        timelines["checks"] = calculator.source_timeline(service, "checks")
     counted_by_any = union(span for spans in counted.values() for span in spans)
     for name in of_traffic:
         if counted[name]:
-            timelines[name] = book.source_timeline(service, name, _silent_times(counted[name], counted_by_any))
+            timelines[name] = calculator.source_timeline(service, name, _silent_times(counted[name], counted_by_any))
         else:
             timelines[name] = Timeline(UptimeEvidence(service=service))
     return [SourceTimeline(name, timeline, name in settings.uptime_from) for name, timeline in timelines.items()]
 
 
-def _intervals_with_counts(book: UptimeBook, service: str, source: TrafficSource) -> list[Span]:
-    by_number = book.shares.services.get(service, {})
+def _intervals_with_counts(calculator: UptimeCalculator, service: str, source: TrafficSource) -> list[Span]:
+    by_number = calculator.shares.services.get(service, {})
     return union(span for number in _IN_LEDGER[source] if number in by_number for span in by_number[number].watched)
 
 

@@ -21,7 +21,7 @@ class GeneralTerms(msgspec.Struct, frozen=True, tag="general"):
 
     since: float
     default: float
-    tables: dict[str, float]
+    resources: dict[str, float] = msgspec.field(name="tables")
 
 
 class ServiceTerms(msgspec.Struct, frozen=True, tag="service"):
@@ -65,8 +65,8 @@ class TermsHistory:
     def changes(self, config: CfaConfig, now: float) -> Iterator[Terms]:
         """Yield the terms of a configuration that differ from the latest on record."""
         services = config.inventory.services
-        tables = {name: objective for name, objective in config.objectives.tables.items() if name not in services}
-        general = GeneralTerms(now, config.objectives.default, tables)
+        resources = {name: objective for name, objective in config.objectives.tables.items() if name not in services}
+        general = GeneralTerms(now, config.objectives.default, resources)
         if _is_new(general, self._general):
             yield general
         for name, service in services.items():
@@ -88,7 +88,7 @@ class TermsHistory:
         if not self._general:
             return present
         general = _in_force(self._general, end)
-        return general.tables.get(service, general.default)
+        return general.resources.get(service, general.default)
 
     def config_at(self, config: CfaConfig, end: float) -> CfaConfig:
         """Return a configuration with the objectives for a period with this end, also of services since removed."""
@@ -98,7 +98,7 @@ class TermsHistory:
         of_services = {name: service.objective for name, service in config.inventory.services.items()}
         of_services |= {name: _in_force(history, end).objective for name, history in self._services.items()}
         objectives = config.objectives.model_copy(
-            update={"default": general.default, "tables": of_services | general.tables}
+            update={"default": general.default, "tables": of_services | general.resources}
         )
         services = {
             name: replace(service, objective=of_services[name]) for name, service in config.inventory.services.items()

@@ -11,10 +11,11 @@ confirmation probes of tables create none either, so such a request never trigge
 from collections import deque
 from collections.abc import Iterable, Iterator
 
-from fivenines_core.model.subject import is_check, trusted_readings
+from fivenines_core.model.resources import is_check, trusted_readings
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Source
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
-from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Reading
 
 AGAIN_SECONDS = 10.0
@@ -52,13 +53,13 @@ class ConfirmationBoard:
 
     def create_requests(self, batch: Batch, at: float) -> tuple[ConfirmationRequest, ...]:
         """Create and return the confirmation requests for the failures in a batch received at ``at``."""
-        if batch.health is not None and batch.health.recused:
+        if batch.health is not None and batch.health.untrusted:
             self._untrusted_hosts.add(batch.host)
         elif batch.health is not None:
             self._untrusted_hosts.discard(batch.host)
         if not self._per_minute:
             return ()
-        readings = trusted_readings(batch.readings, host_is_recused=batch.host in self._untrusted_hosts)
+        readings = trusted_readings(batch.readings, host_is_untrusted=batch.host in self._untrusted_hosts)
         requests = tuple(
             self._build_request(batch, failure, at)
             for failure in _select_recent_failures(readings, at)
@@ -70,11 +71,11 @@ class ConfirmationBoard:
         return requests
 
     def _pass_rate_limits(self, failure: Observation, at: float) -> bool:
-        cell = (failure.endpoint, failure.operation, failure.connection)
+        cell = (failure.check, failure.operation, failure.connection)
         if at - self._requested_at.get(cell, float("-inf")) < AGAIN_SECONDS:
             self.counts["lately"] += 1
             return False
-        if not self._spend_budget(failure.endpoint, at):
+        if not self._spend_budget(failure.check, at):
             self.counts["budget"] += 1
             return False
         if len(self._requested_at) >= CELLS_MAX:
@@ -83,10 +84,10 @@ class ConfirmationBoard:
         self.counts["asked"] += 1
         return True
 
-    def _spend_budget(self, endpoint: str, at: float) -> bool:
+    def _spend_budget(self, check: str, at: float) -> bool:
         if len(self._request_times) >= CELLS_MAX:
             self._request_times.clear()
-        request_times = self._request_times.setdefault(endpoint, deque())
+        request_times = self._request_times.setdefault(check, deque())
         while request_times and request_times[0] <= at - MINUTE_SECONDS:
             request_times.popleft()
         if len(request_times) >= self._per_minute:
@@ -101,11 +102,11 @@ class ConfirmationBoard:
             at=at,
             zone=batch.zone,
             host=batch.host,
-            endpoint=failure.endpoint,
+            check=failure.check,
             operation=failure.operation,
             connection=failure.connection,
             partition=failure.partition,
-            address=failure.address,
+            address=failure.peer,
         )
 
     def list_after(self, number: int, at: float) -> ConfirmationRequests:
@@ -123,7 +124,7 @@ def _select_recent_failures(readings: Iterable[Reading], at: float) -> Iterator[
     """
     for reading in readings:
         series = reading.series
-        if series.vantage is Vantage.CANARY and (series.level is Level.ATTEMPT or is_check(series.operation)):
+        if series.source is Source.CANARY and (series.level is Level.ATTEMPT or is_check(series.operation)):
             for failure in reading.failures:
                 if failure.outcome.is_bad and at - (failure.at + failure.total_ms / 1000) <= OLD_SECONDS:
                     yield failure

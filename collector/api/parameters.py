@@ -6,8 +6,8 @@ from math import isfinite
 
 from collector.ledger import rollup
 from fivenines_core.model.part_detail import PartDetail
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.totals import KINDS, TRAFFIC_KINDS
 
 FEED_LIMIT = 500
@@ -47,7 +47,7 @@ class IntervalQuery:
 
     start: float
     end: float
-    vantage: Vantage | None
+    source: Source | None
     by: tuple[str, ...] | None
     version: int | None
 
@@ -115,13 +115,13 @@ def parse_counters_intervals(parameters: Mapping[str, str]) -> tuple[SpanQuery, 
 def parse_intervals(parameters: Mapping[str, str]) -> IntervalQuery:
     """Parse the parameters of ``/v1/intervals``; raises :class:`QueryError`."""
     time_span = parse_span(parameters)
-    vantage = parameters.get("vantage")
-    if vantage is not None and vantage not in tuple(Vantage):
-        raise QueryError(f"vantage: {vantage!r} is not one of {', '.join(Vantage)}")
+    source = parameters.get("vantage")
+    if source is not None and source not in tuple(Source):
+        raise QueryError(f"vantage: {source!r} is not one of {', '.join(Source)}")
     return IntervalQuery(
         time_span.start,
         time_span.end,
-        None if vantage is None else Vantage(vantage),
+        None if source is None else Source(source),
         _parse_group_by(parameters),
         _parse_integer(parameters, "version", 0, 2**31) if "version" in parameters else None,
     )

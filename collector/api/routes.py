@@ -35,13 +35,13 @@ from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableE
 from collector.queries.ledger import LedgerReader, encode_rows
 from fivenines_core.io.access import AccessPolicy
 from fivenines_core.io.file_shortage import FileShortages
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.responses import RequestRejected, json_response
-from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_BODY_BYTES, Batch
+from fivenines_core.wire.internal_problems import INTERNAL_PROBLEMS_PATH, InternalProblemKind
 from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.totals import TRAFFIC_KINDS
-from fivenines_core.wire.troubles import TROUBLES_PATH, TroubleKind
 
 logger = logging.getLogger("collector")
 
@@ -52,11 +52,20 @@ ARRIVING_BYTES_MAX = 128 * 1024 * 1024
 """The limit on all request bodies together that are being received."""
 
 _QUERIES_WITHOUT_COMMIT = frozenset(
-    {"/v1/feed", "/v1/targets", "/v1/failures", "/v1/asks", "/v1/exclusions", TROUBLES_PATH, "/ready", "/metrics"}
+    {
+        "/v1/feed",
+        "/v1/targets",
+        "/v1/failures",
+        "/v1/asks",
+        "/v1/exclusions",
+        INTERNAL_PROBLEMS_PATH,
+        "/ready",
+        "/metrics",
+    }
 )
 """Most other queries make the ledger commit its pending results first, so that they see every accepted batch."""
 
-_DEFAULT_TROUBLE_KINDS = (
+_DEFAULT_PROBLEM_KINDS = (
     "cannot_store,disk_nearly_full,out_of_files,backup_failed,evaluation_failed,engine_name_taken,component_failed,"
     "replicas_indistinct,data_damaged,state_lost"
 )
@@ -128,7 +137,7 @@ class CollectorApi:
         self._confirmations.add_routes(application.router)
         LedgerApi(self._reader, self._writer, clock=self._clock).add_routes(application.router)
         LeaseApi(may_write=self._access.may_write).add_routes(application.router)
-        application.router.add_get(TROUBLES_PATH, _get_troubles)
+        application.router.add_get(INTERNAL_PROBLEMS_PATH, _get_internal_problems)
         application.router.add_get("/ready", self._get_ready)
         application.router.add_get("/metrics", self._get_metrics)
         application.on_cleanup.append(self._drop_backlogs)
@@ -236,17 +245,19 @@ class CollectorApi:
             raise result
         if isinstance(result, Stored):
             self._metrics.count_batch(batch, result)
-            self._report_canary_troubles(batch)
+            self._report_canary_problems(batch)
         return result
 
-    def _report_canary_troubles(self, batch: Batch) -> None:
+    def _report_canary_problems(self, batch: Batch) -> None:
         now, canary = self._clock(), f"canary {batch.host}"
         self._file_shortages.record_batch(batch, now)
         # The result is True during an overload, False when one ends, and otherwise None.
         if is_overloaded := self._overloads.step(batch, now):
-            TROUBLES.report(TroubleKind.OVERLOADED, canary, "every probe of a check was lost for a minute or more")
+            INTERNAL_PROBLEMS.report(
+                InternalProblemKind.OVERLOADED, canary, "every probe of a check was lost for a minute or more"
+            )
         elif is_overloaded is not None:
-            TROUBLES.clear(TroubleKind.OVERLOADED, canary)
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.OVERLOADED, canary)
 
     async def _write(self, batch: Batch, size: int, relaxed: bool) -> WriteResult:
         try:
@@ -306,7 +317,7 @@ class CollectorApi:
     async def _get_intervals(self, request: web.Request) -> web.StreamResponse:
         params = query.parse_intervals(request.query)
         rows = self._reader.intervals(
-            params.start, params.end, vantage=params.vantage, by=params.by, version=params.version
+            params.start, params.end, source=params.source, by=params.by, version=params.version
         )
         return await _stream_rows(request, rows)
 
@@ -348,9 +359,9 @@ class CollectorApi:
         return render_metrics(request, self._registry)
 
 
-async def _get_troubles(request: web.Request) -> web.StreamResponse:
-    kinds = request.query.get("kinds", _DEFAULT_TROUBLE_KINDS).split(",")
-    return json_response([trouble for trouble in TROUBLES.reports() if trouble.kind in kinds])
+async def _get_internal_problems(request: web.Request) -> web.StreamResponse:
+    kinds = request.query.get("kinds", _DEFAULT_PROBLEM_KINDS).split(",")
+    return json_response([problem for problem in INTERNAL_PROBLEMS.reports() if problem.kind in kinds])
 
 
 async def _stream_rows(request: web.Request, chunks: AsyncIterator[list[Any]]) -> web.StreamResponse:

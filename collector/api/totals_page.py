@@ -22,14 +22,14 @@ from collector.ledger.running_totals import (
     MISSED,
     MISSED_LABELS,
     NAMES,
-    VANTAGE,
+    SOURCE,
     Cell,
     ExportTotals,
     cell_of,
 )
-from fivenines_core.model.subject import is_recused
+from fivenines_core.model.resources import is_untrusted
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import Reading
 
 logger = logging.getLogger("collector")
@@ -59,20 +59,20 @@ class TotalsCollector(Collector):
 
     def _count(self, submission: Submission, at: float) -> None:
         if isinstance(submission, ScrapeSubmission):
-            self.totals.add_readings(submission.readings, recused=False)
+            self.totals.add_readings(submission.readings, untrusted=False)
             self.totals.add_parts(submission.by_part)
             return
-        recused = self.totals.update_health(
+        untrusted = self.totals.update_health(
             submission.host, () if submission.health is None else (submission.health,), at
         )
-        self.totals.add_readings(submission.readings, recused=recused)
+        self.totals.add_readings(submission.readings, untrusted=untrusted)
         self.totals.add_unobserved(submission.zone, submission.unobserved)
         for reading in submission.readings:
             if reading.failures:
-                self._keep_exemplars(reading, recused=is_recused(reading.series, host_is_recused=recused))
+                self._keep_exemplars(reading, untrusted=is_untrusted(reading.series, host_is_untrusted=untrusted))
 
-    def _keep_exemplars(self, reading: Reading, *, recused: bool) -> None:
-        cell = cell_of(reading.series, recused=recused)
+    def _keep_exemplars(self, reading: Reading, *, untrusted: bool) -> None:
+        cell = cell_of(reading.series, untrusted=untrusted)
         if cell not in self.totals.cells:
             return  # too many label sets: it was counted under ``_other``
         for failure in reading.failures:
@@ -88,19 +88,19 @@ class TotalsCollector(Collector):
         """Yield every metric family that has data."""
         self.totals.settle_parts()
         cells = dict(self.totals.cells)
-        for (vantage, level), (counter, histogram) in NAMES.items():
+        for (source, level), (counter, histogram) in NAMES.items():
             family_cells = {
-                cell: counts for cell, counts in cells.items() if cell[VANTAGE] == vantage and cell[LEVEL] == level
+                cell: counts for cell, counts in cells.items() if cell[SOURCE] == source and cell[LEVEL] == level
             }
             if family_cells:
                 yield self._counter_family(
                     f"{counter}",
-                    f"Requests by outcome (source: {Vantage(vantage).value}, level: {level}).",
+                    f"Requests by outcome (source: {Source(source).value}, level: {level}).",
                     family_cells,
                 )
                 yield _histogram_family(
                     histogram,
-                    f"Latency of successful requests (source: {Vantage(vantage).value}, level: {level}).",
+                    f"Latency of successful requests (source: {Source(source).value}, level: {level}).",
                     family_cells,
                 )
         unobserved = CounterMetricFamily(MISSED, "Scheduled probes that gave no usable result.", labels=MISSED_LABELS)

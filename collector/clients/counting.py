@@ -9,13 +9,14 @@ from typing import NamedTuple
 from collector.clients.directory import CustomerIdentity
 from collector.ingest.refusals import with_few_statuses
 from collector.ingest.submission import LastPoint
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.counts import BUCKETS
-from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Reading, Series, Unobserved
 
 MAX_FAILURE_DETAILS = 200
 """The number of failures per customer and flush that keep their details. Further ones are still counted."""
-METRICS_ENDPOINT = "metrics"
+METRICS_CHECK = "metrics"
 """The endpoint name under which the metric receivers report unobserved requests."""
 READINGS_MAX = 5_000
 """The maximum number of readings in one customer's batch. Further readings go into another batch."""
@@ -27,14 +28,14 @@ class PointDimensions:
 
     customer: str
     zone: str
-    table: str
+    resource: str
     operation: OperationClass
     level: Level
     outcome: Outcome | None
-    endpoint: str | None = None
+    check: str | None = None
     is_of_service: bool = False
     """True if ``table`` is that of a configured service, and not a name that the program reported."""
-    vantage: Vantage = Vantage.CUSTOMER
+    source: Source = Source.CUSTOMER
     part_attribute: str | None = None
     """The attribute that names a service's tenant or route, if its requests are divided into parts."""
     refusal: str | None = None
@@ -85,16 +86,16 @@ class Process(NamedTuple):
 
 
 def client_series(
-    customer: CustomerIdentity, operation: OperationClass, level: Level, endpoint: str | None = None
+    customer: CustomerIdentity, operation: OperationClass, level: Level, check: str | None = None
 ) -> Series:
     """Return the ledger series for a client's counts."""
     return Series(
-        vantage=Vantage.CUSTOMER,
+        source=Source.CUSTOMER,
         host=customer.name,
         zone=customer.zone,
         operation=operation,
-        table=customer.table,
-        endpoint=endpoint,
+        resource=customer.resource,
+        check=check,
         level=level,
     )
 
@@ -194,7 +195,7 @@ def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series,
     )
     unobserved = tuple(
         Unobserved(
-            endpoint=METRICS_ENDPOINT,
+            check=METRICS_CHECK,
             connection=Connection.POOLED,
             operation=series.operation,
             at=at,

@@ -18,7 +18,7 @@ class CustomerIdentity:
 
     name: str
     zone: str
-    table: str
+    resource: str
 
 
 class IgnoreReason(StrEnum):
@@ -45,7 +45,7 @@ class CustomerDirectory:
     def __init__(self, config: CustomersConfig) -> None:
         self._config = config
         self._configured = {alias: customer for customer in config.known for alias in (customer.name, *customer.ids)}
-        self._tables: dict[str, set[str]] = {customer.name: {customer.table} for customer in config.known}
+        self._resources: dict[str, set[str]] = {customer.name: {customer.table} for customer in config.known}
         self._cache: dict[tuple[str, str, str], CustomerIdentity] = {}
         self.overflowed = 0
 
@@ -55,47 +55,49 @@ class CustomerDirectory:
         Surrounding quotes are stripped, because ``docker run --env-file`` leaves them in. See :meth:`resolve`.
         """
         identity = client_id.strip().strip("\"'")
-        name, slash, table = identity.rpartition("/")
-        return self.resolve(name, table) if slash and identity not in self._configured else self.resolve(identity)
+        name, slash, resource = identity.rpartition("/")
+        return self.resolve(name, resource) if slash and identity not in self._configured else self.resolve(identity)
 
-    def resolve(self, identity: str, table: str = "", zone: str = "") -> CustomerIdentity:
+    def resolve(self, identity: str, resource: str = "", zone: str = "") -> CustomerIdentity:
         """Return the customer for ``identity``, which may contain slashes. Raises :class:`UnknownCustomerError`."""
-        key = (identity, table, zone)
+        key = (identity, resource, zone)
         customer = self._cache.get(key)
         if customer is None:
-            customer = self._find(identity, table, zone)
+            customer = self._find(identity, resource, zone)
             # An identity beyond the limits is not cached, so that ``overflowed`` counts each use.
-            if OTHER not in (customer.name, customer.table) and len(self._cache) < 100_000:
+            if OTHER not in (customer.name, customer.resource) and len(self._cache) < 100_000:
                 self._cache[key] = customer
         return customer
 
-    def _find(self, identity: str, table: str, zone: str) -> CustomerIdentity:
-        check_names(identity, table, zone)
+    def _find(self, identity: str, resource: str, zone: str) -> CustomerIdentity:
+        check_names(identity, resource, zone)
         configured = self._configured.get(identity)
         if configured is not None:
             return CustomerIdentity(
-                configured.name, zone or configured.zone, self._admit_table(configured.name, table or configured.table)
+                configured.name,
+                zone or configured.zone,
+                self._admit_resource(configured.name, resource or configured.table),
             )
         if not self._config.others:
             raise UnknownCustomerError("unknown_customer")
         name = identity or UNNAMED
-        if name not in self._tables:
-            if len(self._tables) >= self._config.customers_max + len(self._config.known):
+        if name not in self._resources:
+            if len(self._resources) >= self._config.customers_max + len(self._config.known):
                 self.overflowed += 1
                 return CustomerIdentity(OTHER, "", "")
-            self._tables[name] = set()
-        return CustomerIdentity(name, zone, self._admit_table(name, table))
+            self._resources[name] = set()
+        return CustomerIdentity(name, zone, self._admit_resource(name, resource))
 
-    def _admit_table(self, name: str, table: str) -> str:
+    def _admit_resource(self, name: str, resource: str) -> str:
         """Register a customer's table and return its name, or :data:`OTHER` if the customer has too many tables."""
-        tables = self._tables[name]
-        if table in tables or not table:
-            return table
-        if len(tables) >= self._config.tables_max:
+        resources = self._resources[name]
+        if resource in resources or not resource:
+            return resource
+        if len(resources) >= self._config.tables_max:
             self.overflowed += 1
             return OTHER
-        tables.add(table)
-        return table
+        resources.add(resource)
+        return resource
 
 
 def check_names(*names: str) -> None:

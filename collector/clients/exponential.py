@@ -12,7 +12,7 @@ from itertools import pairwise
 from math import ceil, log2
 from typing import NamedTuple
 
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 
 EXPONENTIAL_BUCKETS_MAX = 16_384
 """SDKs send 160 by default. Further ones are not read, so that the point's requests count without durations."""

@@ -7,7 +7,7 @@ older ones by default.
 from collections.abc import Mapping
 
 from collector.clients.vocabulary import outcome_of_error, parse_status, unqualified_name
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 STABLE_METRIC = "http.client.request.duration"
 OLDER_METRIC = "http.client.duration"

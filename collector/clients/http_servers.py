@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from collector.clients.http_clients import status_in
 from collector.ingest.refusals import CALLER_GAVE_UP
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 STABLE_METRIC = "http.server.request.duration"
 OLDER_METRIC = "http.server.duration"

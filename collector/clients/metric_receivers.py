@@ -18,6 +18,7 @@ from dataclasses import replace
 from itertools import groupby
 
 from aiohttp import web
+from msgspec import structs
 
 from collector.clients import http_clients, http_servers, otlp, otlp_protobuf, payloads, remote_write
 from collector.clients.batch_submitter import BatchSubmitter
@@ -33,9 +34,9 @@ from collector.ingest.body import BodyReader
 from collector.ingest.shape import COUNT_MAX
 from collector.ingest.submission import LastPoint
 from collector.ledger.writer import BusyError, StorageUnavailableError
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.codec import MAX_BODY_BYTES
-from fivenines_core.wire.observation import Outcome, Vantage
 
 ARRIVING_BYTES_MAX = 64 * 1024 * 1024
 MAX_CONCURRENT_REQUESTS = 4
@@ -155,8 +156,8 @@ class MetricReceivers:
         self, dimensions: PointDimensions, metric: otlp.OtlpMetric, point: otlp.DataPoint, stream_point: StreamPoint
     ) -> None:
         now = self._context.clock()
-        side = "servers" if dimensions.vantage is Vantage.SERVER else "clients"
-        source = f"{owner_of(dimensions.table)}/{side}"
+        side = "servers" if dimensions.source is Source.SERVER else "clients"
+        source = f"{owner_of(dimensions.resource)}/{side}"
         if dimensions.outcome is Outcome.SUCCESS:
             self.doubts.check_buckets(source, metric, point, now)
         if last := self._streams.last_point(stream_point):
@@ -220,8 +221,8 @@ class MetricReceivers:
             customer = self._customer(dimensions)
         except UnknownCustomerError as unknown:
             return str(unknown)
-        series = client_series(customer, dimensions.operation, dimensions.level, dimensions.endpoint)
-        series = replace(series, vantage=dimensions.vantage)
+        series = client_series(customer, dimensions.operation, dimensions.level, dimensions.check)
+        series = structs.replace(series, source=dimensions.source)
         at = point.at_ns // 10**9
         if requests := increase[COUNT]:
             if dimensions.outcome is None:
@@ -240,12 +241,12 @@ class MetricReceivers:
     def _customer(self, dimensions: PointDimensions) -> CustomerIdentity:
         """Return who counted a point. Beyond the limits on names, a service's requests still count for the service."""
         if not dimensions.is_of_service:
-            return self._context.directory.resolve(dimensions.customer, dimensions.table, dimensions.zone)
-        if dimensions.vantage is Vantage.SERVER:  # the service's own servers are none of its customers
+            return self._context.directory.resolve(dimensions.customer, dimensions.resource, dimensions.zone)
+        if dimensions.source is Source.SERVER:  # the service's own servers are none of its customers
             check_names(dimensions.zone)
-            return CustomerIdentity(dimensions.customer, dimensions.zone, dimensions.table)
+            return CustomerIdentity(dimensions.customer, dimensions.zone, dimensions.resource)
         customer = self._context.directory.resolve(dimensions.customer, zone=dimensions.zone)
-        return replace(customer, table=dimensions.table)
+        return replace(customer, resource=dimensions.resource)
 
     def _check_timestamp(self, at_ns: int) -> str | None:
         now = self._context.clock()

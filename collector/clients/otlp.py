@@ -25,9 +25,8 @@ from collector.clients.vocabulary import (
 )
 from collector.config.customers import CustomersConfig
 from fivenines_core.model.plain_text import one_line
-from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.part import Part
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 from fivenines_core.wire.traffic import NUMBER_SIGN, UNSPLIT
 
 Value = str | int | float | bool | tuple["Value", ...]
@@ -181,10 +180,10 @@ def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig)
     return PointDimensions(
         customer=_first_text(metric.resource, "service.name"),
         zone=_first_text(metric.resource, "cloud.availability_zone"),
-        table=_table(attributes),
+        resource=_table(attributes),
         operation=_operation(attributes),
         level=level,
-        endpoint=endpoint,
+        check=endpoint,
         outcome=_infer_outcome(metric, attributes) if is_duration else _reported_outcome(attributes),
     )
 
@@ -197,7 +196,7 @@ def _service_dimensions(metric: OtlpMetric, attributes: Attributes, config: Cust
     return PointDimensions(
         customer=_first_text(metric.resource, "service.name"),
         zone=_first_text(metric.resource, "cloud.availability_zone"),
-        table=str(Part(service, UNSPLIT)),
+        resource=str(Part(service, UNSPLIT)),
         operation=OperationClass.CHECK,
         level=Level.ATTEMPT,
         outcome=http_clients.request_outcome(attributes),
@@ -213,12 +212,12 @@ def _server_dimensions(metric: OtlpMetric, attributes: Attributes, config: Custo
     return PointDimensions(
         customer=f"{service}/otlp{NUMBER_SIGN}{metric.replica_number}",  # named like a scraped server
         zone=_first_text(metric.resource, "cloud.availability_zone"),
-        table=str(Part(service, UNSPLIT)),
+        resource=str(Part(service, UNSPLIT)),
         operation=OperationClass.CHECK,
         level=Level.ATTEMPT,
         outcome=http_servers.request_outcome(attributes),
         is_of_service=True,
-        vantage=Vantage.SERVER,
+        source=Source.SERVER,
     )
 
 

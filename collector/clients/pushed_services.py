@@ -11,8 +11,8 @@ from collector.config.selector import match_any, parse_alternatives
 from collector.ingest.named_parts import NamedParts
 from collector.ingest.refusals import refusal_of
 from collector.ingest.status_labels import without_status_conditions
-from fivenines_core.model.subject import owner_of
-from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.model.resources import owner_of
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import OTHER
 
@@ -32,8 +32,8 @@ class PushedServices:
         They get the point's part, and its *refusal*, which is a 4xx status such as ``HTTP 404``. Requests that match
         the setting ``excluded`` get the outcome ``CUSTOMER_FAULT``, which is neither good nor bad.
         """
-        service = owner_of(dimensions.table)
-        settings, parts = self._sources[service, "servers" if dimensions.vantage is Vantage.SERVER else "clients"]
+        service = owner_of(dimensions.resource)
+        settings, parts = self._sources[service, "servers" if dimensions.source is Source.SERVER else "clients"]
         labels = {name: str(value) for name, value in {**metric.resource, **point.attributes}.items()}
         # In the older conventions, Python's instrumentations have the route under this name.
         labels.setdefault("http.route", labels.get("http.target", "").partition("?")[0])
@@ -46,7 +46,7 @@ class PushedServices:
             refusal = None
         return replace(
             dimensions,
-            table=str(Part(service, part if parts.admit(part) else OTHER)),
+            resource=str(Part(service, part if parts.admit(part) else OTHER)),
             part_attribute=settings.part,
             outcome=Outcome.CUSTOMER_FAULT if is_excluded else dimensions.outcome,
             refusal=refusal,

@@ -14,7 +14,7 @@ from collector.clients.protobuf import ProtobufError, double, fields, message, s
 from collector.clients.streams import StreamPoint
 from collector.clients.vocabulary import operation_of_label, outcome_of, outcome_of_code, parse_status, table_of
 from collector.config.customers import CounterRule, CustomersConfig
-from fivenines_core.wire.observation import Level, Outcome
+from fivenines_core.wire.categories import Level, Outcome
 
 SERIES_MAX = 50_000
 LABELS_MAX = 64
@@ -138,7 +138,7 @@ class CounterMapper:
         return PointDimensions(
             customer=labels.get(rule.customer_label, ""),
             zone=labels.get(rule.zone_label, ""),
-            table=table_of(labels.get(rule.table_label, "")),
+            resource=table_of(labels.get(rule.table_label, "")),
             operation=operation_of_label(labels.get(rule.operation_label, "")),
             level=Level(rule.level),
             outcome=_outcome_of_label(labels.get(rule.outcome_label, ""), rule),

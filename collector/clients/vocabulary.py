@@ -11,8 +11,7 @@ DynamoDB API reference (operations, "Common Error Types").
 import re
 from bisect import bisect_left
 
-from fivenines_core.wire.observation import OperationClass, Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, OperationClass, Outcome
 
 OPERATIONS: dict[str, OperationClass] = {
     "GetItem": OperationClass.EVENTUAL_READ,

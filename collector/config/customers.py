@@ -10,7 +10,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 from collector.config.scrape import PushedRequests
 from fivenines_core.model.input_kinds import ListOf, Names, Words
 from fivenines_core.model.settings import Holds, Host, Public
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 _HOST_AND_PORT = re.compile(r"([\w.-]+|\[[0-9a-f:.]+\])(:[1-9]\d*)?")
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from collector.export import message
 from collector.ledger.running_totals import ChangedKeys, ExportTotals, Sample, cell_samples, missed_sample
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry
 
 FULL_FRAME_INTERVAL_MS = 60_000
@@ -159,9 +159,9 @@ class SamplePacker:
 
     def _add_entry(self, entry: FeedEntry, changed: ChangedKeys) -> None:
         is_untrusted = False
-        if entry.vantage is not Vantage.SERVER:
+        if entry.source is not Source.SERVER:
             is_untrusted = self.totals.update_health(entry.host, entry.health, entry.received_at)
-        self.totals.add_readings(entry.readings, recused=is_untrusted, changed=changed)
+        self.totals.add_readings(entry.readings, untrusted=is_untrusted, changed=changed)
         self.totals.add_parts(entry.by_part)
         self.totals.add_unobserved(entry.zone, entry.unobserved, changed)
 

@@ -40,7 +40,7 @@ class Workload:
     """A location's assignment, and the names of the checks and endpoints in it."""
 
     assignment: Assignment
-    endpoints: frozenset[str]
+    checks: frozenset[str]
 
 
 class AssignmentBoard:
@@ -91,14 +91,14 @@ class ConfirmationRelay:
         if requests:
             self.changed.fire()
 
-    def list_after(self, cursor: int, endpoints: Collection[str]) -> ConfirmationRequests:
+    def list_after(self, cursor: int, checks: Collection[str]) -> ConfirmationRequests:
         """Return the first page of the recent requests after ``cursor`` that concern one of ``endpoints``."""
         oldest = self._clock() - OLD_SECONDS
         matching: deque[tuple[int, ConfirmationRequest]] = deque()
         for number, added_at, request in reversed(self._recent):
             if number <= cursor or added_at < oldest:
                 break
-            if request.endpoint in endpoints:
+            if request.check in checks:
                 matching.appendleft((number, request))
         page_by_number = dict(islice(matching, PAGE_SIZE))
         # The next poll continues after this page if more requests match, and otherwise after all that have arrived.

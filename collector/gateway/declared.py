@@ -11,10 +11,10 @@ from pathlib import Path
 
 from collector.gateway.folder import GatewayFolder
 from collector.gateway.registry import name_problem
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.secret_file import files_in, load_secret
-from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.join_token import JoinToken
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 POLL_SECONDS = 1.0
 REMOVAL_SECONDS = 15.0
@@ -103,9 +103,9 @@ class DeclaredLocations:
         except OSError as error:
             problems = [str(error)]
         if problems:
-            TROUBLES.report(TroubleKind.TOKENS_UNUSABLE, COMPONENT, "; ".join(problems))
+            INTERNAL_PROBLEMS.report(InternalProblemKind.TOKENS_UNUSABLE, COMPONENT, "; ".join(problems))
         else:
-            TROUBLES.clear(TroubleKind.TOKENS_UNUSABLE, COMPONENT)
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.TOKENS_UNUSABLE, COMPONENT)
 
     def _apply(self, tokens_dir: Path, now: float) -> list[str]:
         """Apply the folder if it has changed, and return the problems of what is in effect."""

@@ -9,9 +9,9 @@ from collections.abc import Collection, Iterable
 
 import msgspec
 
-from fivenines_core.model.subject import is_check, service_of
+from fivenines_core.model.resources import is_check, service_of
 from fivenines_core.wire.assignment import AssignedProbe
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 
 HOST_INFIX = "-canary-"
 
@@ -23,22 +23,22 @@ class _Sender(msgspec.Struct, gc=False):
 
 class _Result(msgspec.Struct, gc=False, kw_only=True):
     operation: str
-    table: str
-    endpoint: str | None = None
+    resource: str = msgspec.field(name="table")
+    check: str | None = msgspec.field(name="endpoint", default=None)
 
     @property
     def target(self) -> AssignedProbe:
         """The check or endpoint that the result is for, in the form in which it was assigned."""
         # For a check, ``table`` holds the service. For a probe of a DynamoDB table, the table's own name is left out of
         # the target, because a canary may take it from an environment variable that the centre does not know.
-        service = self.table if is_check(self.operation) else service_of(self.table, self.operation)
-        return AssignedProbe(self.endpoint or "", service, is_check(self.operation))
+        service = self.resource if is_check(self.operation) else service_of(self.resource, self.operation)
+        return AssignedProbe(self.check or "", service, is_check(self.operation))
 
 
 class _Series(_Result, kw_only=True):
     host: str
     zone: str
-    vantage: str
+    source: str = msgspec.field(name="vantage")
 
 
 class _Reading(msgspec.Struct, gc=False):
@@ -47,7 +47,7 @@ class _Reading(msgspec.Struct, gc=False):
 
 
 class _Unobserved(msgspec.Struct, gc=False):
-    endpoint: str
+    check: str = msgspec.field(name="endpoint")
     operation: str
 
 
@@ -93,8 +93,8 @@ def foreign_part(batch: BatchOutline, location: str, locations: Iterable[str]) -
             return f"the location {sender.zone[:80]!r}"
         if sender.host != batch.host:
             return f"the host {sender.host[:80]!r}"
-        if isinstance(sender, _Series) and sender.vantage != Vantage.CANARY.value:
-            return f"the vantage {sender.vantage[:80]!r}"
+        if isinstance(sender, _Series) and sender.source != Source.CANARY.value:
+            return f"the vantage {sender.source[:80]!r}"
     return None if owner_of_host(batch.host, locations) == location else f"the host {batch.host[:80]!r}"
 
 
@@ -102,7 +102,7 @@ def names_not_given(batch: BatchOutline, given: Collection[AssignedProbe]) -> se
     """Return the checks and endpoints that a batch reports on in any way that ``given`` does not cover."""
     results = (result for reading in batch.readings for result in (reading.series, *reading.failures))
     names = {target.name for result in results if (target := result.target) not in given}
-    return names | {batch.unobserved[index].endpoint for index in _unobserved_not_given(batch, given)}
+    return names | {batch.unobserved[index].check for index in _unobserved_not_given(batch, given)}
 
 
 def only_given(body: bytes, batch: BatchOutline, given: Collection[AssignedProbe]) -> bytes:
@@ -127,7 +127,7 @@ def _with_given_failures(raw: msgspec.Raw, reading: _Reading, given: Collection[
 def _unobserved_not_given(batch: BatchOutline, given: Collection[AssignedProbe]) -> set[int]:
     """Return the positions of the unobserved counts that ``given`` does not cover. They name no service."""
     names = {(target.name, target.is_check) for target in given} if batch.unobserved else set()
-    return {index for index, row in enumerate(batch.unobserved) if (row.endpoint, is_check(row.operation)) not in names}
+    return {index for index, row in enumerate(batch.unobserved) if (row.check, is_check(row.operation)) not in names}
 
 
 def _items(fields: dict[str, msgspec.Raw], name: str) -> list[msgspec.Raw]:

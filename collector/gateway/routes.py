@@ -186,7 +186,7 @@ class GatewayApi:
             """Put this location's new requests into the reply, and return whether there are any."""
             nonlocal reply
             workload = self._board.workloads.get(location)
-            reply = self._relay.list_after(reply.after, workload.endpoints if workload else ())
+            reply = self._relay.list_after(reply.after, workload.checks if workload else ())
             return bool(reply.asks)
 
         await self._hold(request, self._relay.changed, parse_number(request, "wait") or 0.0, is_done=fetch)

@@ -20,11 +20,12 @@ from numpy.typing import NDArray
 
 from collector.history.layout import COUNT_COLUMNS, DIMENSIONS, ROLLUPS, SUMMED
 from collector.ledger.arrow_arrays import from_numpy, from_strings, split_dictionary_column, to_numpy
-from collector.ledger.columns import COLUMNS, EXCLUDED, FIRST_COUNT, FLAG_BITS, ID, RECUSED, Table, regroup
+from collector.ledger.columns import COLUMNS, EXCLUDED, FIRST_COUNT, FLAG_BITS, ID, UNTRUSTED, Table, regroup
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import SLOT_COLUMNS
+from fivenines_core.wire.stored_names import stored_value
 from fivenines_core.wire.totals import Totals
 
 Ints = NDArray[np.int64]
@@ -64,12 +65,12 @@ class DimensionCodes:
         """Add more series, in order of their ids."""
         for series in new_series:
             self._count += 1
-            at_node = series.vantage is Vantage.SERVER and series.node is not None
+            at_node = series.source is Source.SERVER and series.node is not None
             for name in (*DIMENSIONS, "zone"):
-                self._append_code(name, getattr(series, name))
+                self._append_code(name, stored_value(series, name))
             self._append_code("at_node", at_node)
             for kind, by in ROLLUPS.items():
-                group = tuple(at_node if name == "at_node" else getattr(series, name) for name in by)
+                group = tuple(at_node if name == "at_node" else stored_value(series, name) for name in by)
                 self._append_code(kind, group)
         self._arrays = {}
 
@@ -184,7 +185,7 @@ def build_slot_table(ledger: str, slots: Totals) -> pa.Table:
     for name in SUMMED["slots"]:
         # ``slots.keys`` has the distinct combinations of dimensions, and ``slots.key`` each row's index among them.
         values: dict[str, int] = {}
-        codes = np.array([values.setdefault(getattr(key, name), len(values)) for key in slots.keys], np.int32)
+        codes = np.array([values.setdefault(stored_value(key, name), len(values)) for key in slots.keys], np.int32)
         arrays[name] = pa.DictionaryArray.from_arrays(from_numpy(codes[slots.key]), from_strings(list(values)))
     no_flags = np.zeros_like(slots.key)
     rows = _SortedRows(np.vstack([slots.key, no_flags, slots.counts]), slots.start, slots.version)
@@ -218,7 +219,7 @@ def _assemble_table(arrays: dict[str, pa.Array], ledger: str, rows: _SortedRows,
     flags = rows.table[FLAG_BITS]
     arrays["start"] = from_numpy(rows.starts * 1000, kind=pa.timestamp("ms", "UTC"))
     arrays["version"] = from_numpy(rows.versions.astype(np.int32))
-    arrays["recused"] = from_numpy((flags & RECUSED) > 0)
+    arrays["recused"] = from_numpy((flags & UNTRUSTED) > 0)
     arrays["excluded"] = from_numpy((flags & EXCLUDED) > 0)
     for index, name in enumerate(counts):
         arrays[name] = from_numpy(rows.table[FIRST_COUNT + index])
@@ -259,8 +260,8 @@ def filter_rows(table: pa.Table, rows: NDArray[np.bool_]) -> pa.Table:
 def add_place_columns(table: pa.Table, zone: str) -> pa.Table:
     """Add to one zone's per-series rows the two columns that only roll-ups store: ``zone`` and ``at_node``."""
     nodes, node_names = split_dictionary_column(table["node"])
-    vantages, vantage_names = split_dictionary_column(table["vantage"])
-    is_server = np.array([name == Vantage.SERVER for name in vantage_names])[vantages]
+    sources, source_names = split_dictionary_column(table["vantage"])
+    is_server = np.array([name == Source.SERVER for name in source_names])[sources]
     zones = pa.DictionaryArray.from_arrays(from_numpy(np.zeros(table.num_rows, np.int32)), from_strings([zone]))
     # A null has the code after the last name, so any lower code means that the row names a node.
     at_node = from_numpy(is_server & (nodes < len(node_names)))
@@ -288,7 +289,9 @@ def to_ledger_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Table
                 series = msgspec.convert({**dict(zip(DIMENSIONS, values, strict=True)), "zone": zone}, Series)
                 seen[values] = index_by_series.setdefault(series, len(index_by_series))
             ids[index] = seen[values]
-        flags = to_numpy(zone_table["recused"]).astype(np.int64) * RECUSED + to_numpy(zone_table["excluded"]) * EXCLUDED
+        flags = (
+            to_numpy(zone_table["recused"]).astype(np.int64) * UNTRUSTED + to_numpy(zone_table["excluded"]) * EXCLUDED
+        )
         pieces.append(np.array([ids, flags, *(to_numpy(zone_table[name]) for name in COUNT_COLUMNS)], dtype=np.int64))
     table = np.concatenate(pieces, axis=1) if pieces else np.zeros((COLUMNS, 0), dtype=np.int64)
     return list(index_by_series), table

@@ -257,7 +257,9 @@ def audit_index(folder: Path, storage: HistoryStorage, audit: Audit) -> None:
         rows = database.execute("SELECT digest, subject, body FROM shares ORDER BY digest")
         for digest, digest_rows in groupby(rows, key=itemgetter(0)):
             unchecked.discard(digest)
-            _compare_sums(history, manifests.get(digest), {subject: body for _, subject, body in digest_rows}, audit)
+            _compare_sums(
+                history, manifests.get(digest), {selection: body for _, selection, body in digest_rows}, audit
+            )
         for digest in unchecked:  # indexed spans without any rows
             _compare_sums(history, manifests.get(digest), {}, audit)
     except sqlite3.DatabaseError as error:
@@ -277,10 +279,10 @@ def _compare_sums(history: History, manifest: Manifest | None, indexed: dict[str
         return
     audit.checked["indexed spans"] += 1
     expected = {
-        subject: msgspec.json.encode(counts) for subject, counts in history.read_subject_counts(manifest).items()
+        selection: msgspec.json.encode(counts) for selection, counts in history.read_selection_counts(manifest).items()
     }
     wrong = sorted(
-        subject for subject in indexed.keys() | expected.keys() if indexed.get(subject) != expected.get(subject)
+        selection for selection in indexed.keys() | expected.keys() if indexed.get(selection) != expected.get(selection)
     )
     if wrong:
         detail = f"{len(wrong)} sums of the span that begins at {manifest.start} are not those of its files, the first of {wrong[0]}"

@@ -18,7 +18,7 @@ from pathlib import Path
 
 import msgspec
 
-from collector.history.layout import subject_key
+from collector.history.layout import selection_key
 from collector.history.manifest import Manifest
 from collector.ledger.availability import PartialCounts
 
@@ -87,11 +87,11 @@ class HistoryIndex:
         with self._read_lock:
             return {digest for (digest,) in self._read_connection.execute("SELECT digest FROM files")}
 
-    def add_counts(self, manifest: Manifest, counts_by_subject: Mapping[str, Sequence[PartialCounts]]) -> None:
+    def add_counts(self, manifest: Manifest, counts_by_selection: Mapping[str, Sequence[PartialCounts]]) -> None:
         """Store the partial availability counts of a manifest's files, by subject."""
         rows = (
-            (subject, manifest.start, manifest.digest, msgspec.json.encode(counts))
-            for subject, counts in counts_by_subject.items()
+            (selection, manifest.start, manifest.digest, msgspec.json.encode(counts))
+            for selection, counts in counts_by_selection.items()
         )
         with self._transaction() as database:
             database.executemany("INSERT OR REPLACE INTO shares VALUES (?, ?, ?, ?)", rows)
@@ -117,7 +117,7 @@ class HistoryIndex:
                     "SELECT digest FROM files WHERE start >= ? AND start < ?", span
                 ).fetchall()
                 query = "SELECT digest, body FROM shares WHERE subject = ? AND start >= ? AND start < ?"
-                rows = self._read_connection.execute(query, (subject_key(where), *span)).fetchall()
+                rows = self._read_connection.execute(query, (selection_key(where), *span)).fetchall()
             finally:
                 self._read_connection.execute("COMMIT")
         empty_by_digest: dict[str, list[PartialCounts]] = {digest: [] for (digest,) in files}

@@ -122,6 +122,6 @@ def removal_marker_path(manifest: str) -> str:
     return manifest.removesuffix(".json") + ".removed.json"
 
 
-def subject_key(where: Mapping[str, str]) -> str:
+def selection_key(where: Mapping[str, str]) -> str:
     """Return the canonical string for a set of dimension values, used as a key in the index."""
     return msgspec.json.encode(where, order="sorted").decode()

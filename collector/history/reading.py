@@ -39,7 +39,7 @@ from collector.history.layout import DAY_SECONDS, ROLLUPS
 from collector.history.manifest import Manifest, ManifestError
 from collector.history.plan import ManifestCatalog, PlannedRead
 from collector.history.storage import HistoryStorage
-from collector.history.sums import split_by_subject, table_to_totals
+from collector.history.sums import split_by_selection, table_to_totals
 from collector.ledger.arrow_arrays import from_numpy, split_dictionary_column, to_numpy
 from collector.ledger.availability import PartialCounts, choose_rollup, sum_partial_counts
 from collector.ledger.columns import Table
@@ -136,8 +136,8 @@ class History:
         missing = [read for digest, read in wanted.items() if digest not in indexed]
         if missing:
             newest = max(missing, key=lambda read: read.manifest.start).manifest
-            counts_by_subject = self.read_subject_counts(newest)
-            self._use_index(lambda index: index.add_counts(newest, counts_by_subject))
+            counts_by_selection = self.read_selection_counts(newest)
+            self._use_index(lambda index: index.add_counts(newest, counts_by_selection))
         elif obsolete := indexed - wanted.keys():
             self._use_index(lambda index: index.forget(obsolete))
         return bool(missing)
@@ -158,17 +158,17 @@ class History:
             self._index = None
             return None
 
-    def read_subject_counts(self, source: Manifest) -> dict[str, list[PartialCounts]]:
+    def read_selection_counts(self, source: Manifest) -> dict[str, list[PartialCounts]]:
         """Read a manifest's roll-ups and return the availability counts of each table, zone and endpoint in them.
 
-        The keys are those of the index, which :func:`collector.history.layout.subject_key` makes.
+        The keys are those of the index, which :func:`collector.history.layout.selection_key` makes.
         """
         counts: dict[str, list[PartialCounts]] = {}
         for kind in ROLLUPS:
             everything = PlannedRead(source, {}, whole=True)
             tables = [self._read(file.path, _COLUMNS[kind], {}, everything) for file in source.files_of_kind(kind)]
             for totals in (table_to_totals(kind, table) for table in tables if table.num_rows):
-                counts |= split_by_subject(totals)
+                counts |= split_by_selection(totals)
         return counts
 
     def refresh(self) -> None:

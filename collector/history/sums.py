@@ -10,30 +10,31 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from collector.history.arrow import read_starts
-from collector.history.layout import SUMMED, subject_key
+from collector.history.layout import SUMMED, selection_key
 from collector.ledger.arrow_arrays import split_dictionary_column, to_numpy
 from collector.ledger.availability import PartialCounts, compute_partial_counts
+from fivenines_core.wire.stored_names import stored_value
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals
 
 Ints = NDArray[np.int64]
 
-SUBJECTS: dict[str, tuple[tuple[str, ...], ...]] = {
+SELECTIONS: dict[str, tuple[tuple[str, ...], ...]] = {
     "tables": (("table",),),
     "cells": (("zone", "endpoint"), ("zone",), ("endpoint",), ()),
 }
 """For each roll-up, the sets of dimensions by which availability can be queried; the empty set means everything."""
 
 
-def split_by_subject(totals: Totals) -> dict[str, list[PartialCounts]]:
+def split_by_selection(totals: Totals) -> dict[str, list[PartialCounts]]:
     """Return the partial availability counts of each subject in ``totals``."""
-    by_subject: dict[str, list[PartialCounts]] = {}
-    for names in SUBJECTS[totals.kind]:
-        filters = [{name: getattr(key, name) for name in names} for key in totals.keys]
-        subjects = ["" if None in where.values() else subject_key(where) for where in filters]
-        numbers = {subject: number for number, subject in enumerate(sorted(set(subjects) - {""}))}
-        by_number = compute_partial_counts(totals, [numbers.get(subject, -1) for subject in subjects])
-        by_subject |= {subject: by_number[number] for subject, number in numbers.items() if number in by_number}
-    return by_subject
+    by_selection: dict[str, list[PartialCounts]] = {}
+    for names in SELECTIONS[totals.kind]:
+        filters = [{name: stored_value(key, name) for name in names} for key in totals.keys]
+        selections = ["" if None in where.values() else selection_key(where) for where in filters]
+        numbers = {selection: number for number, selection in enumerate(sorted(set(selections) - {""}))}
+        by_number = compute_partial_counts(totals, [numbers.get(selection, -1) for selection in selections])
+        by_selection |= {selection: by_number[number] for selection, number in numbers.items() if number in by_number}
+    return by_selection
 
 
 def table_to_totals(kind: str, table: pa.Table) -> Totals:

@@ -13,10 +13,10 @@ import msgspec
 from collector.ingest import sequence, shape
 from collector.ingest.sequence import Ranges
 from fivenines_core.wire import attributes
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Connection, OperationClass, Source
 from fivenines_core.wire.codec import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, WireError, decode_batch
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Connection, OperationClass, Vantage
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Unobserved
+from fivenines_core.wire.series import Reading, Unobserved
 
 FUTURE_SECONDS = 300.0
 """The furthest a sender's clock may be ahead; beyond that, its readings would fall in intervals that have not begun."""
@@ -49,7 +49,7 @@ class RejectionReason(StrEnum):
     FROM_THE_FUTURE = "from_the_future"
     TOO_OLD = "too_old"
     FOREIGN_HOST = "foreign_host"
-    MIXED_VANTAGES = "mixed_vantages"
+    MIXED_SOURCES = "mixed_vantages"
     NOT_PRINTABLE = "not_printable"
     BUSY = "busy"
     STORAGE_UNAVAILABLE = "storage_unavailable"
@@ -162,12 +162,12 @@ def _check_time(value: float, path: str, at: float, late_seconds: float) -> None
 def _check_reading(reading: Reading, batch: Batch, path: str, at: float, late_seconds: float) -> None:
     _check_time(reading.at, f"{path}.at", at, late_seconds)
     series = reading.series
-    if series.vantage is not Vantage.SERVER and series.host != batch.host:
+    if series.source is not Source.SERVER and series.host != batch.host:
         raise RejectedError(
             RejectionReason.FOREIGN_HOST, f"{path}.series.host: {series.host!r} in a batch of {batch.host!r}"
         )
-    if series.vantage is not batch.readings[0].series.vantage:
-        raise RejectedError(RejectionReason.MIXED_VANTAGES, f"{path}.series.vantage: one vantage a batch")
+    if series.source is not batch.readings[0].series.source:
+        raise RejectedError(RejectionReason.MIXED_SOURCES, f"{path}.series.vantage: one vantage a batch")
     if len(reading.latency) not in (0, len(LATENCY_BOUNDS_MS) + 1):
         raise RejectedError(
             RejectionReason.LATENCY_BUCKETS, f"{path}.latency: 0 or {len(LATENCY_BOUNDS_MS) + 1} buckets"
@@ -207,15 +207,15 @@ def build_placeholder(batch: Batch, reason: RejectionReason, *, at: float, late_
     for reading in batch.readings:
         series = reading.series
         connection = series.connection or Connection.FRESH
-        key = (series.endpoint or "", connection, series.operation, plausible_interval(reading.at))
+        key = (series.check or "", connection, series.operation, plausible_interval(reading.at))
         counts[key] = counts.get(key, 0) + sum(reading.counts.values())
     for unobserved in batch.unobserved:
-        key = (unobserved.endpoint, unobserved.connection, unobserved.operation, plausible_interval(unobserved.at))
+        key = (unobserved.check, unobserved.connection, unobserved.operation, plausible_interval(unobserved.at))
         counts[key] = counts.get(key, 0) + unobserved.count
     why = f"refused_{reason}"
     lost = tuple(
-        Unobserved(endpoint=endpoint, connection=connection, operation=operation, at=start, count=count, reason=why)
-        for (endpoint, connection, operation, start), count in counts.items()
+        Unobserved(check=check, connection=connection, operation=operation, at=start, count=count, reason=why)
+        for (check, connection, operation, start), count in counts.items()
         if count
     )
     return msgspec.structs.replace(batch, sent_at=at, readings=(), unobserved=lost, health=None)

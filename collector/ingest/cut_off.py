@@ -22,9 +22,9 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from collector.ingest.responses import MIN_CUT_SECONDS, START_MARGIN_SECONDS, got_response, response_seconds
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
+from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import CutOff, Reading, Series
 
 WAIT_SECONDS = 600.0
@@ -80,7 +80,7 @@ class _Suspicion:
 
     def __post_init__(self) -> None:
         for series, (at, _, _) in self.failures():
-            self.failing_since[series.endpoint] = min(at, self.failing_since.get(series.endpoint, at))
+            self.failing_since[series.check] = min(at, self.failing_since.get(series.check, at))
 
     def failures(self) -> Iterator[tuple[Series, _Failure]]:
         """Yield the centre's failures in that time."""
@@ -93,10 +93,10 @@ class _Suspicion:
         relevant = [
             reading
             for reading in readings
-            if self.cut_off.since <= reading.at < self.cut_off.until and reading.series.endpoint in self.failing_since
+            if self.cut_off.since <= reading.at < self.cut_off.until and reading.series.check in self.failing_since
         ]
         for reading in relevant:
-            check = reading.series.endpoint
+            check = reading.series.check
             self.changed_at = now
             if reading.series.level is Level.ATTEMPT:
                 self.probed.add(reading.at)
@@ -112,8 +112,8 @@ class _Suspicion:
             return False
         probe_times: dict[tuple[str, str | None], list[float]] = {}
         for series, failure in self.failures():
-            if series.level is Level.ATTEMPT and series.endpoint in self.checks:
-                probe_times.setdefault((series.host, series.endpoint), []).append(failure.at)
+            if series.level is Level.ATTEMPT and series.check in self.checks:
+                probe_times.setdefault((series.host, series.check), []).append(failure.at)
         # The collector does not know the checks' intervals, so it infers them from the centre's own planned probes.
         shortest_interval = min(map(_longest_pause, probe_times.values()), default=0.0)
         pause_of_others = _longest_pause([self.cut_off.since, *self.probed, self.cut_off.until])

@@ -8,8 +8,8 @@ in between. Each five-minute interval of the downtime then gets one unobserved c
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from fivenines_core.wire.categories import Connection, OperationClass
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 
 CSM = "csm"
@@ -66,5 +66,5 @@ class DowntimeReporter:
 
 def _make_unobserved(at: int) -> Unobserved:
     return Unobserved(
-        endpoint=CSM, connection=Connection.POOLED, operation=OperationClass.CHECK, at=at, count=1, reason=REASON
+        check=CSM, connection=Connection.POOLED, operation=OperationClass.CHECK, at=at, count=1, reason=REASON
     )

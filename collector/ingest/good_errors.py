@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from fivenines_core.io.troubles import TroubleBoard
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import InternalProblemBoard
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 SETTLE_SECONDS = 20.0
 """After new settings, every server has been read by then. Only one of them may have had such a response."""
@@ -15,7 +15,7 @@ class GoodErrors:
     ``sources`` maps the name of each target or log to the name of its source in a trouble, such as ``clients of shop``.
     """
 
-    def __init__(self, sources: Mapping[str, str], board: TroubleBoard) -> None:
+    def __init__(self, sources: Mapping[str, str], board: InternalProblemBoard) -> None:
         self._sources = sources
         self._board = board
         self._read_since: dict[str, float] = {}
@@ -29,6 +29,6 @@ class GoodErrors:
         if statuses:
             self._reported.add(source)
             detail = f"bad does not select the status {', '.join(sorted(statuses))}"
-            self._board.report(TroubleKind.FAILURES_COUNT_AS_GOOD, source, detail)
+            self._board.report(InternalProblemKind.FAILURES_COUNT_AS_GOOD, source, detail)
         elif now - self._read_since.setdefault(source, now) >= SETTLE_SECONDS:
-            self._board.clear(TroubleKind.FAILURES_COUNT_AS_GOOD, source)
+            self._board.clear(InternalProblemKind.FAILURES_COUNT_AS_GOOD, source)

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.own_faults import HOST_LAG, LATE
 
@@ -38,14 +38,14 @@ class Overloads:
         """
         losses = self._losses.setdefault(batch.host, {})
         # A recused host gets a ticket of its own for its probes of DynamoDB tables, so then only its checks count here.
-        is_recused = batch.health is not None and batch.health.recused
+        is_untrusted = batch.health is not None and batch.health.untrusted
         for row in batch.unobserved:
-            if row.reason in (LATE, HOST_LAG) and (is_check(row.operation) or not is_recused):
-                first = losses[row.endpoint].first if row.endpoint in losses else at
-                losses[row.endpoint] = _Losses(first=first, last=at)
+            if row.reason in (LATE, HOST_LAG) and (is_check(row.operation) or not is_untrusted):
+                first = losses[row.check].first if row.check in losses else at
+                losses[row.check] = _Losses(first=first, last=at)
         if losses:
             for reading in batch.readings:
-                losses.pop(reading.series.endpoint or "", None)
+                losses.pop(reading.series.check or "", None)
         for check in [check for check, lost in losses.items() if at - lost.last > FORGET_SECONDS]:
             del losses[check]
         if any(

@@ -4,8 +4,9 @@ import math
 from collections.abc import Iterator
 from itertools import compress
 
-from fivenines_core.wire.observation import Observation, Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Outcome
+from fivenines_core.wire.observation import Observation
+from fivenines_core.wire.series import Reading
 
 START_MARGIN_SECONDS = 2.0
 """How far the loss of an uplink may be from the last batch before it: a reporting period, and some clock offset."""

@@ -14,8 +14,9 @@ from enum import StrEnum
 
 import msgspec
 
+from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Level, Observation, Outcome, Vantage
+from fivenines_core.wire.observation import Observation
 
 CLOCK_SKEW_SECONDS = 1.0
 """A router's records must begin at least this long before a request was sent to prove that it never arrived."""
@@ -72,9 +73,9 @@ def decode(body: bytes) -> RouterReport | None:
 def select_traceable_failures(batch: Batch) -> Iterator[Observation]:
     """Yield the failures that can be looked up at a router: canary attempts with a request id and a known router."""
     for reading in batch.readings:
-        if reading.series.vantage is Vantage.CANARY and reading.series.level is Level.ATTEMPT:
+        if reading.series.source is Source.CANARY and reading.series.level is Level.ATTEMPT:
             for failure in reading.failures:
-                is_traceable = failure.router and failure.request_id and _is_valid_request_id(failure.request_id)
+                is_traceable = failure.address and failure.request_id and _is_valid_request_id(failure.request_id)
                 # A successful attempt is listed too if it carries a warning.
                 if is_traceable and failure.outcome is not Outcome.SUCCESS:
                     yield failure

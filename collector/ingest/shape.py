@@ -1,6 +1,6 @@
 """Strict schema check of a batch's JSON: no unknown fields, bounded strings and bounded counts (pure).
 
-The wire dataclasses tolerate unknown fields when they are decoded. This module mirrors them, once at import, as structs
+The wire's records tolerate unknown fields when they are decoded. This module mirrors them, once at import, as structs
 that forbid unknown fields and bound every number and string, so that the checks run in msgspec's C decoder and its
 error message names the offending field.
 """
@@ -13,6 +13,7 @@ import msgspec
 
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.series import COVERED_SECONDS_MAX
+from fivenines_core.wire.stored_names import fields_by_stored_name
 
 TEXT_LENGTH_MAX = 256
 LONG_TEXT_LENGTH_MAX = 2048
@@ -61,7 +62,7 @@ def _make_strict_struct(record_type: Any, strict_structs: dict[Any, Any]) -> typ
     hints = get_type_hints(record_type)
     fields: list[Any] = []
     for name, required, default in _list_fields(record_type):
-        bounded = _make_strict_type(hints[name], name, strict_structs)
+        bounded = _make_strict_type(hints[fields_by_stored_name(record_type)[name]], name, strict_structs)
         fields.append((name, bounded) if required else (name, bounded, default))
     strict_structs[record_type] = msgspec.defstruct(
         record_type.__name__, fields, kw_only=True, frozen=True, forbid_unknown_fields=True
@@ -72,7 +73,7 @@ def _make_strict_struct(record_type: Any, strict_structs: dict[Any, Any]) -> typ
 def _list_fields(record_type: Any) -> list[tuple[str, bool, Any]]:
     if dataclasses.is_dataclass(record_type):
         return [(f.name, f.default is dataclasses.MISSING, f.default) for f in dataclasses.fields(record_type)]
-    return [(f.name, f.required, f.default) for f in msgspec.structs.fields(record_type)]
+    return [(f.encode_name, f.required, f.default) for f in msgspec.structs.fields(record_type)]
 
 
 _DECODER = msgspec.json.Decoder(_make_strict_struct(Batch, {}))

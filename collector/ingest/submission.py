@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from collector.ingest.batch import Duplicate, RejectedError
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.leads import FieldTally
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import (
     COLLECTOR,
     CutOff,
@@ -114,7 +114,7 @@ def build_feed_entry(
             received_at=received_at,
             host=COLLECTOR,
             zone=submission.zone,
-            vantage=counted[0].series.vantage if counted else Vantage.SERVER,
+            source=counted[0].series.source if counted else Source.SERVER,
             readings=submission.readings,
             by_part=submission.by_part,
             only_for_alerts=submission.only_for_alerts,
@@ -129,7 +129,7 @@ def build_feed_entry(
         received_at=received_at,
         host=submission.host,
         zone=submission.zone,
-        vantage=submission.readings[0].series.vantage if submission.readings else Vantage.CANARY,
+        source=submission.readings[0].series.source if submission.readings else Source.CANARY,
         readings=submission.readings,
         unobserved=submission.unobserved,
         health=() if submission.health is None else (submission.health,),

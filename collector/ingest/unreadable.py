@@ -3,8 +3,8 @@
 from collections import defaultdict
 from typing import NamedTuple
 
-from fivenines_core.io.troubles import TroubleBoard
-from fivenines_core.wire.troubles import UNREADABLE_SECONDS, TroubleKind
+from fivenines_core.io.internal_problems import InternalProblemBoard
+from fivenines_core.wire.internal_problems import UNREADABLE_SECONDS, InternalProblemKind
 
 
 class _Problem(NamedTuple):
@@ -18,7 +18,7 @@ class UnreadableWriters:
     After a start, it takes ``round_seconds`` to try them all. Until then, those that work do not end a trouble.
     """
 
-    def __init__(self, board: TroubleBoard, round_seconds: float = 0.0, *, are_pushed: bool = False) -> None:
+    def __init__(self, board: InternalProblemBoard, round_seconds: float = 0.0, *, are_pushed: bool = False) -> None:
         self._are_pushed = are_pushed
         self._board = board
         self._round_seconds = round_seconds
@@ -38,7 +38,7 @@ class UnreadableWriters:
         lasting = [each.detail for each in problems.values() if now - each.since >= UNREADABLE_SECONDS]
         if lasting:
             self._board.report(
-                TroubleKind.COUNTERS_UNREADABLE, source, "; ".join(lasting), may_have_moved=self._are_pushed
+                InternalProblemKind.COUNTERS_UNREADABLE, source, "; ".join(lasting), may_have_moved=self._are_pushed
             )
         elif not problems and now - first_read_at >= self._round_seconds:
-            self._board.clear(TroubleKind.COUNTERS_UNREADABLE, source)
+            self._board.clear(InternalProblemKind.COUNTERS_UNREADABLE, source)

@@ -23,9 +23,10 @@ import msgspec
 
 from collector.ingest.cut_off import CutOffDetector
 from collector.ingest.responses import MIN_CUT_SECONDS, START_MARGIN_SECONDS, got_response, response_seconds
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
+from fivenines_core.wire.categories import BAD, Level, Outcome, Source
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import BAD, Level, Observation, Outcome, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Reading, Unobserved
 
 NO_UPLINK = "no_uplink"
@@ -177,7 +178,7 @@ class UplinkFilter:
 
     def apply(self, batch: Batch, at: float) -> Batch:
         """Return the batch to store for one that arrived at ``at``: the same object, unless failures were replaced."""
-        is_canary = batch.readings[0].series.vantage is Vantage.CANARY if batch.readings else batch.health is not None
+        is_canary = batch.readings[0].series.source is Source.CANARY if batch.readings else batch.health is not None
         if not is_canary:
             return batch
         self._forget_oldest_hosts()
@@ -189,8 +190,8 @@ class UplinkFilter:
             self.centre.record_return(silent_since, at, still_reporting)
         host.contact.record_batch(batch, at)
         for reading in batch.readings:
-            if is_check(reading.series.operation) and reading.series.endpoint not in host.checks:
-                host.checks[reading.series.endpoint] = _CheckHistory()
+            if is_check(reading.series.operation) and reading.series.check not in host.checks:
+                host.checks[reading.series.check] = _CheckHistory()
                 self._history_count += 1
         if host.contact.silences or self.centre.latest:
             batch = self._replace_failures(batch, at)
@@ -198,7 +199,7 @@ class UplinkFilter:
         self.centre.record_batch(batch, at)
         for reading in batch.readings:
             if is_check(reading.series.operation):
-                host.checks[reading.series.endpoint].record(reading)
+                host.checks[reading.series.check].record(reading)
         return batch
 
     def _reporting(self, at: float, now: float) -> list[str]:
@@ -234,7 +235,7 @@ class UplinkFilter:
         """Apply the rule at the top of this module to a failure of the host ``name``, which has arrived ``now``."""
         if not is_check(failure.operation) or got_response(failure):
             return False
-        host, at, check = self._hosts[name], failure.at, failure.endpoint
+        host, at, check = self._hosts[name], failure.at, failure.check
         # A probe that began during the centre's cut-off may time out only after the other failures were retracted.
         if self.centre.latest and self.centre.latest.covers(name, at):
             return True
@@ -268,7 +269,7 @@ def _saw_success(hosts: Iterable[_Host], check: str | None, at: float) -> bool:
 
 def _as_unobserved(failure: Observation) -> Unobserved:
     return Unobserved(
-        endpoint=failure.endpoint,
+        check=failure.check,
         connection=failure.connection,
         operation=failure.operation,
         at=int(failure.at),

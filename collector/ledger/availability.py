@@ -14,8 +14,8 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
+from fivenines_core.wire.categories import BAD, Level, Outcome, Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.totals import Totals, sort_order, sum_groups
 
 _LEFT_OUT = -1
@@ -39,14 +39,14 @@ class Availability(msgspec.Struct, frozen=True, kw_only=True):
     * ``versions``: the number of intervals at each version (0: still open, 1: final, higher: corrected).
     """
 
-    vantage: Vantage
+    source: Source = msgspec.field(name="vantage")
     level: Level
     availability: float | None
     good: int
     bad: int
     not_counted: int
     counts: dict[str, int]
-    recused: int
+    untrusted: int = msgspec.field(name="recused")
     excluded: int
     intervals: int
     seen: int
@@ -58,14 +58,14 @@ class PartialCounts(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The contribution of some intervals to an :class:`Availability`, whose docstring explains the fields.
 
     Contributions of *different* intervals can be added up. ``counts`` has one element for each
-    :class:`~fivenines_core.wire.observation.Outcome`; ``versions`` holds pairs of a version and its number of
+    :class:`~fivenines_core.wire.categories.Outcome`; ``versions`` holds pairs of a version and its number of
     intervals.
     """
 
-    vantage: Vantage
+    source: Source
     level: Level
     counts: tuple[int, ...]
-    recused: int
+    untrusted: int
     excluded: int
     seen: int
     failing: int
@@ -74,44 +74,44 @@ class PartialCounts(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 def sum_partial_counts(totals: Totals) -> list[PartialCounts]:
     """Return the partial counts of all the ``totals`` together, one for each vantage and level."""
-    only_subject = 0
-    by_subject = compute_partial_counts(totals, [only_subject] * len(totals.keys))
-    return by_subject.get(only_subject, [])
+    only_selection = 0
+    by_selection = compute_partial_counts(totals, [only_selection] * len(totals.keys))
+    return by_selection.get(only_selection, [])
 
 
-def compute_partial_counts(totals: Totals, subjects: Sequence[int]) -> dict[int, list[PartialCounts]]:
+def compute_partial_counts(totals: Totals, selections: Sequence[int]) -> dict[int, list[PartialCounts]]:
     """Return the partial counts of each subject (such as a table or a zone), one for each vantage and level.
 
     ``subjects`` gives the subject number of each key of ``totals`` (-1: none). Storage nodes' counts are left out,
     because they repeat the routers' requests. Each interval must appear in one version only.
     """
-    observers = sorted({(key.vantage, key.level) for key in totals.keys})
+    observers = sorted({(key.source, key.level) for key in totals.keys})
     # Each pair of subject and observer is a group, whose number divmod takes apart below.
     group_of_keys = np.full(len(totals.keys), _LEFT_OUT, np.int64)
-    for index, (key, subject) in enumerate(zip(totals.keys, subjects, strict=True)):
-        if subject >= 0 and not key.at_node:
-            group_of_keys[index] = subject * len(observers) + observers.index((key.vantage, key.level))
+    for index, (key, selection) in enumerate(zip(totals.keys, selections, strict=True)):
+        if selection >= 0 and not key.at_node:
+            group_of_keys[index] = selection * len(observers) + observers.index((key.source, key.level))
     rows = totals.take(group_of_keys[totals.key] != _LEFT_OUT)
     groups, group_of_rows = np.unique(group_of_keys[rows.key], return_inverse=True)
     pairs = [divmod(group, len(observers)) for group in groups.tolist()]
     by_group = _count_by_group(rows, group_of_rows, [observers[observer] for _, observer in pairs])
-    by_subject: dict[int, list[PartialCounts]] = {}
-    for (subject, _), partial_counts in zip(pairs, by_group, strict=True):
-        by_subject.setdefault(subject, []).append(partial_counts)
-    return by_subject
+    by_selection: dict[int, list[PartialCounts]] = {}
+    for (selection, _), partial_counts in zip(pairs, by_group, strict=True):
+        by_selection.setdefault(selection, []).append(partial_counts)
+    return by_selection
 
 
-def _count_by_group(rows: Totals, group: Ints, observers: Sequence[tuple[Vantage, Level]]) -> list[PartialCounts]:
+def _count_by_group(rows: Totals, group: Ints, observers: Sequence[tuple[Source, Level]]) -> list[PartialCounts]:
     """Return the counts of each group. ``group`` has each row's group, and ``observers`` each group's observer."""
     size = len(observers)
-    is_recused = np.array([key.recused for key in rows.keys], np.bool_)[rows.key]
+    is_untrusted = np.array([key.untrusted for key in rows.keys], np.bool_)[rows.key]
     is_excluded = np.array([key.excluded for key in rows.keys], np.bool_)[rows.key]
     attempts = rows.counts.sum(axis=0, keepdims=True)
-    is_only_recused = is_recused & ~is_excluded
-    (recused,) = _sum_by_group(group[is_only_recused], attempts[:, is_only_recused], size).tolist()
+    is_only_untrusted = is_untrusted & ~is_excluded
+    (untrusted,) = _sum_by_group(group[is_only_untrusted], attempts[:, is_only_untrusted], size).tolist()
     (excluded,) = _sum_by_group(group[is_excluded], attempts[:, is_excluded], size).tolist()
     # The rest are summed by interval first, so that an interval with several rows is seen, or fails, only once.
-    is_counted = ~is_recused & ~is_excluded
+    is_counted = ~is_untrusted & ~is_excluded
     per_interval = _sum_by_interval(group[is_counted], rows.take(is_counted))
     counts = _sum_by_group(per_interval.key, per_interval.counts, size).T.tolist()
     # Each row of ``busy`` is one interval with attempts, and its ``key`` is the group.
@@ -124,7 +124,7 @@ def _count_by_group(rows: Totals, group: Ints, observers: Sequence[tuple[Vantage
     for number, version, count in zip(*groups_and_versions.tolist(), interval_counts.tolist(), strict=True):
         versions[number].append((version, count))
     return [
-        PartialCounts(*observer, tuple(counts[i]), recused[i], excluded[i], seen[i], failing[i], tuple(versions[i]))
+        PartialCounts(*observer, tuple(counts[i]), untrusted[i], excluded[i], seen[i], failing[i], tuple(versions[i]))
         for i, observer in enumerate(observers)
     ]
 
@@ -151,9 +151,9 @@ def _sum_by_interval(group: Ints, rows: Totals) -> Totals:
 
 def combine_partial_counts(partial_counts: Iterable[PartialCounts], start: float, end: float) -> list[Availability]:
     """Return the availability for each vantage and level, from counts that cover different intervals of the span."""
-    by_observer: dict[tuple[Vantage, Level], list[PartialCounts]] = {}
+    by_observer: dict[tuple[Source, Level], list[PartialCounts]] = {}
     for part in partial_counts:
-        by_observer.setdefault((part.vantage, part.level), []).append(part)
+        by_observer.setdefault((part.source, part.level), []).append(part)
     intervals = len(range(0, int(end - interval_of(start)), INTERVAL_SECONDS))
     return [_build_availability(by_observer[observer], intervals) for observer in sorted(by_observer)]
 
@@ -168,14 +168,14 @@ def _build_availability(parts: Sequence[PartialCounts], intervals: int) -> Avail
     for version, count in (pair for part in parts for pair in part.versions):
         versions[version] = versions.get(version, 0) + count
     return Availability(
-        vantage=parts[0].vantage,
+        source=parts[0].source,
         level=parts[0].level,
         availability=good / (good + bad) if good + bad else None,
         good=good,
         bad=bad,
         not_counted=not_counted,
         counts={outcome.value: count for outcome, count in sums.items() if count},
-        recused=sum(part.recused for part in parts),
+        untrusted=sum(part.untrusted for part in parts),
         excluded=sum(part.excluded for part in parts),
         intervals=intervals,
         seen=sum(part.seen for part in parts),

@@ -20,7 +20,7 @@ RowKey = tuple[int, int]
 Rows of different flags are never added up.
 """
 
-RECUSED = 1
+UNTRUSTED = 1
 """Flag of counts from a host that had declared itself untrusted: they are stored but not used."""
 EXCLUDED = 2
 """Flag of counts that an exclusion removes from all statistics: they are kept separately and stay visible."""

@@ -10,12 +10,13 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from collector.ledger.columns import EXCLUDED, FLAG_BITS, ID, RECUSED, Table, sum_tables
-from fivenines_core.model.subject import service_of
+from collector.ledger.columns import EXCLUDED, FLAG_BITS, ID, UNTRUSTED, Table, sum_tables
+from fivenines_core.model.resources import service_of
+from fivenines_core.wire.categories import Level, Source
 from fivenines_core.wire.counts import counts_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.series import Reading, Series
+from fivenines_core.wire.stored_names import stored_value
 
 WHERE: tuple[str, ...] = ("vantage", "zone", "endpoint", "host", "table", "operation", "service")
 """The dimensions that an exclusion may be limited to."""
@@ -62,8 +63,10 @@ class Exclusion:
 
     def matches(self, series: Series) -> bool:
         """Return whether the series has all the dimension values in ``where``."""
-        service = service_of(series.table, series.operation)
-        return all((service if name == "service" else getattr(series, name)) == value for name, value in self.where)
+        service = service_of(series.resource, series.operation)
+        return all(
+            (service if name == "service" else stored_value(series, name)) == value for name, value in self.where
+        )
 
 
 def select_in_force(exclusions: Iterable[Exclusion]) -> list[Exclusion]:
@@ -86,7 +89,7 @@ def find_excluded_ids(
 def flag_excluded(table: Table, ids: Sequence[int]) -> Table:
     """Return ``table`` with exactly the series ``ids`` flagged as excluded, replacing earlier exclusion flags."""
     flagged = table.copy()
-    flagged[FLAG_BITS] &= RECUSED
+    flagged[FLAG_BITS] &= UNTRUSTED
     if ids:
         flagged[FLAG_BITS][np.isin(flagged[ID], np.array(ids, dtype=np.int64))] |= EXCLUDED
     return sum_tables([flagged])  # joins the rows that now have the same series and flags
@@ -113,7 +116,7 @@ def diff_excluded(
 
     Counts are positive where newly excluded and negative where no longer excluded. ``start`` is the table's interval.
     """
-    trusted = table[:, table[FLAG_BITS] & RECUSED == 0]
+    trusted = table[:, table[FLAG_BITS] & UNTRUSTED == 0]
     was_excluded = trusted[FLAG_BITS] & EXCLUDED > 0
     is_excluded = np.isin(trusted[ID], np.array(ids, dtype=np.int64))
     for sign, changed in ((1, is_excluded & ~was_excluded), (-1, was_excluded & ~is_excluded)):
@@ -125,4 +128,4 @@ def diff_excluded(
 
 def _is_canary_attempt(series: Series) -> bool:
     """Return whether the series counts canary attempts, the only kind in the alarm engine's rolling statistics."""
-    return series.vantage is Vantage.CANARY and series.level is Level.ATTEMPT
+    return series.source is Source.CANARY and series.level is Level.ATTEMPT

@@ -17,7 +17,7 @@ class HealthSpanRow:
 
     since: float
     until: float
-    recused: bool
+    untrusted: bool
     reasons: tuple[str, ...]
 
 
@@ -27,8 +27,8 @@ def merge_report(newest: HealthSpanRow | None, report: Health) -> HealthSpanRow 
     A late report is placed by its own time: it is covered if it lies in the newest span and agrees with it, and
     otherwise gets a span of its own.
     """
-    new_span = HealthSpanRow(report.at, report.at, report.recused, report.reasons)
-    if newest is None or (newest.recused, newest.reasons) != (report.recused, report.reasons):
+    new_span = HealthSpanRow(report.at, report.at, report.untrusted, report.reasons)
+    if newest is None or (newest.untrusted, newest.reasons) != (report.untrusted, report.reasons):
         return new_span
     if newest.since <= report.at <= newest.until:
         return None

@@ -28,12 +28,12 @@ from collector.ingest.uplink import UplinkFilter
 from collector.ledger.exclusion import Exclusion, select_excluded_readings
 from collector.ledger.health_spans import GAP_SECONDS, HealthSpanRow, merge_report
 from collector.ledger.pending import Admitted, Record
-from fivenines_core.model.subject import trusted_readings
+from fivenines_core.model.resources import trusted_readings
 from fivenines_core.wire import codec
+from fivenines_core.wire.categories import Level
 from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH, Batch
 from fivenines_core.wire.counts import collect, counts_of
 from fivenines_core.wire.feed_time import feed_time
-from fivenines_core.wire.observation import Level
 from fivenines_core.wire.series import FeedEntry, Reading
 
 
@@ -107,12 +107,16 @@ class Intake:
         return self._accept(batch, points, at, admitted)
 
     def _accept(self, batch: Batch, points: tuple[LastPoint, ...], at: float, admitted: list[Admitted]) -> Stored:
-        recused, span = self._judge_health(batch, at)
+        untrusted, span = self._judge_health(batch, at)
         batch = self.uplink_filter.apply(batch, at)
-        excluded = select_excluded_readings(self.exclusions, trusted_readings(batch.readings, host_is_recused=recused))
+        excluded = select_excluded_readings(
+            self.exclusions, trusted_readings(batch.readings, host_is_untrusted=untrusted)
+        )
         entry, body = self._next_entry(batch, at, excluded)
         seen = self.seen[batch.host, batch.boot]
-        record = Record(entry.cursor, at, body, recused=recused, boot=batch.boot, seen=seen, span=span, points=points)
+        record = Record(
+            entry.cursor, at, body, untrusted=untrusted, boot=batch.boot, seen=seen, span=span, points=points
+        )
         admitted.append((record, entry))
         if retraction := self.uplink_filter.centre.find_retraction():
             admitted += self._retract(retraction, at)
@@ -123,7 +127,7 @@ class Intake:
         # Sum the single failures by series and interval.
         readings = tuple(
             Reading(series=key.series, at=key.start, counts=counts_of(counts))
-            for key, counts in collect(retraction.readings, recused=False).items()
+            for key, counts in collect(retraction.readings, untrusted=False).items()
         )
         planned = [each for each in readings if each.series.level is Level.ATTEMPT]
         # To the engine, they are announced like an exclusion. Those that are excluded already must not come off twice.
@@ -154,12 +158,12 @@ class Intake:
         """
         newest = self.spans.get(batch.host)
         if batch.health is None:
-            is_still_recused = newest is not None and newest.recused and at <= newest.until + GAP_SECONDS
-            return is_still_recused, None
+            is_still_untrusted = newest is not None and newest.untrusted and at <= newest.until + GAP_SECONDS
+            return is_still_untrusted, None
         span = merge_report(newest, batch.health)
         self._spans_before.setdefault(batch.host, newest)
         self._note_span(batch.host, span)
-        return batch.health.recused, span
+        return batch.health.untrusted, span
 
     def _note_span(self, host: str, span: HealthSpanRow | None) -> None:
         if span is not None and (host not in self.spans or span.until >= self.spans[host].until):

@@ -3,8 +3,8 @@
 from collections import defaultdict
 from collections.abc import Container
 
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import OUTCOMES, WIDTH, merge
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import PartReadings, Reading, Series
 from fivenines_core.wire.traffic import OTHER
 

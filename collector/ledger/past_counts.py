@@ -2,17 +2,18 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import numpy as np
+from msgspec import structs
 from numpy.typing import NDArray
 
 from collector.ledger.columns import COLUMNS, COUNTS, ID, Table
+from fivenines_core.model.resources import owner_of, without_owner
 from fivenines_core.model.spans import Span, clip
-from fivenines_core.model.subject import owner_of, without_owner
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.totals import Totals
 
@@ -76,7 +77,7 @@ class PastCounts:
 
     def hourly_sums(self) -> Iterator[PartReadings]:
         """Yield the counts of each hour by part, dated at its first interval."""
-        parts = [without_owner(series.table) for series in self.series]
+        parts = [without_owner(series.resource) for series in self.series]
         hours = self.rows[:, START] // _HOUR_SECONDS
         for hour in np.unique(hours):
             rows = self.rows[hours == hour]
@@ -85,5 +86,5 @@ class PastCounts:
                 sums = np.bincount(rows[:, SERIES], rows[:, column])
                 for index in np.flatnonzero(sums).tolist():
                     counts[outcome][parts[index]] += int(sums[index])
-            series = replace(self.series[0], table=owner_of(self.series[0].table))
+            series = structs.replace(self.series[0], resource=owner_of(self.series[0].resource))
             yield PartReadings(series=series, at=int(rows[:, START].min()), counts=dict(counts))

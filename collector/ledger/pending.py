@@ -13,6 +13,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 import msgspec
+from msgspec import structs
 
 from collector.ingest.sequence import Ranges
 from collector.ingest.submission import Bookmark, LastPoint
@@ -21,11 +22,11 @@ from collector.ledger.health_spans import HealthSpanRow
 from collector.ledger.part_sums import PartSums
 from collector.ledger.slot_sums import SlotSums, seconds_to_spread
 from fivenines_core.model.late_counts import GAP_SECONDS, by_interval
-from fivenines_core.model.subject import is_recused
+from fivenines_core.model.resources import is_untrusted
 from fivenines_core.wire import codec
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome
 from fivenines_core.wire.counts import OUTCOMES, WIDTH
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from fivenines_core.wire.series import CutOff, FeedEntry, PartReadings, Reading, Series, Unobserved
 
 FEED_BYTES_MAX = 16 * 1024 * 1024
@@ -52,9 +53,9 @@ class FailureRow(NamedTuple):
     at: float
     host: str
     zone: str
-    vantage: str
+    source: str
     received_at: float
-    recused: bool
+    untrusted: bool
     observation: bytes
 
 
@@ -64,7 +65,7 @@ class UnobservedKey(NamedTuple):
     start: int
     host: str
     zone: str
-    endpoint: str
+    check: str
     connection: str
     operation: str
     reason: str
@@ -76,7 +77,7 @@ class SpanKey(NamedTuple):
     host: str
     zone: str
     since: float
-    recused: bool
+    untrusted: bool
     reasons: tuple[str, ...]
 
 
@@ -94,7 +95,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     cursor: int
     at: float
     body: bytes
-    recused: bool = False
+    untrusted: bool = False
     boot: str | None = None
     seen: Ranges = ()
     span: HealthSpanRow | None = None
@@ -159,19 +160,19 @@ class Pending:
         if self.first_at is None:
             self.first_at = record.at
         for reading in entry.readings:
-            recused = is_recused(reading.series, host_is_recused=record.recused)
+            untrusted = is_untrusted(reading.series, host_is_untrusted=record.untrusted)
             for portion in by_interval(reading):
-                self._add_counts(portion, recused)
+                self._add_counts(portion, untrusted)
             if reading.failures and record.boot is not None:  # only a batch's failures are stored one by one
-                self._add_failures(reading, record.at, recused)
+                self._add_failures(reading, record.at, untrusted)
         for parts in entry.by_part:
             self._add_parts(parts)
-        self.slots.add(entry, host_is_recused=record.recused)
+        self.slots.add(entry, host_is_untrusted=record.untrusted)
         self.add_unobserved(entry.host, entry.zone, (*entry.unobserved, *record.unobserved))
         if record.boot is not None:
             self.senders[entry.host, record.boot] = (record.seen, record.at)
         if (span := record.span) is not None:
-            key = SpanKey(entry.host, entry.zone, span.since, span.recused, span.reasons)
+            key = SpanKey(entry.host, entry.zone, span.since, span.untrusted, span.reasons)
             self.spans[key] = max(span.until, self.spans.get(key, span.until))
         for point in record.points:
             if point.stream not in self.points or point.at_ns > self.points[point.stream].at_ns:
@@ -186,9 +187,7 @@ class Pending:
     def add_unobserved(self, host: str, zone: str, rows: Iterable[Unobserved]) -> None:
         """Add probes without a usable result."""
         for row in rows:
-            key = UnobservedKey(
-                interval_of(row.at), host, zone, row.endpoint, row.connection, row.operation, row.reason
-            )
+            key = UnobservedKey(interval_of(row.at), host, zone, row.check, row.connection, row.operation, row.reason)
             self.unobserved[key] += row.count
 
     def _retract(self, cut_off: CutOff, readings: Iterable[Reading]) -> None:
@@ -197,14 +196,14 @@ class Pending:
         for reading in readings:
             series, counts = reading.series, reading.counts
             negated = {outcome: -count for outcome, count in counts.items()}
-            self._add_counts(replace(reading, counts=negated), recused=False)
+            self._add_counts(replace(reading, counts=negated), untrusted=False)
             if series.level is Level.ATTEMPT:
-                cell = (series.endpoint or "", series.connection or Connection.FRESH, series.operation)
+                cell = (series.check or "", series.connection or Connection.FRESH, series.operation)
                 key = UnobservedKey(interval_of(reading.at), series.host, series.zone, *cell, NO_UPLINK)
                 self.unobserved[key] += sum(counts.values())
 
     def _add_parts(self, parts: PartReadings) -> None:
-        series = replace(parts.series, software_version=None)  # the ledger does not store the version
+        series = structs.replace(parts.series, software_version=None)  # the ledger does not store the version
         follows_missed_scrapes = parts.covered_seconds > GAP_SECONDS
         if follows_missed_scrapes:
             late = replace(parts, series=series, covered_seconds=seconds_to_spread(parts))
@@ -217,16 +216,16 @@ class Pending:
         """Spread counts that follow missed scrapes over the intervals that they cover."""
         for reading in readings:
             for portion in by_interval(reading):
-                self._add_counts(portion, recused=False)
+                self._add_counts(portion, untrusted=False)
 
     def _settle_parts(self, series: Series, start: int) -> None:
         """Move the summed counts of a series' parts (tenants or routes) into ``vectors``."""
         for reading in self.part_sums.pop((series, start)).readings():
-            self._add_counts(reading, recused=False)
+            self._add_counts(reading, untrusted=False)
 
-    def _add_counts(self, reading: Reading, recused: bool) -> None:
+    def _add_counts(self, reading: Reading, untrusted: bool) -> None:
         rows = self.vectors.setdefault(reading.series, {})
-        key = (interval_of(reading.at), recused)
+        key = (interval_of(reading.at), untrusted)
         vector = rows.get(key)
         if vector is None:
             vector = rows[key] = [0] * WIDTH
@@ -237,12 +236,12 @@ class Pending:
             if count:
                 vector[column] += count
 
-    def _add_failures(self, reading: Reading, at: float, recused: bool) -> None:
+    def _add_failures(self, reading: Reading, at: float, untrusted: bool) -> None:
         series = reading.series
         for failure in reading.failures:
             if failure.outcome is not Outcome.SUCCESS:  # a success is listed only if it carries a warning
                 body = codec.encode(failure)
-                row = FailureRow(failure.at, series.host, series.zone, series.vantage, at, recused, body)
+                row = FailureRow(failure.at, series.host, series.zone, series.source, at, untrusted, body)
                 self.failures.append(row)
                 self._failure_bytes += len(body) + _ROW_OVERHEAD_BYTES
 
@@ -280,7 +279,7 @@ class Pending:
         for key in [key for key in self.unobserved if key.start <= last_dropped]:
             dropped[key.host, key.zone] += self.unobserved.pop(key)
         for series, rows in self.vectors.items():
-            for old in [(start, recused) for start, recused in rows if start <= last_dropped]:
+            for old in [(start, untrusted) for start, untrusted in rows if start <= last_dropped]:
                 attempts = sum(rows.pop(old)[: len(OUTCOMES)])
                 dropped[series.host, series.zone] += attempts if series.level is Level.ATTEMPT else 0
                 self._count_rows -= 1

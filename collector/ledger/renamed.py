@@ -9,7 +9,7 @@ import numpy as np
 
 from collector.ledger.exclusion import Exclusion
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.model.resources import service_of_key
 from fivenines_core.wire.totals import Totals, merge_totals
 
 
@@ -47,7 +47,7 @@ def _of_services(totals: Totals) -> Totals:
 
 def _with_current_keys(totals: Totals, renames: Renames) -> Totals:
     keys = (
-        msgspec.structs.replace(key, table=renames.table(key.table, key.operation)) if key.table else key
+        msgspec.structs.replace(key, resource=renames.resource(key.resource, key.operation)) if key.resource else key
         for key in totals.keys
     )
     return replace(totals, keys=tuple(keys))

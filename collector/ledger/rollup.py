@@ -7,15 +7,15 @@ queries read only that.
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
-from typing import Any
 
 import numpy as np
+from msgspec import structs
 
 from collector.ledger.columns import RowKey, Table, regroup, table_to_rows
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.counts import CountVector
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.stored_names import fields_by_stored_name
 
 OPTIONAL: tuple[str, ...] = (
     "endpoint",
@@ -40,19 +40,19 @@ SUMMARY: tuple[str, ...] = ("zone", "table", "endpoint", "connection", "partitio
 
 def to_summary_series(series: Series) -> Series:
     """Return the series under which ``series`` is summarised when an interval is sealed."""
-    return series if series.vantage is Vantage.SERVER else reduce_series(series, SUMMARY)
+    return series if series.source is Source.SERVER else reduce_series(series, SUMMARY)
 
 
-def summary_suffices(vantage: Vantage | None, by: Collection[str] | None) -> bool:
+def summary_suffices(source: Source | None, by: Collection[str] | None) -> bool:
     """Return whether the summaries can serve a query; a month is then read in seconds."""
-    return vantage is Vantage.SERVER or (by is not None and set(by) <= set(SUMMARY))
+    return source is Source.SERVER or (by is not None and set(by) <= set(SUMMARY))
 
 
 def reduce_series(series: Series, by: Collection[str]) -> Series:
     """Return ``series`` with all dimensions outside ``by`` blank: None, or "" where a string is required."""
-    blank: dict[str, Any] = {name: None for name in OPTIONAL if name not in by}
-    blank |= {name: "" for name in REQUIRED if name not in by}
-    return replace(series, **blank)
+    fields = fields_by_stored_name(Series)
+    blank = {fields[name]: "" if name in REQUIRED else None for name in DIMENSIONS if name not in by}
+    return structs.replace(series, **blank)
 
 
 class SeriesGrouping:

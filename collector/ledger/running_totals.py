@@ -10,17 +10,19 @@ The *published* parts, which a status page or a report names, are outside both l
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from math import inf
+
+from msgspec import structs
 
 from collector.ledger.health_spans import GAP_SECONDS
 from collector.ledger.part_sums import PartSums
-from fivenines_core.model.subject import is_recused
+from fivenines_core.model.resources import is_untrusted
 from fivenines_core.wire import traffic
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Level, Source
 from fivenines_core.wire.counts import BUCKETS, EMPTY, OUTCOMES, CountVector, count_vector_of, merge
-from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.part import Part
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, PartReadings, Reading, Series, Unobserved
+from fivenines_core.wire.series import Health, PartReadings, Reading, Series, Unobserved
 
 CELL_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "table", "recused")
 MISSED_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "reason")
@@ -34,16 +36,16 @@ BOUNDS: tuple[str, ...] = (*(f"{bound / 1000:g}" for bound in LATENCY_BOUNDS_MS)
 """The ``le`` labels of the latency buckets, in seconds."""
 
 NAMES: dict[tuple[str, str], tuple[str, str]] = {
-    (Vantage.CANARY, Level.ATTEMPT): ("canary_probe_attempts", "canary_probe_duration_seconds"),
-    (Vantage.CANARY, Level.CALL): ("canary_probe_calls", "canary_probe_call_duration_seconds"),
-    (Vantage.CANARY, Level.CONFIRM): ("canary_confirm_probes", "canary_confirm_probe_duration_seconds"),
-    (Vantage.CUSTOMER, Level.ATTEMPT): ("customer_attempts", "customer_attempt_duration_seconds"),
-    (Vantage.CUSTOMER, Level.CALL): ("customer_calls", "customer_call_duration_seconds"),
-    (Vantage.SERVER, Level.ATTEMPT): ("server_requests", "server_request_duration_seconds"),
-    (Vantage.SERVER, Level.CALL): ("server_calls", "server_call_duration_seconds"),
+    (Source.CANARY, Level.ATTEMPT): ("canary_probe_attempts", "canary_probe_duration_seconds"),
+    (Source.CANARY, Level.CALL): ("canary_probe_calls", "canary_probe_call_duration_seconds"),
+    (Source.CANARY, Level.CONFIRM): ("canary_confirm_probes", "canary_confirm_probe_duration_seconds"),
+    (Source.CUSTOMER, Level.ATTEMPT): ("customer_attempts", "customer_attempt_duration_seconds"),
+    (Source.CUSTOMER, Level.CALL): ("customer_calls", "customer_call_duration_seconds"),
+    (Source.SERVER, Level.ATTEMPT): ("server_requests", "server_request_duration_seconds"),
+    (Source.SERVER, Level.CALL): ("server_calls", "server_call_duration_seconds"),
     # No client sends these combinations. They are listed so that a client that did could not crash the metrics page.
-    (Vantage.CUSTOMER, Level.CONFIRM): ("customer_confirm_attempts", "customer_confirm_attempt_duration_seconds"),
-    (Vantage.SERVER, Level.CONFIRM): ("server_confirm_requests", "server_confirm_request_duration_seconds"),
+    (Source.CUSTOMER, Level.CONFIRM): ("customer_confirm_attempts", "customer_confirm_attempt_duration_seconds"),
+    (Source.SERVER, Level.CONFIRM): ("server_confirm_requests", "server_confirm_request_duration_seconds"),
 }
 """The names of the counter (without ``_total``) and the histogram, by vantage and level."""
 MISSED = "canary_probe_unobserved"
@@ -53,8 +55,8 @@ Cell = tuple[str, ...]
 """The level, then the values of :data:`CELL_LABELS`."""
 LEVEL = 0
 LABEL_VALUES = slice(1, None)
-VANTAGE = LABEL_VALUES.start + CELL_LABELS.index("vantage")
-_TABLE = LABEL_VALUES.start + CELL_LABELS.index("table")
+SOURCE = LABEL_VALUES.start + CELL_LABELS.index("vantage")
+_RESOURCE = LABEL_VALUES.start + CELL_LABELS.index("table")
 Missed = tuple[str, ...]
 """The values of :data:`MISSED_LABELS`."""
 Sample = tuple[str, tuple[tuple[str, str], ...], int]
@@ -85,13 +87,13 @@ class ExportTotals:
     cells_max: int = CELLS_MAX
     _cell_of: dict[tuple[Series, bool], Cell] = field(default_factory=dict)
     _part_sums: dict[Series, PartSums] = field(default_factory=dict)
-    _published_tables: frozenset[str] = frozenset()
+    _published_resources: frozenset[str] = frozenset()
     _published_cells: set[Cell] = field(default_factory=set)
 
     def set_published_parts(self, names: Iterable[str]) -> None:
         """Give these parts their own cells from now on. What they have added to ``other`` stays there."""
-        self._published_tables = frozenset(map(_truncate, names))
-        self._published_cells = {cell for cell in self.cells if cell[_TABLE] in self._published_tables}
+        self._published_resources = frozenset(map(_truncate, names))
+        self._published_cells = {cell for cell in self.cells if cell[_RESOURCE] in self._published_resources}
 
     def update_health(self, host: str, reports: Iterable[Health], at: float) -> bool:
         """Record a host's health reports, and return True if the host is untrusted (``recused``).
@@ -100,18 +102,18 @@ class ExportTotals:
 
         A batch carries at most one report, so only the first is read.
         """
-        was_recused, reported_at = self.hosts.get(host, (False, -inf))
+        was_untrusted, reported_at = self.hosts.get(host, (False, -inf))
         report = next(iter(reports), None)
         if report is None:
-            return was_recused and at <= reported_at + GAP_SECONDS
+            return was_untrusted and at <= reported_at + GAP_SECONDS
         if report.at >= reported_at:
-            self.hosts[host] = (report.recused, report.at)
-        return report.recused
+            self.hosts[host] = (report.untrusted, report.at)
+        return report.untrusted
 
-    def add_readings(self, readings: Iterable[Reading], *, recused: bool, changed: ChangedKeys | None = None) -> None:
+    def add_readings(self, readings: Iterable[Reading], *, untrusted: bool, changed: ChangedKeys | None = None) -> None:
         """Add readings to their cells, noting the cells in ``changed`` if it is given."""
         for reading in readings:
-            cell = self._cell(reading.series, is_recused(reading.series, host_is_recused=recused))
+            cell = self._cell(reading.series, is_untrusted(reading.series, host_is_untrusted=untrusted))
             self.cells[cell] = merge(self.cells.get(cell, EMPTY), count_vector_of(reading))
             if changed is not None:
                 changed.cells.add(cell)
@@ -119,7 +121,7 @@ class ExportTotals:
     def add_parts(self, by_part: Iterable[PartReadings]) -> None:
         """Add a service's scraped counts. They reach their cells with the next :meth:`settle_parts`."""
         for parts in by_part:
-            series = replace(parts.series, host="", software_version=None)
+            series = structs.replace(parts.series, host="", software_version=None)
             if series not in self._part_sums:
                 self._part_sums[series] = PartSums(series, parts.at)
             self._part_sums[series].add(parts)
@@ -128,75 +130,75 @@ class ExportTotals:
         """Bring the cells of parts up to date, noting them in ``changed`` if it is given."""
         for sums in self._part_sums.values():
             sums.keep_only(self._exported_parts(sums))
-            self.add_readings(sums.readings(), recused=False, changed=changed)
+            self.add_readings(sums.readings(), untrusted=False, changed=changed)
         self._part_sums.clear()
 
     def _exported_parts(self, sums: PartSums) -> set[str]:
         """Return the parts that are published or have a cell already, and as many others as there is room for."""
-        service = sums.series.table
+        service = sums.series.resource
         prefix = str(Part(service, ""))
         # A part's ``table`` label is a text such as ``api/acme``. ``other`` and the published parts take up no room.
-        of_source = (cell[_TABLE] for cell in self.cells if cell[VANTAGE] == sums.series.vantage)
-        taking_room = {table for table in of_source if table.startswith(prefix)}
+        of_source = (cell[_RESOURCE] for cell in self.cells if cell[SOURCE] == sums.series.source)
+        taking_room = {resource for resource in of_source if resource.startswith(prefix)}
         taking_room -= {str(Part(service, traffic.OTHER))}
-        taking_room -= self._published_tables
+        taking_room -= self._published_resources
         exported = set()
         for part in sorted(sums.parts - {traffic.OTHER}):
-            table = _truncate(str(Part(service, part)))
-            if table in self._published_tables:
+            resource = _truncate(str(Part(service, part)))
+            if resource in self._published_resources:
                 exported.add(part)
-            elif table in taking_room or len(taking_room) < traffic.DEFAULT_PARTS_MAX:
-                taking_room.add(table)
+            elif resource in taking_room or len(taking_room) < traffic.DEFAULT_PARTS_MAX:
+                taking_room.add(resource)
                 exported.add(part)
         return exported
 
     def add_unobserved(self, zone: str, unobserved: Iterable[Unobserved], changed: ChangedKeys | None = None) -> None:
         """Add planned probes that gave no usable result."""
         for probes in unobserved:
-            values = (Vantage.CANARY, zone, probes.endpoint, probes.operation, probes.connection, probes.reason)
+            values = (Source.CANARY, zone, probes.check, probes.operation, probes.connection, probes.reason)
             key = tuple(map(_truncate, values))
             if key not in self.missed and len(self.missed) >= self.cells_max:
                 self.overflow += 1
-                key = (Vantage.CANARY.value, OTHER, "", "", "", OTHER)
+                key = (Source.CANARY.value, OTHER, "", "", "", OTHER)
             self.missed[key] = self.missed.get(key, 0) + probes.count
             if changed is not None:
                 changed.missed.add(key)
 
-    def _cell(self, series: Series, recused: bool) -> Cell:
+    def _cell(self, series: Series, untrusted: bool) -> Cell:
         """Return the cell for a series, or the ``_other`` cell if a new one would exceed the limit."""
-        cache_key = (series, recused)
+        cache_key = (series, untrusted)
         cell = self._cell_of.get(cache_key)
         if cell is None:
-            cell = cell_of(series, recused=recused)
+            cell = cell_of(series, untrusted=untrusted)
             is_full = len(self.cells) - len(self._published_cells) >= self.cells_max
-            if cell[_TABLE] in self._published_tables:
+            if cell[_RESOURCE] in self._published_resources:
                 self._published_cells.add(cell)
             elif is_full and cell not in self.cells:
                 self.overflow += 1
-                return (series.level.value, series.vantage.value, OTHER, OTHER, "", "", OTHER, _flag(recused))
+                return (series.level.value, series.source.value, OTHER, OTHER, "", "", OTHER, _flag(untrusted))
             if len(self._cell_of) >= 20 * self.cells_max:  # many series share a cell, so the cache needs its own limit
                 self._cell_of.clear()
             self._cell_of[cache_key] = cell
         return cell
 
 
-def cell_of(series: Series, *, recused: bool) -> Cell:
+def cell_of(series: Series, *, untrusted: bool) -> Cell:
     """Return the cell in which a series is counted."""
     return (
         series.level.value,
-        series.vantage.value,
+        series.source.value,
         _truncate(series.zone),
-        _truncate(series.endpoint or ""),
+        _truncate(series.check or ""),
         series.operation.value,
         series.connection.value if series.connection else "",
-        _truncate(series.table),
-        _flag(recused),
+        _truncate(series.resource),
+        _flag(untrusted),
     )
 
 
 def cell_samples(cell: Cell, counts: CountVector) -> Iterator[Sample]:
     """Yield a cell's non-zero outcome counters and, if latency was measured, its cumulative buckets."""
-    counter, histogram = NAMES[cell[VANTAGE], cell[LEVEL]]
+    counter, histogram = NAMES[cell[SOURCE], cell[LEVEL]]
     labels = labels_of(CELL_LABELS, cell[LABEL_VALUES])
     for outcome, count in zip(OUTCOMES, counts, strict=False):
         if count:

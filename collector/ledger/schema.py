@@ -16,17 +16,14 @@ The ledger stores request counts by series and five-minute interval. Its main ta
 * ``probe``: a scratch table for testing that the disk is writable.
 """
 
-import dataclasses
-
 from fivenines_core.wire.counts import WIDTH
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.stored_names import fields_by_stored_name
 
 VERSION = 8
 """``PRAGMA user_version`` of a file of this schema."""
 
-SERIES_COLUMNS: tuple[str, ...] = tuple(
-    field.name for field in dataclasses.fields(Series) if field.name != "software_version"
-)
+SERIES_COLUMNS: tuple[str, ...] = tuple(name for name in fields_by_stored_name(Series) if name != "software_version")
 """All dimensions except the short-lived software version, which :func:`fivenines_core.wire.counts.collect` drops."""
 COUNT_COLUMNS: tuple[str, ...] = tuple(f"n{i}" for i in range(WIDTH))
 """One column for each element of :data:`fivenines_core.wire.counts.CountVector`: outcomes, then latency buckets."""

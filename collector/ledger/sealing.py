@@ -17,7 +17,7 @@ from math import inf
 import numpy as np
 
 from collector.ledger import columns, schema
-from collector.ledger.columns import FLAG_BITS, ID, RECUSED, Table
+from collector.ledger.columns import FLAG_BITS, ID, UNTRUSTED, Table
 from collector.ledger.exclusion import (
     Exclusion,
     diff_excluded,
@@ -216,7 +216,7 @@ class Sealer:
 def _clear_excluded_flags(table: Table) -> Table:
     """Return a copy without the excluded flags, which are worked out again for each version."""
     table = table.copy()
-    table[FLAG_BITS] &= RECUSED
+    table[FLAG_BITS] &= UNTRUSTED
     return table
 
 

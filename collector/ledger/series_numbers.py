@@ -9,6 +9,7 @@ from collector.ledger import schema
 from collector.ledger.file import read_series
 from collector.ledger.rollup import to_summary_series
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.stored_names import stored_value
 
 
 class SeriesRegistry:
@@ -31,7 +32,7 @@ class SeriesRegistry:
         if series_id is None:
             self._series.append(series)
             series_id = self._ids[series] = len(self._series)
-            row = (series_id, *[getattr(series, column) for column in schema.SERIES_COLUMNS])
+            row = (series_id, *[stored_value(series, column) for column in schema.SERIES_COLUMNS])
             self._database.execute(schema.ADD_SERIES, row)
         return series_id
 

@@ -21,9 +21,9 @@ from typing import NamedTuple
 import numpy as np
 
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
-from fivenines_core.model.subject import counted_name, owner_of, service_of, trusted_readings, without_owner
+from fivenines_core.model.resources import counted_name, owner_of, service_of, trusted_readings, without_owner
+from fivenines_core.wire.categories import BAD, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE, INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from fivenines_core.wire.slots import (
@@ -44,21 +44,21 @@ LATE_ROWS_MAX = 60_000
 """One late count is spread over at most so many rows: a day for 200 parts, or half an hour for 10,000."""
 WHOLE_SERVICE = ""
 """The name of the service's own row among those of its parts."""
-_FAILURES = {Vantage.SERVER: frozenset({Outcome.SERVER_FAULT, Outcome.WRONG_ANSWER}), Vantage.CUSTOMER: BAD}
+_FAILURES = {Source.SERVER: frozenset({Outcome.SERVER_FAULT, Outcome.WRONG_ANSWER}), Source.CUSTOMER: BAD}
 
 
-class Source(NamedTuple):
+class SlotSeries(NamedTuple):
     """The dimensions that the rows of a service and of its parts share."""
 
     service: str
-    vantage: Vantage
+    source: Source
     level: Level
     operation: OperationClass
 
     def key_of(self, part: str) -> TotalKey:
         """Return the key of a part's rows in totals."""
-        table = str(Part(self.service, part))
-        return TotalKey(vantage=self.vantage, level=self.level, operation=self.operation, table=table)
+        resource = str(Part(self.service, part))
+        return TotalKey(source=self.source, level=self.level, operation=self.operation, resource=resource)
 
 
 class Sheet:
@@ -111,7 +111,7 @@ class Sheet:
         return kept
 
 
-Sheets = dict[tuple[int, Source], Sheet]
+Sheets = dict[tuple[int, SlotSeries], Sheet]
 """Sheets by the start of their interval and their source."""
 
 
@@ -121,18 +121,18 @@ class SlotSums:
     def __init__(self) -> None:
         self.sheets: Sheets = defaultdict(Sheet)
 
-    def add(self, entry: FeedEntry, *, host_is_recused: bool = False) -> None:
+    def add(self, entry: FeedEntry, *, host_is_untrusted: bool = False) -> None:
         """Add all counts of a feed entry."""
-        self.add_readings(trusted_readings(entry.readings, host_is_recused=host_is_recused))
+        self.add_readings(trusted_readings(entry.readings, host_is_untrusted=host_is_untrusted))
         for parts in entry.by_part:
             self.add_parts(parts)
 
     def add_readings(self, readings: Iterable[Reading]) -> None:
         """Add readings of single parts. Those that cover the same time are spread together, which is faster."""
-        samples: defaultdict[tuple[Source, Outcome, int, int], Counter[str]] = defaultdict(Counter)
+        samples: defaultdict[tuple[SlotSeries, Outcome, int, int], Counter[str]] = defaultdict(Counter)
         for reading in readings:
             series = reading.series
-            if is_traffic(series) and service_of(series.table, series.operation):
+            if is_traffic(series) and service_of(series.resource, series.operation):
                 part = without_owner(counted_name(series)) or UNSPLIT
                 for outcome, count in reading.counts.items():
                     samples[_source_of(series), outcome, reading.at, reading.covered_seconds][part] += count
@@ -150,16 +150,16 @@ class SlotSums:
         """Add rows of slots as they are, so a service's own rows must be among them. No row may occur twice."""
         # ``totals.keys`` has the distinct combinations of dimensions, and ``totals.key`` each row's index among them.
         sources = [_source_of(key) for key in totals.keys]
-        parts = [without_owner(key.table or "") for key in totals.keys]
-        rows_by_sheet: defaultdict[tuple[int, Source], dict[str, int]] = defaultdict(dict)
+        parts = [without_owner(key.resource or "") for key in totals.keys]
+        rows_by_sheet: defaultdict[tuple[int, SlotSeries], dict[str, int]] = defaultdict(dict)
         for row, (start, key) in enumerate(zip(totals.start.tolist(), totals.key.tolist(), strict=True)):
             rows_by_sheet[start, sources[key]][parts[key]] = row
         for place, rows in rows_by_sheet.items():
             self.sheets[place].add(rows, totals.counts[:, list(rows.values())])
 
-    def _spread(self, source: Source, outcome: Outcome, at: int, seconds: int, by_part: Mapping[str, int]) -> None:
+    def _spread(self, source: SlotSeries, outcome: Outcome, at: int, seconds: int, by_part: Mapping[str, int]) -> None:
         """Add the counts of one sample, which covers the ``seconds`` up to and including ``at``."""
-        is_failure = outcome in _FAILURES[source.vantage]
+        is_failure = outcome in _FAILURES[source.source]
         if not is_failure and outcome is not Outcome.SUCCESS:
             return
         requests = np.fromiter(by_part.values(), np.int64, len(by_part))
@@ -212,7 +212,7 @@ def totals_of(sheets: Sheets) -> Totals:
     """Return all rows of the sheets. Slots have no versions, so each row has version 0."""
     if not sheets:
         return Totals.empty("slots")
-    numbers: dict[tuple[Source, str], int] = {}
+    numbers: dict[tuple[SlotSeries, str], int] = {}
     key = []
     starts = []
     for (start, source), sheet in sheets.items():
@@ -234,8 +234,8 @@ def seconds_to_spread(parts: PartReadings) -> int:
 
 def is_traffic(series: Series) -> bool:
     """Return whether a series counts real requests. A storage node only counts its routers' requests again."""
-    return series.vantage is Vantage.CUSTOMER or (series.vantage is Vantage.SERVER and series.node is None)
+    return series.source is Source.CUSTOMER or (series.source is Source.SERVER and series.node is None)
 
 
-def _source_of(counted: Series | TotalKey) -> Source:
-    return Source(owner_of(counted.table or ""), counted.vantage, counted.level, counted.operation)
+def _source_of(counted: Series | TotalKey) -> SlotSeries:
+    return SlotSeries(owner_of(counted.resource or ""), counted.source, counted.level, counted.operation)

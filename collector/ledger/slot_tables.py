@@ -17,7 +17,7 @@ import msgspec
 import numpy as np
 
 from collector.ledger.file import damage_error
-from collector.ledger.slot_sums import Sheet, Sheets, Source, totals_of
+from collector.ledger.slot_sums import Sheet, Sheets, SlotSeries, totals_of
 from fivenines_core.wire.slots import BOOKED_FAILED, FAILED_SLOTS
 from fivenines_core.wire.totals import Ints, Totals
 
@@ -33,7 +33,7 @@ MANY_PARTS = 1_000
 
 _PIECE = msgspec.msgpack.Decoder(tuple[list[str], list[int], list[list[int]]])
 """The names of the parts, the numbers of the columns that are not all zero, and those columns."""
-_SOURCE = msgspec.json.Decoder(Source)
+_SOURCE = msgspec.json.Decoder(SlotSeries)
 
 
 class _Kept(NamedTuple):

@@ -5,7 +5,8 @@ import math
 import sqlite3
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import replace
+
+from msgspec import structs
 
 from collector.ingest.submission import LastPoint
 from collector.ledger import schema
@@ -16,9 +17,9 @@ from collector.ledger.part_sums import PartSums
 from collector.ledger.pending import Pending, UnobservedKey
 from collector.ledger.series_numbers import SeriesRegistry
 from collector.ledger.slot_tables import store_sheets
+from fivenines_core.wire.categories import Connection, Level, Source
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import Connection, Level, Vantage
 from fivenines_core.wire.series import COLLECTOR, Series
 
 LOST = "collector_lost"
@@ -44,8 +45,8 @@ def load_intake(database: sqlite3.Connection, exclusions: Sequence[Exclusion]) -
     }
     # With max(), SQLite takes the other columns from the same row, so this gives each host's latest span.
     spans = {
-        host: HealthSpanRow(since, until, bool(recused), tuple(json.loads(reasons)))
-        for host, since, until, recused, reasons in query(
+        host: HealthSpanRow(since, until, bool(untrusted), tuple(json.loads(reasons)))
+        for host, since, until, untrusted, reasons in query(
             "SELECT host, since, max(until), recused, reasons FROM health_spans GROUP BY host"
         )
     }
@@ -59,8 +60,10 @@ def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pendin
     counts = []
     for series, rows in pending.vectors.items():
         # The ledger omits the software version, because each deployment would double its series.
-        number = registry.intern(series if series.software_version is None else replace(series, software_version=None))
-        counts += [(start, number, int(recused), *vector) for (start, recused), vector in rows.items()]
+        number = registry.intern(
+            series if series.software_version is None else structs.replace(series, software_version=None)
+        )
+        counts += [(start, number, int(untrusted), *vector) for (start, untrusted), vector in rows.items()]
     database.executemany(schema.ADD_RUNNING, counts)
     for sums in pending.part_sums.values():
         _store_part_sums(database, registry, sums)
@@ -76,8 +79,8 @@ def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pendin
         "UPDATE failures SET recused = 1 WHERE host = ? AND at >= ? AND at < ?",
         [(host, cut_off.since, cut_off.until) for cut_off in pending.cut_offs for host in cut_off.hosts],
     )
-    for (host, zone, since, recused, reasons), until in pending.spans.items():
-        row = (host, zone, since, until, recused, json.dumps(reasons))
+    for (host, zone, since, untrusted, reasons), until in pending.spans.items():
+        row = (host, zone, since, until, untrusted, json.dumps(reasons))
         if not database.execute(_EXTEND_SPAN, row).rowcount:
             database.execute("INSERT INTO health_spans VALUES (NULL, ?, ?, ?, ?, ?, ?)", row)
     store_points(database, list(pending.points.values()))
@@ -91,8 +94,8 @@ def store_pending(database: sqlite3.Connection, registry: SeriesRegistry, pendin
 def _store_part_sums(database: sqlite3.Connection, registry: SeriesRegistry, sums: PartSums) -> None:
     vectors = sums.vectors()
     numbers = registry.intern_parts(sums.series, vectors)
-    recused = 0  # only a canary can be untrusted
-    rows = [(sums.at, number, recused, *vector) for number, vector in zip(numbers, vectors.values(), strict=True)]
+    untrusted = 0  # only a canary can be untrusted
+    rows = [(sums.at, number, untrusted, *vector) for number, vector in zip(numbers, vectors.values(), strict=True)]
     database.executemany(schema.ADD_RUNNING, rows)
 
 
@@ -117,10 +120,10 @@ def record_lost_time(
     # Sum them by the dimensions of unobserved probes: host, zone, endpoint, connection and operation.
     cells: Counter[tuple[str, str, str, str, str]] = Counter()
     for (series, _), count in attempts.items():
-        if series.level is Level.ATTEMPT and series.vantage is Vantage.CANARY:
+        if series.level is Level.ATTEMPT and series.source is Source.CANARY:
             connection = series.connection or Connection.FRESH
-            cells[series.host, series.zone, series.endpoint or "", connection, series.operation] += count
-        elif series.vantage is Vantage.SERVER:
+            cells[series.host, series.zone, series.check or "", connection, series.operation] += count
+        elif series.source is Source.SERVER:
             # For a server, the collector's lost scrapes are counted, and not the requests in them.
             cells[COLLECTOR, series.zone, series.host, Connection.POOLED, series.operation] = 1
     observed_seconds = max(1.0, since - min((start for _, start in attempts), default=first))

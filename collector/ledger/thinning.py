@@ -23,10 +23,10 @@ _MARK = b',"follows_repeats":true}'
 
 
 class _Cause(msgspec.Struct, frozen=True):
-    endpoint: str = ""
+    check: str = msgspec.field(name="endpoint", default="")
     connection: str = ""
     operation: str = ""
-    table: str = ""
+    resource: str = msgspec.field(name="table", default="")
     outcome: str = ""
     reason: str = ""
     status: int | None = None
@@ -92,8 +92,8 @@ class Thinning:
         rows = database.execute(query, (*after, ROWS_PER_STEP)).fetchall()
         self._position = rows[-1][:2] if rows else None
         to_mark: dict[int, bytes] = {}
-        for at, number, host, recused, body in rows:
-            key = (host, recused, _decode_cause(body))
+        for at, number, host, untrusted, body in rows:
+            key = (host, untrusted, _decode_cause(body))
             is_marked = body.endswith(_MARK)
             run = self._runs.get(key)
             if run is None or (at - run.last_at > GAP_SECONDS and not is_marked):

@@ -14,12 +14,13 @@ import numpy as np
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from collector.ledger.columns import EXCLUDED, FIRST_COUNT, FLAG_BITS, FLAGS, ID, RECUSED, Table
+from collector.ledger.columns import EXCLUDED, FIRST_COUNT, FLAG_BITS, FLAGS, ID, UNTRUSTED, Table
 from collector.ledger.grouping import firsts_of_runs, renumbered
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.model.resources import service_of_key
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.stored_names import stored_value
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of, sum_groups
 
 _START, _VERSION, _CODE, _FIRST_SUM = range(4)
@@ -31,9 +32,7 @@ def failing_traffic(totals: Totals) -> Totals:
     failing = totals.failing()
     used, key = np.unique(failing.key, return_inverse=True)
     keys = tuple(totals.keys[number] for number in used.tolist())
-    is_traffic = np.array(
-        [each.vantage is not Vantage.CANARY and bool(service_of_key(each)) for each in keys], np.bool_
-    )
+    is_traffic = np.array([each.source is not Source.CANARY and bool(service_of_key(each)) for each in keys], np.bool_)
     return Totals(totals.kind, keys, key, failing.start, failing.version, failing.counts).take(is_traffic[key])
 
 
@@ -71,7 +70,7 @@ class TotalGrouping:
         """Return for each group whether it matches ``where``."""
         matches = np.ones(len(self._group_numbers), np.bool_)
         for name, value in where.items():
-            matches &= np.array([getattr(key, name) == value for key in self._group_numbers], np.bool_)
+            matches &= np.array([stored_value(key, name) == value for key in self._group_numbers], np.bool_)
         return matches
 
     def sum_intervals(self, intervals: Sequence[tuple[int, int, Table]]) -> Table:
@@ -108,7 +107,9 @@ class TotalGrouping:
         codes, key_of_rows = renumbered(combined[_CODE])
         unflagged_keys = list(self._group_numbers)
         keys = tuple(
-            replace(unflagged_keys[number // FLAGS], recused=bool(number & RECUSED), excluded=bool(number & EXCLUDED))
+            replace(
+                unflagged_keys[number // FLAGS], untrusted=bool(number & UNTRUSTED), excluded=bool(number & EXCLUDED)
+            )
             for number in codes.tolist()
         )
         return Totals(self._kind, keys, key_of_rows, combined[_START], combined[_VERSION], combined[_FIRST_SUM:])

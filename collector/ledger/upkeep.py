@@ -12,8 +12,8 @@ from collector.ledger import rebuild
 from collector.ledger.file import LedgerError
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 logger = logging.getLogger("collector")
 
@@ -72,7 +72,7 @@ class FileUpkeep:
             await self._rebuild(damaged=True)
         except LedgerError as error:
             self._repair_due = now + REPAIR_RETRY_SECONDS
-            TROUBLES.report(TroubleKind.CANNOT_STORE, "collector", str(error))
+            INTERNAL_PROBLEMS.report(InternalProblemKind.CANNOT_STORE, "collector", str(error))
 
     async def _rebuild(self, *, damaged: bool) -> None:
         """Copy the file on another thread, while results are kept pending."""

@@ -22,9 +22,9 @@ from collector.ledger.file import is_storage_error
 from collector.ledger.ledger import Ledger
 from collector.ledger.pacing import CommitPacer
 from collector.ledger.write_thread import WriterStatus, WriteThread
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 logger = logging.getLogger("collector")
 
@@ -218,9 +218,9 @@ class LedgerWriter:
         self.status.problem = self._ledger.problem if problem is None else problem
         self.status.healthy = not self.status.problem
         if problem:
-            TROUBLES.report(TroubleKind.CANNOT_STORE, "collector", f"{self._ledger.path}: {problem}")
+            INTERNAL_PROBLEMS.report(InternalProblemKind.CANNOT_STORE, "collector", f"{self._ledger.path}: {problem}")
         elif problem is not None:
-            TROUBLES.clear(TroubleKind.CANNOT_STORE, "collector")
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.CANNOT_STORE, "collector")
         if (repair := self._ledger.repair) is not None and repair is not self._reported_repair:
             self._reported_repair = repair
-            TROUBLES.report(TroubleKind.DATA_DAMAGED, "collector", repair.describe())
+            INTERNAL_PROBLEMS.report(InternalProblemKind.DATA_DAMAGED, "collector", repair.describe())

@@ -33,9 +33,9 @@ from collector.logs.tally import UNREADABLE_SHARE, Tally
 from collector.logs.verdicts import FAILURES, Verdict
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import Span, clip
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.leads import FieldTally
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import PartReadings, TrafficTimes
 from fivenines_core.wire.status_counts import StatusCounts
 

@@ -3,10 +3,10 @@
 import time
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import closing
-from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
+from msgspec import structs
 from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
@@ -193,7 +193,9 @@ class PastLines:
     @cached_property
     def _series(self) -> list[Series]:
         """The series of each part's number."""
-        return [replace(series_of(self._log), table=str(Part(self._log.service, part))) for part in self._numbers]
+        return [
+            structs.replace(series_of(self._log), resource=str(Part(self._log.service, part))) for part in self._numbers
+        ]
 
     @cached_property
     def _numbers(self) -> dict[str, int]:

@@ -16,12 +16,12 @@ from collector.logs.judging import Requests
 from collector.logs.verdicts import FAILURES, LEFT_OUT, Verdict
 from collector.scrape.statuses import commonest
 from fivenines_core.model.late_counts import FRESH_SECONDS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, OperationClass, Outcome
 from fivenines_core.wire.counts import BUCKETS
-from fivenines_core.wire.observation import OperationClass, Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, PartReadings, Series
+from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.status_counts import StatusCounts, commonest_of
-from fivenines_core.wire.traffic import VANTAGE_OF
+from fivenines_core.wire.traffic import SOURCE_BY_NAME
 
 STEP_SECONDS = 5
 """The requests of one *step* of time share a reading. For old ones, a step is a ten-second slot."""
@@ -35,8 +35,8 @@ _Value = TypeVar("_Value")
 
 def series_of(log: LoggedRequests) -> Series:
     """Return the dimensions of a log's counts."""
-    vantage = VANTAGE_OF[log.counted_by]
-    return Series(vantage=vantage, host=log.name, zone="", operation=OperationClass.CHECK, table=log.service)
+    source = SOURCE_BY_NAME[log.counted_by]
+    return Series(source=source, host=log.name, zone="", operation=OperationClass.CHECK, resource=log.service)
 
 
 def steps_of(ended_at: NDArray[np.float64], now: float) -> NDArray[np.float64]:

@@ -1,13 +1,13 @@
 """Turn the ten-second counts of a service's parts into the rows of slots that a ledger keeps (pure)."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
+from msgspec import structs
 from numpy.typing import NDArray
 
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.part import SUM_OF_PARTS, Part
@@ -54,7 +54,7 @@ def slot_totals(
     of the whole service. The interval at ``shared_start`` keeps all its slots, because its other counts may have
     failures.
     """
-    whole = replace(series[0], table=str(Part(owner_of(series[0].table), SUM_OF_PARTS)))
+    whole = structs.replace(series[0], resource=str(Part(owner_of(series[0].resource), SUM_OF_PARTS)))
     kept = [Totals.empty("slots")]
     for counts in batches:
         is_failure = counts.column >= FAILED_SLOTS.start

@@ -12,10 +12,10 @@ from collector.logs.condition import UNREADABLE_FILE, Problem
 from collector.logs.counting import Counted
 from collector.logs.files import LogFileError
 from collector.past.reading import LedgerAccess
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import service_component
 from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import Instances, ScrapeState
-from fivenines_core.wire.troubles import service_component
 
 logger = logging.getLogger("collector")
 
@@ -35,8 +35,8 @@ class LogSource:
         self._component = service_component(log.service, log.counted_by)
         self._loop = asyncio.get_running_loop()
         self._heard_at = self._loop.time()
-        self._unreadable = UnreadableWriters(TROUBLES, are_pushed=not log.files)
-        self._good_errors = GoodErrors({log.name: self._component}, TROUBLES)
+        self._unreadable = UnreadableWriters(INTERNAL_PROBLEMS, are_pushed=not log.files)
+        self._good_errors = GoodErrors({log.name: self._component}, INTERNAL_PROBLEMS)
         self._problem: Problem | None = None
         self._latest: Counted | None = None
 

@@ -12,11 +12,11 @@ from zoneinfo import ZoneInfo
 import numpy as np
 
 from collector.config import VerdictRule
+from fivenines_core.model.resources import service_of_key
 from fivenines_core.model.spans import Span, Stretch, clip, length, seconds_between, union
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.wire.categories import BAD, Level, Source
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import BAD, Level, Vantage
 from fivenines_core.wire.totals import TotalKey, Totals
 
 WATCHED_FRACTION = 0.85
@@ -36,7 +36,7 @@ class StoredCounts:
 
     def __init__(self, service: str) -> None:
         self._service = service
-        self._starts: defaultdict[Vantage, set[int]] = defaultdict(set)
+        self._starts: defaultdict[Source, set[int]] = defaultdict(set)
         self._downtime: defaultdict[TotalKey, list[Stretch]] = defaultdict(list)
         """The downtime of the checks and of each part, kept apart because each part has a verdict of its own."""
 
@@ -46,21 +46,21 @@ class StoredCounts:
             if service_of_key(key) != self._service or key.level is Level.CONFIRM:
                 continue
             of_key = totals.take(rows)
-            self._starts[key.vantage].update(of_key.start.tolist())
+            self._starts[key.source].update(of_key.start.tolist())
             failed = of_key.counts[_BAD_COLUMNS].sum(axis=0)
             requests = of_key.counts[: len(OUTCOMES)].sum(axis=0)
             shares = failed / np.maximum(1, requests)
             for start, share in zip(of_key.start[shares > 0].tolist(), shares[shares > 0].tolist(), strict=True):
                 self._downtime[key].append(Stretch(start, start + INTERVAL_SECONDS, share))
 
-    def counted_by(self, vantage: Vantage) -> list[Span]:
+    def counted_by(self, source: Source) -> list[Span]:
         """Return the intervals that one source has counted."""
-        return union((start, start + INTERVAL_SECONDS) for start in self._starts[vantage])
+        return union((start, start + INTERVAL_SECONDS) for start in self._starts[source])
 
     def periods_with_verdict(self, rule: VerdictRule, now: float) -> list[Span]:
         """Return the finished weeks and months in which the objective has been met or missed."""
-        probed = [(start, start + PROBE_SECONDS) for start in self._starts[Vantage.CANARY]]
-        watched = union([*probed, *self.counted_by(Vantage.SERVER), *self.counted_by(Vantage.CUSTOMER)])
+        probed = [(start, start + PROBE_SECONDS) for start in self._starts[Source.CANARY]]
+        watched = union([*probed, *self.counted_by(Source.SERVER), *self.counted_by(Source.CUSTOMER)])
         if not watched:
             return []
         first_at, _ = watched[0]

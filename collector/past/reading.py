@@ -33,7 +33,7 @@ from fivenines_core.model.formatting import duration
 from fivenines_core.model.spans import Span, clip, length, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import TrafficTimes
-from fivenines_core.wire.traffic import VANTAGE_OF, TrafficSource
+from fivenines_core.wire.traffic import SOURCE_BY_NAME, TrafficSource
 
 logger = logging.getLogger("collector")
 
@@ -159,7 +159,7 @@ class PastReading:
             stored = await self._stored_counts(start, start + INTERVAL_SECONDS)
             # Another way of counting may just have been replaced, and the ledger does not show when it stopped.
             # So if this interval has counts already, the past ends before it, and no request counts twice.
-            until = start if stored.counted_by(VANTAGE_OF[self._source.counted_by]) else at
+            until = start if stored.counted_by(SOURCE_BY_NAME[self._source.counted_by]) else at
         except (sqlite3.Error, OSError):  # counting must begin even if the ledger is damaged
             until = start
         return Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(since=until, until=until)))
@@ -174,7 +174,7 @@ class PastReading:
         with suppress(sqlite3.Error, OSError):  # counting must go on even if the ledger is damaged
             await self._ledger.writer.commit_pending()
             stored = await self._stored_counts(interval_of(now - self._ledger.config.late_seconds), now + 1)
-            if counted := stored.counted_by(VANTAGE_OF[self._source.counted_by]):
+            if counted := stored.counted_by(SOURCE_BY_NAME[self._source.counted_by]):
                 began_at, _ = counted[0]
         return await self.beginning(began_at)
 
@@ -255,7 +255,7 @@ class PastReading:
         await self._ledger.writer.commit_pending()
         stored = await self._stored_counts(since - MONTH_SECONDS, self._ledger.clock())
         # If the past ends within an interval, that interval's stored counts are later ones, so its start is still owed.
-        counted = clip(stored.counted_by(VANTAGE_OF[self._source.counted_by]), since, interval_of(until))
+        counted = clip(stored.counted_by(SOURCE_BY_NAME[self._source.counted_by]), since, interval_of(until))
         judged = self._judged(stored, since)
         bookmarks = [
             Bookmark(self._source.name, _PLANNED, msgpack.encode(replace(self._planned(), since=since))),

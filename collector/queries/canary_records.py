@@ -4,8 +4,9 @@ import msgspec
 
 from collector.queries.reading_thread import ReadingThread
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.codec import FailureRow, HealthSpan
-from fivenines_core.wire.observation import Observation, Vantage
+from fivenines_core.wire.observation import Observation
 
 
 class CanaryRecords:
@@ -24,10 +25,10 @@ class CanaryRecords:
                 zone=zone,
                 since=since,
                 until=until,
-                recused=bool(recused),
+                untrusted=bool(untrusted),
                 reasons=tuple(msgspec.json.decode(reasons)),
             )
-            for host, zone, since, until, recused, reasons in await self._thread.fetch(query, (start, end))
+            for host, zone, since, until, untrusted, reasons in await self._thread.fetch(query, (start, end))
         ]
 
     async def failures(self, start: float, end: float, limit: int) -> list[FailureRow]:
@@ -41,14 +42,14 @@ class CanaryRecords:
             FailureRow(
                 host=host,
                 zone=zone,
-                vantage=Vantage(vantage),
+                source=Source(source),
                 received_at=received_at,
-                recused=bool(recused),
+                untrusted=bool(untrusted),
                 observation=self._renames.observation(msgspec.json.decode(body, type=Observation)),
                 fate=fate,
                 fate_detail=detail or None,
             )
-            for host, zone, vantage, received_at, recused, body, fate, detail in await self._thread.fetch(
+            for host, zone, source, received_at, untrusted, body, fate, detail in await self._thread.fetch(
                 query, (start, end, limit)
             )
         ]

@@ -23,9 +23,9 @@ from collector.ledger.renamed import under_all_names
 from collector.ledger.rollup import SeriesGrouping
 from collector.ledger.sealing import read_exclusions
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import counts_of, latency_of
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
 
 if TYPE_CHECKING:
@@ -49,13 +49,13 @@ class IntervalReader:
         self,
         database: sqlite3.Connection,
         start: int,
-        vantage: Vantage | None,
+        source: Source | None,
         by: tuple[str, ...] | None,
         max_version: int | None,
     ) -> list[IntervalRow]:
         """Return an interval's rows, summed ``by`` these dimensions if they are given."""
         version, table = self.read_with_exclusions(
-            database, start, max_version, summary=rollup.summary_suffices(vantage, by)
+            database, start, max_version, summary=rollup.summary_suffices(source, by)
         )
         # Row numbers are ids of series in the file, but indexes into a list for rows that are grouped or from the
         # history.
@@ -78,11 +78,11 @@ class IntervalReader:
                 version=version,
                 counts=counts_of(row_counts),
                 latency=latency_of(row_counts),
-                recused=bool(flags & columns.RECUSED),
+                untrusted=bool(flags & columns.UNTRUSTED),
                 excluded=bool(flags & columns.EXCLUDED),
             )
             for (number, flags), row_counts in rows.items()
-            if vantage is None or series_lookup[number].vantage is vantage
+            if source is None or series_lookup[number].source is source
         ]
 
     def _read_from_history(

@@ -35,16 +35,16 @@ from collector.queries.local_totals import LocalTotals
 from collector.queries.reading_thread import ReadingThread
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.renames import NO_RENAMES, Renames
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 from fivenines_core.wire import codec
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE, interval_of
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.progress import ServiceSource
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals, merge_totals
-from fivenines_core.wire.traffic import SOURCE_OF
+from fivenines_core.wire.traffic import NAME_OF_SOURCE
 
 if TYPE_CHECKING:
     from collector.history.reading import History
@@ -106,13 +106,13 @@ class LedgerReader:
             self._history.close()
 
     async def intervals(
-        self, start: float, end: float, *, vantage: Vantage | None, by: tuple[str, ...] | None, version: int | None
+        self, start: float, end: float, *, source: Source | None, by: tuple[str, ...] | None, version: int | None
     ) -> AsyncIterator[list[IntervalRow]]:
         """Yield the rows of each interval in ``[start, end)`` that has any, one interval at a time."""
         first = interval_of(start)
 
         def read_rows(database: sqlite3.Connection, at: int) -> list[IntervalRow]:
-            return self._intervals.read_rows(database, at, vantage, by, version)
+            return self._intervals.read_rows(database, at, source, by, version)
 
         for at in await self._query_thread.run(lambda db: self._intervals.list_starts(db, first, end)):
             yield await self._query_thread.run(partial(read_rows, at=at))
@@ -222,9 +222,12 @@ class LedgerReader:
             return [self._intervals.series[number] for (number,) in numbers]
 
         late = {
-            (service_of(each.table, each.operation), each.vantage) for each in await self._query_thread.run(read_series)
+            (service_of(each.resource, each.operation), each.source)
+            for each in await self._query_thread.run(read_series)
         }
-        return frozenset((service, SOURCE_OF[vantage]) for service, vantage in late if service and vantage in SOURCE_OF)
+        return frozenset(
+            (service, NAME_OF_SOURCE[source]) for service, source in late if service and source in NAME_OF_SOURCE
+        )
 
     async def exclusions(self) -> list[Exclusion]:
         """Return all exclusions, oldest first. Undoing an exclusion adds a record, and does not remove the original."""

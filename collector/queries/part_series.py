@@ -13,12 +13,12 @@ from functools import cache
 import numpy as np
 from msgspec.structs import replace
 
-from collector.ledger.columns import EXCLUDED, FIRST_COUNT, FLAG_BITS, FLAGS, ID, RECUSED, Table, regroup, sum_tables
+from collector.ledger.columns import EXCLUDED, FIRST_COUNT, FLAG_BITS, FLAGS, ID, UNTRUSTED, Table, regroup, sum_tables
 from collector.ledger.grouping import renumbered
 from fivenines_core.model.part_detail import MAX_SEPARATE_PARTS, PartDetail, small_parts_of
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
+from fivenines_core.wire.categories import BAD, Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import BAD, Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of, merge_totals
 from fivenines_core.wire.traffic import OTHER
@@ -63,20 +63,20 @@ class PartSeries:
         """Return a series' entry of ``_SUM_IDS``. One that is never added to the small parts has its own id there."""
         series = self._series[number]
         part = series.part
-        if series.vantage is Vantage.CANARY or part is None:
+        if series.source is Source.CANARY or part is None:
             return NO_PART, NO_PART, number
 
         def first_id(kind: str, table: str) -> int:
             # ``kind`` selects the dimensions of the sum: "checks" keeps zones and endpoints apart, and "tables" does
             # not.
-            return self._first_ids.setdefault(replace(key_of(kind, series), table=table), number)
+            return self._first_ids.setdefault(replace(key_of(kind, series), resource=table), number)
 
-        together = small_parts_of(series.table)
+        together = small_parts_of(series.resource)
         # A service's own requests are stored with the operation "check". Any other operation is one of DynamoDB.
         is_database_table = not is_check(series.operation)
         stays_apart = is_database_table or part.name == OTHER
         if_small = number if stays_apart else -first_id("checks", together)
-        return first_id("tables", series.table), first_id("tables", together), if_small
+        return first_id("tables", series.resource), first_id("tables", together), if_small
 
     def _sources_with_many_parts(self, sum_ids: np.ndarray) -> np.ndarray:
         # The first line finds the distinct parts, like np.unique. The second counts how many of them each source has.
@@ -122,9 +122,11 @@ class PartSeries:
         return totals if len(set(keys)) == len(keys) else merge_totals([totals])
 
     def _new_key(self, kind: str, number: int, flags: int) -> TotalKey:
-        key = key_of(kind, self._series[abs(number)], recused=bool(flags & RECUSED), excluded=bool(flags & EXCLUDED))
-        if number < 0 and key.table:
-            return replace(key, table=small_parts_of(key.table))
+        key = key_of(
+            kind, self._series[abs(number)], untrusted=bool(flags & UNTRUSTED), excluded=bool(flags & EXCLUDED)
+        )
+        if number < 0 and key.resource:
+            return replace(key, resource=small_parts_of(key.resource))
         return key
 
 

@@ -18,9 +18,9 @@ from msgspec.structs import replace
 from collector.ledger.columns import sum_tables
 from collector.queries.ledger import LedgerReader
 from fivenines_core.model.location_counts import GOOD_AND_BAD, WIDTH, location_counts, service_and_location
-from fivenines_core.model.subject import owner_of, service_of, service_of_key
+from fivenines_core.model.resources import owner_of, service_of, service_of_key
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.counts import BUCKETS
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.service_points import ALL_SERVICES, SOURCES, STORE, Point
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
@@ -159,11 +159,11 @@ class ServicePoints:
     def _get_line_and_source(self, kind: str, key: TotalKey) -> tuple[int, int]:
         """Return the key's line number and source index; both are -1 for counts that no graph shows."""
         # Left out are untrusted canaries, excluded times, and storage nodes, which repeat their routers' counts.
-        if key.recused or key.excluded or key.at_node or (key.vantage, key.level) not in SOURCES:
+        if key.untrusted or key.excluded or key.at_node or (key.source, key.level) not in SOURCES:
             return -1, -1
         if (line := _line_of(kind, key)) is None:
             return -1, -1
-        return self._line_numbers.setdefault(line, len(self._line_numbers)), SOURCES.index((key.vantage, key.level))
+        return self._line_numbers.setdefault(line, len(self._line_numbers)), SOURCES.index((key.source, key.level))
 
 
 def _compress_sum(chunks: list[Ints]) -> bytes:
@@ -174,7 +174,7 @@ def _line_of(kind: str, key: TotalKey) -> _Line | None:
     if kind in ("tables", "latency"):
         return _Line(service_of_key(key) or STORE, location="")
     if kind == "cells":
-        return _Line(key.endpoint or "", key.zone or "") if key.vantage is Vantage.CANARY else None
+        return _Line(key.check or "", key.zone or "") if key.source is Source.CANARY else None
     if not (line := service_and_location(key)):
         return None
     service, location = line

@@ -10,7 +10,7 @@ from collector.scrape.error_counter import ERRORS_LABEL
 from collector.scrape.statuses import STATUS_LENGTH_MAX, spelt_out, statuses_in
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import shorten
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.status_counts import StatusCounts, commonest_of
 
 

@@ -13,8 +13,8 @@ from typing import TypeVar
 import msgspec
 
 from collector.scrape.replicas import SavedReplica
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import merge
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import PartReadings
 
 Key = TypeVar("Key")

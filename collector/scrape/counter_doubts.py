@@ -12,7 +12,7 @@ from collector.scrape.breakdown import CountedSeries, readable, values_of
 from collector.scrape.error_counter import ERRORS_LABEL
 from collector.scrape.statuses import EXPORTED
 from fivenines_core.model.part_name import cut_out
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 _NOT_REQUESTS = ("_sum", "_bucket", "_created", "_bytes_total", "_seconds_total", "_active_seconds_count")
 _CADDY_ERRORS = "caddy_http_request_errors_total"

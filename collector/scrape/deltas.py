@@ -19,8 +19,8 @@ from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
 from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, ScrapedPage, labels_of
 from collector.scrape.metrics_page import SAMPLES_PER_PART
 from collector.scrape.phases import GROUP_SIZE
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series, Unobserved
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
 
@@ -114,22 +114,22 @@ def family_of(target: ScrapeTarget) -> str:
 def series_of(sample: str, target: ScrapeTarget, software_version: str | None = None) -> tuple[Series, Outcome] | None:
     """Return the ledger series and outcome that a sample counts, or None if its labels are unknown or too long."""
     labels = labels_of(sample)
-    operation, outcome, table = labels.get("operation", ""), labels.get("outcome", ""), labels.get("table", "")
-    if operation not in _OPERATIONS or outcome not in _OUTCOMES or not 0 < len(table) <= TEXT_LENGTH_MAX:
+    operation, outcome, resource = labels.get("operation", ""), labels.get("outcome", ""), labels.get("table", "")
+    if operation not in _OPERATIONS or outcome not in _OUTCOMES or not 0 < len(resource) <= TEXT_LENGTH_MAX:
         return None
     if target.role == "router":
-        location = {"router": target.name, "router_zone": target.zone, "endpoint": labels.get("endpoint")}
+        location = {"address": target.name, "address_zone": target.zone, "check": labels.get("endpoint")}
     else:
         location = {"node": target.name, "node_zone": target.zone, "partition": labels.get("partition")}
     location["software_version"] = software_version
     if any(value is not None and len(value) > TEXT_LENGTH_MAX for value in location.values()):
         return None
     series = Series(
-        vantage=Vantage.SERVER,
+        source=Source.SERVER,
         host=target.name,
         zone=target.zone,
         operation=OperationClass(operation),
-        table=table,
+        resource=resource,
         **location,  # type: ignore[arg-type]  # all values are strings
     )
     return series, Outcome(outcome)
@@ -158,7 +158,7 @@ class ScrapeGaps:
         for (zone, name, start, reason), count in self._failed_scrapes.items():
             by_zone.setdefault(zone, []).append(
                 Unobserved(
-                    endpoint=name,
+                    check=name,
                     connection=Connection.POOLED,
                     operation=OperationClass.CHECK,
                     at=start,
@@ -171,7 +171,7 @@ class ScrapeGaps:
     def mark_stored(self, zone: str, unobserved: tuple[Unobserved, ...]) -> None:
         """Subtract counts that have been stored. Failures recorded in the meantime stay pending."""
         for gap in unobserved:
-            key = (zone, gap.endpoint, gap.at, gap.reason)
+            key = (zone, gap.check, gap.at, gap.reason)
             self._failed_scrapes[key] -= gap.count
             if not self._failed_scrapes[key]:
                 del self._failed_scrapes[key]

@@ -33,7 +33,7 @@ from collector.scrape.statuses import (
     spelt_out,
     statuses_in,
 )
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 MONITORING_PATHS = (
     "(/api)?(/v[0-9]+[-_/]|/-/|/)_?(health[yz]?|health[-_]?check|livez|readyz?|ping)(/(live|ready))?/?"

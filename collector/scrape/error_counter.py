@@ -11,8 +11,8 @@ from dataclasses import replace
 from functools import reduce
 from typing import NamedTuple
 
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import merge
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.traffic import OTHER
 

@@ -7,8 +7,8 @@ from itertools import pairwise
 from math import inf
 
 from collector.config.scrape import CountedRequests, ServiceCounters
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.counts import BUCKETS
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 _UNITS_MS = {"s": 1000.0, "ms": 1.0, "us": 0.001, "ns": 0.000001}
 _UNIT_BY_NAME = {

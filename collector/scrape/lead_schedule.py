@@ -7,7 +7,7 @@ That holds for all its servers at once, since a failing server stands out only a
 from collections.abc import Mapping
 from math import exp, inf
 
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import PartReadings
 
 BUSY_REQUESTS_PER_SECOND = 200

@@ -13,8 +13,8 @@ from collector.scrape.lead_schedule import LeadSchedule
 from collector.scrape.reader import Growth, ScrapeResult
 from collector.scrape.statuses import EXPORTED
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.leads import ABSENT, FieldTally
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.traffic import OTHER
 
 FIELDS_MAX = 10

@@ -7,7 +7,7 @@ from collector.config.selector import Alternatives, match_all, match_any, matche
 from collector.ingest.status_labels import is_status_label, without_status_conditions
 from collector.scrape.error_counter import ERRORS_LABEL
 from collector.scrape.statuses import refusal_in, status_of
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 
 class OutcomeRules:

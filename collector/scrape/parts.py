@@ -9,7 +9,7 @@ from collector.ingest.named_parts import NamedParts
 from collector.scrape.exposition import labels_of
 from collector.scrape.metrics_page import parse_number, samples_max
 from collector.scrape.outcomes import OutcomeRules
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.traffic import OTHER
 
 

@@ -36,14 +36,14 @@ from collector.scrape.prometheus_websockets import WebSockets
 from collector.scrape.series_tracker import Process, process_of
 from collector.scrape.websockets import websocket_metrics
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
+from fivenines_core.model.resources import without_owner
 from fivenines_core.model.spans import Span, clip, union
-from fivenines_core.model.subject import without_owner
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, intervals_between
-from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.totals import Ints, Totals
-from fivenines_core.wire.traffic import OTHER, VANTAGE_OF
+from fivenines_core.wire.traffic import OTHER, SOURCE_BY_NAME
 
 SCRAPE_SECONDS_MAX = 60
 QUIETEST_MINUTE_SHARE = 0.1
@@ -123,10 +123,10 @@ class HistoryCounter:
 
     def _readings(self, samples: Ints, all_series: Sequence[Series]) -> Iterator[PartReadings]:
         """Yield a reading for each distinct time that ``samples`` cover, with each part's requests in it."""
-        vantage = VANTAGE_OF[self._config.counted_by]
-        series = Series(vantage=vantage, host="", zone="", operation=OperationClass.CHECK, table=self._config.service)
+        source = SOURCE_BY_NAME[self._config.counted_by]
+        series = Series(source=source, host="", zone="", operation=OperationClass.CHECK, resource=self._config.service)
         names, part_of_series = np.unique(
-            np.array([without_owner(each.table) for each in all_series], object), return_inverse=True
+            np.array([without_owner(each.resource) for each in all_series], object), return_inverse=True
         )
         keys = np.column_stack([samples[:, [_COVERED_SINCE, _COVERED_UNTIL]], part_of_series[samples[:, SERIES]]])
         keys, good, failed = self._added_up(keys, samples)
@@ -211,11 +211,11 @@ class HistoryCounter:
     def _series(self, labels: Mapping[str, str], part: str) -> Series:
         observer = self._observers.of(labels)
         return Series(
-            vantage=VANTAGE_OF[self._config.counted_by],
+            source=SOURCE_BY_NAME[self._config.counted_by],
             host=observer.host,
             zone=observer.zone,
             operation=OperationClass.CHECK,
-            table=str(Part(self._config.service, part if self._named.admit(part) else OTHER)),
+            resource=str(Part(self._config.service, part if self._named.admit(part) else OTHER)),
         )
 
 
@@ -280,7 +280,7 @@ def _intervals_near_failures(counts: PastCounts, kept_share: float) -> list[int]
     Their neighbours are included, because a sample can reach across the end of an interval.
     """
     rows = counts.rows
-    _, parts = np.unique([series.table for series in counts.series], return_inverse=True)
+    _, parts = np.unique([series.resource for series in counts.series], return_inverse=True)
     # A cell is one part in one interval. Each row gets the number of its cell, by which the requests are summed.
     # ``len(parts)`` exceeds every part's number, so no two cells get the same code.
     _, cells = np.unique(rows[:, START] * len(parts) + parts[rows[:, SERIES]], return_inverse=True)

@@ -9,7 +9,7 @@ from collector.scrape.outcomes import OutcomeRules
 from collector.scrape.prometheus_response import QueryResponse, QuerySeries
 from collector.scrape.series_tracker import Process, process_of
 from collector.scrape.statuses import is_success_status, statuses_in
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 
 def counters_and_errors(

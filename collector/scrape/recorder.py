@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from collector.config.scrape import ScrapeTarget
 from collector.ingest.good_errors import GoodErrors
 from collector.ingest.metrics import Metrics
-from collector.ingest.scrape_troubles import server_component
+from collector.ingest.scrape_problems import server_component
 from collector.ingest.submission import Bookmark, ScrapeSubmission
 from collector.ingest.unreadable import UnreadableWriters
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
@@ -22,10 +22,10 @@ from collector.scrape.reader import ScrapeResult
 from collector.scrape.replicas import INDISTINCT
 from collector.scrape.roster import Server, server_name, shown_name
 from collector.scrape.target_state import NOT_READ_YET, TargetState
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from fivenines_core.wire.leads import FieldTally
 from fivenines_core.wire.series import ScrapeState
-from fivenines_core.wire.troubles import TroubleKind
 
 logger = logging.getLogger("collector")
 
@@ -60,10 +60,10 @@ class ScrapeRecorder:
         self._warnings: set[tuple[str, str]] = set()
         self._gaps = ScrapeGaps()
         self._sources = sources
-        self._unreadable = UnreadableWriters(TROUBLES, round_seconds)
+        self._unreadable = UnreadableWriters(INTERNAL_PROBLEMS, round_seconds)
         self._lost_instances: dict[str, Sequence[str]] = {}
         """By target, the instances that its Prometheus could not scrape at the last response."""
-        self._good_errors = GoodErrors(sources, TROUBLES)
+        self._good_errors = GoodErrors(sources, INTERNAL_PROBLEMS)
         self.tallies: dict[str, CounterTallies] = {}
         """By the name of each target that has leads, the tallies of its source."""
 
@@ -200,9 +200,9 @@ class ScrapeRecorder:
         if result.problem:
             self._gaps.record(target, result.problem, at)
         if result.problem == INDISTINCT or result.withheld:
-            TROUBLES.report(TroubleKind.REPLICAS_INDISTINCT, server_component(target), result.detail)
+            INTERNAL_PROBLEMS.report(InternalProblemKind.REPLICAS_INDISTINCT, server_component(target), result.detail)
         elif not result.problem and INDISTINCT not in state.problems and target.role in ("server", "client"):
-            TROUBLES.clear(TroubleKind.REPLICAS_INDISTINCT, server_component(target))
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.REPLICAS_INDISTINCT, server_component(target))
         if result.warning:
             self._warn_once(target, result.warning)
 

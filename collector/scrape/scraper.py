@@ -23,8 +23,8 @@ from collector.scrape.reader import ScrapeReader
 from collector.scrape.reading import Poller
 from collector.scrape.recorder import ScrapeRecorder
 from collector.scrape.store_reader import StoreReader
+from fivenines_core.wire.internal_problems import service_component
 from fivenines_core.wire.series import ScrapeState
-from fivenines_core.wire.troubles import service_component
 
 REPEAT_SECONDS = 10.0
 """All targets' states are published again this often, so that an alarm engine that starts late learns them."""

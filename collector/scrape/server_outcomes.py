@@ -68,7 +68,7 @@ class ServerOutcomeJoiner:
             return
         due = time.monotonic() + LOOKUP_DELAY_SECONDS
         for failure in select_traceable_failures(submission):
-            queue = self._waiting.get(failure.router or "")
+            queue = self._waiting.get(failure.address or "")
             if queue is None or len(queue) >= WAITING_MAX:
                 self._metrics.joins.labels("dropped" if queue is not None else "unknown_router").inc()
             else:

@@ -37,9 +37,9 @@ from collector.scrape.sample_times import Period, periods_by_sample
 from collector.scrape.statuses import commonest
 from collector.scrape.survey import Survey, survey
 from collector.scrape.websockets import doubts_about_websockets, values_without_websockets
-from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.series import COVERED_SECONDS_MAX, PartReadings, Series, seconds_covered
-from fivenines_core.wire.traffic import VANTAGE_OF
+from fivenines_core.wire.traffic import SOURCE_BY_NAME
 from fivenines_core.wire.versions import VersionLimiter
 
 PARTS_PER_SECOND = 1000
@@ -280,7 +280,7 @@ class ServiceReader:
             by_part = tuple(map(undivided, by_part))
         if not self._config.bad:
             by_part, _ = without_errors(by_part, {})
-        return {reading.series.table: reading.counts for parts in by_part for reading in parts.readings()}
+        return {reading.series.resource: reading.counts for parts in by_part for reading in parts.readings()}
 
     def survey(self, process: ProcessSnapshot, text: str) -> Survey:
         """Judge the settings by a parsed page."""
@@ -356,11 +356,11 @@ class ServiceReader:
 
     def _series(self, observer: Observer, version: str | None) -> Series:
         return Series(
-            vantage=VANTAGE_OF[self._config.counted_by],
+            source=SOURCE_BY_NAME[self._config.counted_by],
             host=observer.host,
             zone=observer.zone,
             operation=OperationClass.CHECK,
-            table=self._config.service,
+            resource=self._config.service,
             software_version=version,
         )
 

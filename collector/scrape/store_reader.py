@@ -7,7 +7,7 @@ from collector.config.scrape import ScrapeTarget
 from collector.scrape import deltas, exposition
 from collector.scrape.exposition import ScrapedPage
 from collector.scrape.reader import PAGE_LIMITS, ScrapeResult
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import Reading, Series
 
 

@@ -16,7 +16,7 @@ from collector.scrape.error_counter import ERRORS_LABEL
 from collector.scrape.outcomes import OutcomeRules
 from collector.scrape.process_doubts import doubts_about_jobs
 from collector.scrape.statuses import is_server_error, statuses_in
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.status_counts import StatusCounts
 
 EXAMPLES_MAX = 300

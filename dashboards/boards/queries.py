@@ -87,7 +87,7 @@ def service_rate(metric: str, *matchers: str, by: str, services: str = select("c
     """Return the rate of one of the collector's counters, for the services that ``services`` selects.
 
     The counters have no ``service`` label, so it is derived from ``table`` and ``operation``, by the same rule as
-    in :func:`fivenines_core.model.subject.service_of`.
+    in :func:`fivenines_core.model.resources.service_of`.
     """
     # Routers and storage nodes count the same requests, so the storage nodes' series are left out. They are the only
     # server series that have neither an endpoint nor the operation "check".

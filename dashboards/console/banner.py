@@ -77,7 +77,7 @@ def _never_responded_banner(matrix: Sequence[Cell]) -> Banner | None:
     silent = [cell for cell in matrix if cell.last_at is None and cell.unobserved >= MIN_UNANSWERED_PROBES]
     if not silent:
         return None
-    names = wording.listing(sorted({cell.endpoint for cell in silent}))
+    names = wording.listing(sorted({cell.check for cell in silent}))
     detail = "Its state is unknown. `fivenines config check --ask` shows what is missing."
     return Banner("failing", "✕", f"{names} has never responded", detail)
 

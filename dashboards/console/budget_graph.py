@@ -13,14 +13,14 @@ DAY_SECONDS = 86_400
 TICKS = ("30 days ago", "15 days ago", "now")
 
 
-def build(subject: ServiceDetail | PartWithOutages) -> Graph | None:
+def build(shown: ServiceDetail | PartWithOutages) -> Graph | None:
     """Build the graph of the budget that was left after each day, or return None if there is no such budget."""
-    allowed = subject.downtime_allowed_seconds
-    down = subject.downtime_seconds
+    allowed = shown.downtime_allowed_seconds
+    down = shown.downtime_seconds
     # Without any success the objective is missed, however much of the budget is left.
-    if not allowed or down is None or not subject.budget_spent_seconds or subject.has_only_failures:
+    if not allowed or down is None or not shown.budget_spent_seconds or shown.has_only_failures:
         return None
-    left = [None if spent is None else 1 - spent / allowed for spent in subject.budget_spent_seconds]
+    left = [None if spent is None else 1 - spent / allowed for spent in shown.budget_spent_seconds]
     # The axis ends at 0 %, or for an overspent budget at the next multiple of 100 % below what is left.
     floor = min(0, math.floor(1 - down / allowed))
     return Graph(
@@ -32,11 +32,11 @@ def build(subject: ServiceDetail | PartWithOutages) -> Graph | None:
     )
 
 
-def readings(subject: ServiceDetail | PartWithOutages, zone: str) -> list[str]:
+def readings(shown: ServiceDetail | PartWithOutages, zone: str) -> list[str]:
     """Return a text for each day of the graph."""
-    start = subject.at - len(subject.budget_spent_seconds) * DAY_SECONDS
+    start = shown.at - len(shown.budget_spent_seconds) * DAY_SECONDS
     texts = []
-    for day, spent in enumerate(subject.budget_spent_seconds, start=1):
-        left = "no data" if spent is None else downtime_left(spent, subject.downtime_allowed_seconds or 0.0)
+    for day, spent in enumerate(shown.budget_spent_seconds, start=1):
+        left = "no data" if spent is None else downtime_left(spent, shown.downtime_allowed_seconds or 0.0)
         texts.append(f"{wording.minute(start + day * DAY_SECONDS, zone)}: {left}")
     return texts

@@ -59,7 +59,7 @@ def build(incident: Incident) -> Evidence:
         ("Connections", f"only {incident.connection} ones fail" if incident.connection else ""),
         ("Failing from", wording.listing(observers.bad or incident.evidence.hosts)),
         ("Healthy from", wording.listing(observers.good)),
-        ("Not trusted", wording.listing(observers.recused)),
+        ("Not trusted", wording.listing(observers.untrusted)),
         ("Servers", (servers.detail or verdict) if verdict else ""),
         *_extent(incident),
         ("Failure ratio", _interval(incident)),
@@ -81,11 +81,11 @@ def _extent(incident: Incident) -> tuple[tuple[str, str], ...]:
     """Name the affected checks, or a database's endpoints, operations, tables and partitions."""
     radius = incident.blast_radius
     if incident.is_about_checks:
-        return (("Checks", wording.listing(radius.endpoints)),)
+        return (("Checks", wording.listing(radius.checks)),)
     return (
-        ("Endpoints", wording.listing(radius.endpoints)),
+        ("Endpoints", wording.listing(radius.checks)),
         ("Operations", wording.listing([wording.operation(name) for name in radius.operations])),
-        ("Tables", wording.listing(radius.tables)),
+        ("Tables", wording.listing(radius.resources)),
         ("Partitions", wording.whole(radius.partitions) if radius.partitions else ""),
         (
             "Traffic",

@@ -34,7 +34,7 @@ class GapRow(NamedTuple):
         return what_arrived([bool(clip(self.left_out, *gap)) for gap in self.event.gaps.values()])
 
 
-def of_subject(name: str, spans: Iterable[Span], left_out: Sequence[Span] = ()) -> list[GapRow]:
+def of_resource(name: str, spans: Iterable[Span], left_out: Sequence[Span] = ()) -> list[GapRow]:
     """Return the gaps that concern a service or one of its parts."""
     return [GapRow(event, union(left_out)) for event in gap_events({parse_name(name).service: union(spans)})]
 

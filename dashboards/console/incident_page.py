@@ -342,7 +342,7 @@ def _responses(incident: Incident) -> tuple[Response, ...]:
     """
     by_check: dict[str | None, list[FailureExample]] = {}
     for example in incident.failed_requests:
-        by_check.setdefault(example.endpoint if incident.is_about_checks else None, []).append(example)
+        by_check.setdefault(example.check if incident.is_about_checks else None, []).append(example)
     typical = [
         max(examples, key=lambda example: (incident.reasons.get(example.reason, 0), bool(example.body)))
         for examples in list(by_check.values())[:RESPONSES_MAX]
@@ -360,7 +360,7 @@ def _response(example: FailureExample) -> Response:
 def request_of(example: FailureExample) -> str:
     """Describe what a failed attempt requested."""
     operation = wording.operation(example.operation or "request")
-    return example.asked or (f"{operation} at endpoint {example.endpoint}" if example.endpoint else operation)
+    return example.asked or (f"{operation} at endpoint {example.check}" if example.check else operation)
 
 
 def result_of(example: FailureExample) -> str:

@@ -20,7 +20,7 @@ VERDICT_LABELS = {
 }
 OPERATION_ORDER = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control", "check")
 CONNECTION_ORDER = ("fresh", "pooled")
-ENDPOINT_ORDER = ("standard", "fips", "dualstack", "account")
+CHECK_ORDER = ("standard", "fips", "dualstack", "account")
 FEW_FAILURES_RATIO = 0.05
 """Below this failure ratio a summary tile is amber, so that a zone that is down stands out from those it disturbs."""
 
@@ -50,10 +50,10 @@ class OperationLine:
 
 
 @dataclass(frozen=True, slots=True)
-class EndpointCard:
+class CheckCard:
     """One endpoint as probed from one zone."""
 
-    endpoint: str
+    check: str
     lines: tuple[OperationLine, ...]
 
 
@@ -64,7 +64,7 @@ class ZoneRow:
     zone: str
     failing: int
     unseen: int
-    cards: tuple[EndpointCard, ...]
+    cards: tuple[CheckCard, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +96,7 @@ def build_tile(cell: Cell | None) -> Tile:
     if cell is None:
         return Tile("unobserved", MARKS["unobserved"], "", "", "not measured")
     verdict, total = verdict_of(cell), cell.good + cell.bad
-    cell_name = f"{cell.zone}, {cell.endpoint}, {wording.operation(cell.operation)}, {cell.connection}"
+    cell_name = f"{cell.zone}, {cell.check}, {wording.operation(cell.operation)}, {cell.connection}"
     if total == 0:
         reason = f"{cell.unobserved} skipped or untrusted" if cell.unobserved else "no attempts"
         if cell.due_in_seconds:
@@ -116,41 +116,39 @@ def build_tile(cell: Cell | None) -> Tile:
 
 def build_matrix(cells: Sequence[Cell]) -> Matrix:
     """Build the matrix in a stable order, whatever the order of ``cells``."""
-    by_key = {(cell.zone, cell.endpoint, cell.operation, cell.connection): cell for cell in cells}
+    by_key = {(cell.zone, cell.check, cell.operation, cell.connection): cell for cell in cells}
     zones = sorted({cell.zone for cell in cells})
-    endpoints = _ordered({cell.endpoint for cell in cells}, ENDPOINT_ORDER)
+    checks = _ordered({cell.check for cell in cells}, CHECK_ORDER)
     operations = _ordered({cell.operation for cell in cells}, OPERATION_ORDER)
     connections = _ordered({cell.connection for cell in cells}, CONNECTION_ORDER)
-    probed = {(cell.endpoint, cell.operation, cell.connection) for cell in cells}
+    probed = {(cell.check, cell.operation, cell.connection) for cell in cells}
 
-    def tiles(zone: str, endpoint: str, operation: str) -> tuple[Tile, ...]:
+    def tiles(zone: str, check: str, operation: str) -> tuple[Tile, ...]:
         return tuple(
-            build_tile(by_key.get((zone, endpoint, operation, connection)))
-            if (endpoint, operation, connection) in probed
+            build_tile(by_key.get((zone, check, operation, connection)))
+            if (check, operation, connection) in probed
             else NOT_PROBED
             for connection in connections
         )
 
-    def card(zone: str, endpoint: str) -> EndpointCard:
+    def card(zone: str, check: str) -> CheckCard:
         lines = []
         for operation in operations:
-            operation_tiles = tiles(zone, endpoint, operation)
+            operation_tiles = tiles(zone, check, operation)
             if any(tile != NOT_PROBED for tile in operation_tiles):
                 lines.append(OperationLine(wording.operation(operation), _short_name(operation), operation_tiles))
-        return EndpointCard(endpoint, tuple(lines))
+        return CheckCard(check, tuple(lines))
 
-    rows = tuple(_zone_row(zone, tuple(card(zone, endpoint) for endpoint in endpoints)) for zone in zones)
+    rows = tuple(_zone_row(zone, tuple(card(zone, check) for check in checks)) for zone in zones)
     observed = sum(1 for cell in cells if cell.good + cell.bad)
     return Matrix(connections, rows, observed, len(cells))
 
 
 def summarise(cells: Sequence[Cell] | Sequence[ZoneCell]) -> tuple[tuple[str, ...], dict[str, list[Tile]]]:
     """Return the endpoints, and for each zone one tile per endpoint that sums up its cells."""
-    endpoints = _ordered({cell.endpoint for cell in cells}, ENDPOINT_ORDER)
-    return endpoints, {
-        zone: [
-            _total_tile([cell for cell in cells if (cell.zone, cell.endpoint) == (zone, name)]) for name in endpoints
-        ]
+    checks = _ordered({cell.check for cell in cells}, CHECK_ORDER)
+    return checks, {
+        zone: [_total_tile([cell for cell in cells if (cell.zone, cell.check) == (zone, name)]) for name in checks]
         for zone in sorted({cell.zone for cell in cells})
     }
 
@@ -167,7 +165,7 @@ def _total_tile(cells: Sequence[Cell | ZoneCell]) -> Tile:
     return Tile(verdict, MARKS[verdict], wording.percent(good / (good + bad)), counts if bad else "", title)
 
 
-def _zone_row(zone: str, cards: tuple[EndpointCard, ...]) -> ZoneRow:
+def _zone_row(zone: str, cards: tuple[CheckCard, ...]) -> ZoneRow:
     """Build a zone's row, counting its breaching and unobserved tiles."""
     verdicts = [t.verdict for card in cards for line in card.lines for t in line.tiles]
     return ZoneRow(zone, verdicts.count("breach"), verdicts.count("unobserved"), cards)

@@ -226,7 +226,7 @@ def problems(monitoring: Monitoring) -> list[str]:
         messages.append(f"Only {hosts.heard} of {hosts.known} canary hosts report")
     messages += [
         f"The results of {host.host} are not used: {wording.phrase(', '.join(host.reasons))}"
-        for host in monitoring.recused
+        for host in monitoring.untrusted
     ]
     if monitoring.targets_down:
         messages.append(

@@ -12,7 +12,7 @@ from dashboards.console import overview, sources, wording
 from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile, verdict_of
 from fivenines_core.model.formatting import join_names
-from fivenines_core.model.subject import without_owner
+from fivenines_core.model.resources import without_owner
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_services import Check, CheckResult, ServiceComponent, ServiceDetail
 from fivenines_core.wire.api_status import WindowCounts
@@ -24,7 +24,7 @@ SOURCES = {"canary": "checks", "server": "servers", "customer": "clients"}
 """Who has counted, as named within a part's label. ``COUNTED_BY`` has the headings of columns."""
 LOCATION_COLUMNS_MAX = 4
 """With more locations, a check's tiles wrap instead of forming a table."""
-TABLES_MAX = 8
+RESOURCES_MAX = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ def _check_tile(service: ServiceDetail, check: Check, location: str, result: Che
         return Tile("breach", MARKS["breach"], "failing", "", title)
     if result.state != "ok":
         return Tile("unobserved", MARKS["unobserved"], "no data", "", title)
-    cells = (cell for cell in service.matrix if (cell.zone, cell.endpoint) == (result.location, check.id))
+    cells = (cell for cell in service.matrix if (cell.zone, cell.check) == (result.location, check.id))
     median = next((cell.latency_ms_p50 for cell in cells if cell.latency_ms_p50 is not None), None)
     return Tile("ok", MARKS["ok"], "healthy", "" if median is None else wording.milliseconds(median), title)
 
@@ -128,7 +128,7 @@ def failed_checks(series: Series | None, location: str) -> str:
     return few([entry.check for entry in failed]) if failed and has_several else ""
 
 
-def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, WindowCounts]]]:
+def resources(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, WindowCounts]]]:
     """Return the column headings and the rows of the list of worst tables, with their counts of the last five minutes.
 
     The result looks like ``(["Servers"], {"orders": {"Servers": counts}})``. For a service with an uptime, the "tables"
@@ -136,11 +136,11 @@ def tables(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, Windo
     """
     windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
     for part in service.parts:
-        if "table" in part.scope and part.vantage in COUNTED_BY:
+        if "table" in part.scope and part.source in COUNTED_BY:
             name = _part_name(part) if service.has_uptime else part.scope["table"]
-            windows[name][COUNTED_BY[part.vantage]] = part.windows.get("5m", WindowCounts())
-    worst = sorted(windows, key=lambda table: (-sum(window.bad for window in windows[table].values()), table))
-    rows = {table: windows[table] for table in worst[:TABLES_MAX]}
+            windows[name][COUNTED_BY[part.source]] = part.windows.get("5m", WindowCounts())
+    worst = sorted(windows, key=lambda resource: (-sum(window.bad for window in windows[resource].values()), resource))
+    rows = {resource: windows[resource] for resource in worst[:RESOURCES_MAX]}
     headings = [heading for heading in COUNTED_BY.values() if any(heading in row for row in rows.values())]
     return headings, rows
 
@@ -150,13 +150,13 @@ def _part_name(part: ServiceComponent) -> str:
     return without_owner(part.scope["table"]) or UNSPLIT
 
 
-def table_objective(service: ServiceDetail, table: str | None) -> float:
+def resource_objective(service: ServiceDetail, resource: str | None) -> float:
     """Return a table's own objective, or else that of its service."""
-    own = (part.objective for part in service.parts if part.objective and part.scope.get("table") == table)
+    own = (part.objective for part in service.parts if part.objective and part.scope.get("table") == resource)
     return next(own, service.objective)
 
 
-def tables_heading(service: ServiceDetail) -> str:
+def resources_heading(service: ServiceDetail) -> str:
     """Return the heading above :func:`tables`, such as "By tenant"."""
     if not service.has_uptime:
         return "Tables"
@@ -191,9 +191,9 @@ def window_headings(service: ServiceDetail) -> dict[str, str]:
 
 def traffic_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service's real requests, such as "acme (clients)". Return "" for any other part."""
-    if not service.has_uptime or part.vantage == "canary" or "table" not in part.scope:
+    if not service.has_uptime or part.source == "canary" or "table" not in part.scope:
         return ""
-    return f"{_part_name(part)} ({SOURCES.get(part.vantage, part.vantage)})"
+    return f"{_part_name(part)} ({SOURCES.get(part.source, part.source)})"
 
 
 def part_label(service: ServiceDetail, part: ServiceComponent) -> str:
@@ -203,7 +203,7 @@ def part_label(service: ServiceDetail, part: ServiceComponent) -> str:
     # Scopes use the bundled store's terms, which are translated for any other service.
     kinds = {} if service.kind == "store" else {"endpoint": "check", "router": "address", "table": "counter"}
     label = " × ".join(f"{kinds.get(kind, kind)} {name}" for kind, name in part.scope.items())
-    return label if part.vantage == "canary" else f"{label}, counted by {SOURCES.get(part.vantage, part.vantage)}"
+    return label if part.source == "canary" else f"{label}, counted by {SOURCES.get(part.source, part.source)}"
 
 
 def explain_shortfall(

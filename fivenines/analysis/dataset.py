@@ -19,8 +19,8 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook
-from cfa.uptime.part_book import PartUptime, divided_services, part_uptimes
+from cfa.uptime.calculator import UptimeCalculator
+from cfa.uptime.part_calculator import PartUptime, divided_services, part_uptimes
 from cfa.uptime.terms import TermsHistory
 from fivenines.analysis.frames import CountFrames, outage_frame
 from fivenines.analysis.uptime_frames import (
@@ -64,9 +64,9 @@ class Dataset:
         """Return each service's uptime, downtime and budget, for the whole time or ``every`` day, week or month."""
         span = self._exact_span(period, start, end)
         steps = self._begun_steps(span, every)
-        book = _run(self._read_book(*span))
-        objectives = {step: ReportTerms.of(self._config_during(step, book)).objective_of for step in steps}
-        return uptime_frame(book, objectives, self.time_zone)
+        calculator = _run(self._read_calculator(*span))
+        objectives = {step: ReportTerms.of(self._config_during(step, calculator)).objective_of for step in steps}
+        return uptime_frame(calculator, objectives, self.time_zone)
 
     def parts(
         self, period: str | None = None, *, start: Time | None = None, end: Time | None = None, every: str | None = None
@@ -95,7 +95,7 @@ class Dataset:
     ) -> pd.DataFrame:
         """Return a row for each outage, blip and recorded downtime. They add up to the downtime in :meth:`uptime`."""
         span = self._exact_span(period, start, end)
-        return downtime_frame(_run(self._read_book(*span)), *span, self.time_zone)
+        return downtime_frame(_run(self._read_calculator(*span)), *span, self.time_zone)
 
     def intervals(
         self,
@@ -138,10 +138,10 @@ class Dataset:
         """Split a time into days, weeks or months, and leave out those that lie in the future."""
         return [(start, end) for start, end in steps_of(*span, every, self.time_zone) if start <= self._clock()]
 
-    def _config_during(self, step: Span, book: UptimeBook) -> CfaConfig:
+    def _config_during(self, step: Span, calculator: UptimeCalculator) -> CfaConfig:
         """Return the configuration with the objectives that held at the end of a step."""
         _, end = step
-        return TermsHistory(book.record.terms, book.inventory.renames).config_at(self._records.config, end)
+        return TermsHistory(calculator.record.terms, calculator.inventory.renames).config_at(self._records.config, end)
 
     def _month(self, month: str | None) -> Period:
         now = self._clock()
@@ -173,7 +173,7 @@ class Dataset:
             (report,) = [report async for _, report in figures.reports(ledger, contracts)]
         return report
 
-    async def _read_book(self, start: float, end: float) -> UptimeBook:
+    async def _read_calculator(self, start: float, end: float) -> UptimeCalculator:
         """Read the services' timelines of uptime, from the alarm engine's record of outages and the ledger's counts."""
         now = self._clock()
         first = interval_of(start)
@@ -182,22 +182,24 @@ class Dataset:
         # The first interval may hold the late counts of an earlier outage.
         record = await self._records.read_record(first - MAX_UNREAD_SECONDS, now)
         async with self._records.open_ledger((first, stop)) as ledger:
-            book = UptimeBook(self._records.config.inventory, record, now, await ledger.excluded_times())
-            await read_shares(book, ledger, first, stop)
-        return book
+            calculator = UptimeCalculator(self._records.config.inventory, record, now, await ledger.excluded_times())
+            await read_shares(calculator, ledger, first, stop)
+        return calculator
 
     async def _read_parts(self, span: Span, steps: list[Span]) -> dict[float, list[PartUptime]]:
         """Return the figures of the parts in each step, by the step's start."""
-        book = await self._read_book(*span)
-        services = divided_services(book.inventory)
+        calculator = await self._read_calculator(*span)
+        services = divided_services(calculator.inventory)
         by_start = {}
         async with self._records.open_ledger((interval_of(span[0]), ceil(span[1]))) as ledger:
             for start, end in steps:
-                inventory = self._config_during((start, end), book).inventory
-                if inventory != book.inventory:  # other objectives held in this step; the counts are reused
-                    book = UptimeBook(inventory, book.record, book.at, await ledger.excluded_times(), book.shares)
-                counts = await read_part_counts(ledger, book, services, start, min(end, book.at))
-                by_start[start] = list(part_uptimes(book, counts, (start, end)))
+                inventory = self._config_during((start, end), calculator).inventory
+                if inventory != calculator.inventory:  # other objectives held in this step; the counts are reused
+                    calculator = UptimeCalculator(
+                        inventory, calculator.record, calculator.at, await ledger.excluded_times(), calculator.shares
+                    )
+                counts = await read_part_counts(ledger, calculator, services, start, min(end, calculator.at))
+                by_start[start] = list(part_uptimes(calculator, counts, (start, end)))
         return by_start
 
     async def _fill(self, frames: CountFrames) -> None:

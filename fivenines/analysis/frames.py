@@ -14,7 +14,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import PartDetail
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.model.resources import service_of_key
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 DIMENSIONS = ("service", "check", "location", "table")
@@ -84,8 +84,8 @@ class CountFrames:
             return _NOT_COUNTED
         # Counts that name no service belong to the store.
         service = service_of_key(key) or self._store
-        names = {"service": service, "check": key.endpoint, "location": key.zone or None, "table": key.table}
-        group = (*(names[name] for name in self._by), source_name(key.vantage.value, key.level.value))
+        names = {"service": service, "check": key.check, "location": key.zone or None, "table": key.resource}
+        group = (*(names[name] for name in self._by), source_name(key.source.value, key.level.value))
         return self._groups.setdefault(group, len(self._groups))
 
     def _step_starts(self, starts: Ints) -> Ints:

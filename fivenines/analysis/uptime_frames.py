@@ -11,8 +11,8 @@ import pandas as pd
 from cfa.reports.figures.summary import ObjectiveOf
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.uptime.book import UptimeBook
-from cfa.uptime.part_book import PartUptime
+from cfa.uptime.calculator import UptimeCalculator
+from cfa.uptime.part_calculator import PartUptime
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
 from fivenines_core.model.spans import Span, length
 from fivenines_core.wire.api_customers import CustomerRow
@@ -118,15 +118,17 @@ def steps_of(start: float, end: float, every: str | None, zone: str) -> list[Spa
     return list(pairwise(edges))
 
 
-def uptime_frame(book: UptimeBook, objectives_by_step: Mapping[Span, ObjectiveOf], zone: str) -> pd.DataFrame:
+def uptime_frame(
+    calculator: UptimeCalculator, objectives_by_step: Mapping[Span, ObjectiveOf], zone: str
+) -> pd.DataFrame:
     """Return a row for each service and step. A service that is not configured has rows only where it was watched."""
     rows = []
-    for service in book.services():
-        timeline = book.timeline(service)
+    for service in calculator.services():
+        timeline = calculator.timeline(service)
         for (start, end), objective_of in objectives_by_step.items():
             objective = objective_of("service", service)
             figures = timeline.uptime(start, end, objective)
-            if figures.watched_seconds or service in book.inventory.services:
+            if figures.watched_seconds or service in calculator.inventory.services:
                 rows.append([start, service, objective, *(getattr(figures, name) for name in UPTIME_COLUMNS)])
     columns = {"start": "time", "service": "string", "objective": "float64"} | UPTIME_COLUMNS
     return typed_frame(rows, columns, zone).sort_values(["start", "service"], ignore_index=True)
@@ -164,11 +166,11 @@ def proof_frame(report: Report) -> pd.DataFrame:
     return typed_frame(rows, PROOF_COLUMNS, report.time_zone)
 
 
-def downtime_frame(book: UptimeBook, start: float, end: float, zone: str) -> pd.DataFrame:
+def downtime_frame(calculator: UptimeCalculator, start: float, end: float, zone: str) -> pd.DataFrame:
     """Return the rows that add up to each service's downtime, oldest first."""
     rows = [
         [getattr(row, name) for name in DOWNTIME_COLUMNS]
-        for service in book.services()
-        for row in book.timeline(service).rows(start, end)
+        for service in calculator.services()
+        for row in calculator.timeline(service).rows(start, end)
     ]
     return typed_frame(rows, DOWNTIME_COLUMNS, zone).sort_values(["began_at", "service"], ignore_index=True)

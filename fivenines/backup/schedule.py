@@ -16,10 +16,10 @@ from fivenines.config import Config
 from fivenines.config.backup import BackupConfig
 from fivenines_core.io.child_process import ChildFailed, run_module, stop
 from fivenines_core.io.durable_files import replace_durably
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 logger = logging.getLogger("fivenines.backup")
 
@@ -90,7 +90,7 @@ class BackupSchedule:
         """Take a backup if one is due, and raise or clear the ticket."""
         config, now = self._current_config(), self._clock()
         if (settings := config.backup) is None:
-            TROUBLES.clear(TroubleKind.BACKUP_FAILED, COMPONENT)
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.BACKUP_FAILED, COMPONENT)
         elif unset := [name for path, name in config.origin.unset_names.items() if path[0] == "backup"]:
             # The section ``backup`` uses environment variables that are not set. A separate collector starts without
             # them, because results matter more than backups.
@@ -121,6 +121,6 @@ class BackupSchedule:
 def _announce(problem: str | None) -> None:
     """Raise the ticket for a problem, or with None clear it."""
     if problem:
-        TROUBLES.report(TroubleKind.BACKUP_FAILED, COMPONENT, without_secrets(problem))
+        INTERNAL_PROBLEMS.report(InternalProblemKind.BACKUP_FAILED, COMPONENT, without_secrets(problem))
     else:
-        TROUBLES.clear(TroubleKind.BACKUP_FAILED, COMPONENT)
+        INTERNAL_PROBLEMS.clear(InternalProblemKind.BACKUP_FAILED, COMPONENT)

@@ -21,7 +21,7 @@ from cfa.reports.generating.stored_incidents import read_incidents
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import read_record
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.requests.runs import REACH_SECONDS
 from collector.config import CollectorConfig
 from collector.history.manifest import ManifestError

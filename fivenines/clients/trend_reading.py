@@ -21,7 +21,7 @@ from cfa.reports.figures.trend_counts import DAY_SECONDS, TrendCounts
 from cfa.reports.generating.compute import read_days
 from cfa.reports.generating.job_process import run_in_child
 from cfa.services.reading import add_totals, read_intervals, read_surroundings
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from collector.config import CollectorConfig
 from fivenines.clients.records import Records
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -39,83 +39,89 @@ CHILD_SHARE = 0.55
 
 async def fill_counts(
     records: Records, sums: TrendCounts, outage_record: UptimeRecord, now: float, progress: Progress
-) -> UptimeBook:
+) -> UptimeCalculator:
     """Add everything that the empty ``sums`` needs, and return the book of the same time. Raises ``OSError``."""
-    book = await _begin_book(records, outage_record, sums.since, sums.until, now)
+    calculator = await _begin_calculator(records, outage_record, sums.since, sums.until, now)
     seconds = sums.until - sums.since
     is_ledger_local = isinstance(records.counts, CollectorConfig)
     if not is_ledger_local or seconds < MIN_SHARED_SECONDS or (os.cpu_count() or 1) < 2:
-        await _add_span(records, sums, book, (sums.since, sums.until), progress)
-        return book
+        await _add_span(records, sums, calculator, (sums.since, sums.until), progress)
+        return calculator
     middle = sums.since + round(CHILD_SHARE * seconds / DAY_SECONDS) * DAY_SECONDS
     # The child runs ``main`` for the time before ``middle``, while this process sums the rest.
     child_sums = TrendCounts(sums.until, len(sums.weeks), sums.weeks[0].zone)
-    child_book = _book_for_child(book, sums.since, middle)
+    child_calculator = _calculator_for_child(calculator, sums.since, middle)
     child = asyncio.create_task(
-        run_in_child("sum", records, child_sums, child_book, (sums.since, middle), program=__name__)
+        run_in_child("sum", records, child_sums, child_calculator, (sums.since, middle), program=__name__)
     )
     try:
-        await _add_span(records, sums, book, (middle, sums.until), progress)
+        await _add_span(records, sums, calculator, (middle, sums.until), progress)
         earlier_sums, earlier_shares = pickle.loads(await child)  # noqa: S301 -- a pipe from our own child
     finally:
         child.cancel()
         await asyncio.gather(child, return_exceptions=True)
     sums.merge(earlier_sums)
-    book.shares.merge(earlier_shares)
-    return book
+    calculator.shares.merge(earlier_shares)
+    return calculator
 
 
-async def _begin_book(records: Records, outage_record: UptimeRecord, since: int, until: int, now: float) -> UptimeBook:
+async def _begin_calculator(
+    records: Records, outage_record: UptimeRecord, since: int, until: int, now: float
+) -> UptimeCalculator:
     """Return a book with the exclusions, and with the counts that uptime needs from outside the period."""
     # The exclusions are complete whichever span is opened, so open little: the period's last second, and the interval
     # that follows it.
     last_second = until - 1
     async with records.open_ledger((last_second, until + INTERVAL_SECONDS)) as ledger:
-        book = UptimeBook(records.config.inventory, outage_record, now, await ledger.excluded_times())
+        calculator = UptimeCalculator(records.config.inventory, outage_record, now, await ledger.excluded_times())
         if until == interval_of(now):  # uptime is counted up to now, and so includes the running interval
-            await read_intervals(book, ledger, until, until + INTERVAL_SECONDS)
+            await read_intervals(calculator, ledger, until, until + INTERVAL_SECONDS)
     # What a run of failures at an edge of the period costs depends on the counts beyond that edge. Both calls add a
     # margin on each side of their span, so an empty span reads around the edge without opening the months between.
     for edge in (since, until):
         async with records.open_ledger((edge, edge)) as ledger:
-            await read_surroundings(book, ledger, edge, edge)
-    return book
+            await read_surroundings(calculator, ledger, edge, edge)
+    return calculator
 
 
-def _book_for_child(book: UptimeBook, start: int, end: int) -> UptimeBook:
+def _calculator_for_child(calculator: UptimeCalculator, start: int, end: int) -> UptimeCalculator:
     """Return a book with shares of its own, and without the outages if it can, because they are slow to copy."""
     # For times that the engine did not record, downtime is estimated from the counts, less the known outages.
-    has_unrecorded_time = bool(book.unrecorded(start, end))
+    has_unrecorded_time = bool(calculator.unrecorded(start, end))
     # Maintenance and exclusions (the excuses) may cover a service for as long as one that it needs has an outage.
-    has_excuses = bool(book.excuses)
-    outage_record = book.record
+    has_excuses = bool(calculator.excuses)
+    outage_record = calculator.record
     if not has_unrecorded_time and not has_excuses:
         outage_record = structs.replace(outage_record, outages={})
-    return UptimeBook(book.inventory, outage_record, book.at, book.exclusions)
+    return UptimeCalculator(calculator.inventory, outage_record, calculator.at, calculator.exclusions)
 
 
 async def _add_span(
-    records: Records, sums: TrendCounts, book: UptimeBook, span: tuple[int, int], progress: Progress | None = None
+    records: Records,
+    sums: TrendCounts,
+    calculator: UptimeCalculator,
+    span: tuple[int, int],
+    progress: Progress | None = None,
 ) -> None:
     start, end = span
     for first in range(start, end, SLICE_SECONDS):
         last = min(end, first + SLICE_SECONDS)
         async with records.open_ledger((first, last)) as ledger:
-            async for tables in read_days(ledger, "tables", first, last):
-                sums.add(tables)
-                await add_totals(book, ledger, tables)
-                if progress is not None and len(tables.start):
-                    progress((int(tables.start.max()) - start) / (end - start))
+            async for resources in read_days(ledger, "tables", first, last):
+                sums.add(resources)
+                await add_totals(calculator, ledger, resources)
+                if progress is not None and len(resources.start):
+                    progress((int(resources.start.max()) - start) / (end - start))
 
 
 def main() -> None:
     """Sum the span that the parent passed."""
-    records, sums, book, span = pickle.load(sys.stdin.buffer)  # noqa: S301 -- a pipe from the parent
+    records, sums, calculator, span = pickle.load(sys.stdin.buffer)  # noqa: S301 -- a pipe from the parent
     try:
-        asyncio.run(_add_span(records, sums, book, span))
+        asyncio.run(_add_span(records, sums, calculator, span))
     except (OSError, ValueError) as error:
         sys.exit(str(error))
-    pickle.dump((sums, book.shares), sys.stdout.buffer)
+    pickle.dump((sums, calculator.shares), sys.stdout.buffer)
 
 
 if __name__ == "__main__":

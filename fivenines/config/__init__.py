@@ -69,9 +69,9 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.kept_slots import kept_share
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import Secret, register_secrets
+from fivenines_core.model.resources import owner_of
 from fivenines_core.model.settings import Folder, Holds, NeededBy, Reload
 from fivenines_core.model.status_page import StatusPage
-from fivenines_core.model.subject import owner_of
 
 # Pydantic builds a model's schema on first use. If the schema of each kind of check is built first, the three models
 # that hold checks share it, which saves 1 MB.
@@ -460,13 +460,15 @@ def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
     only_probed -= {log.service for log in config.collector.logs}
     only_probed -= {source.service for source in config.collector.customers.pushed_sources}
     # ``table`` is the name of a DynamoDB table, a service, or a part such as api/acme, whose owner is the service api.
-    for table, objective in config.cfa.objectives.slow.items():
+    for resource, objective in config.cfa.objectives.slow.items():
         try:
-            if table not in only_probed:
+            if resource not in only_probed:
                 check_latency_limit(objective.limit_ms)
         except ValueError as error:
-            is_shorthand = (service := config.services.get(owner_of(table))) and service.slow
-            location = ("services", owner_of(table), "slow") if is_shorthand else ("cfa", "objectives", "slow", table)
+            is_shorthand = (service := config.services.get(owner_of(resource))) and service.slow
+            location = (
+                ("services", owner_of(resource), "slow") if is_shorthand else ("cfa", "objectives", "slow", resource)
+            )
             yield _error(location, f"{error}, which are bounds of the histogram for request counters and DynamoDB")
 
 

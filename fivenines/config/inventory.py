@@ -25,8 +25,8 @@ from collector.config.selector import parse_alternatives, parse_selector
 from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.part_name import cut_out, part_name
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.resources import STORE
 from fivenines_core.model.similar_names import similar_names
-from fivenines_core.model.subject import STORE
 from fivenines_core.wire.traffic import ALL_SOURCES, UNSPLIT, TrafficSource
 
 DEFAULT_SENDER_SECONDS = 60.0

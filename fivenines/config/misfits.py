@@ -12,8 +12,8 @@ from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.name_lists import unknown_name_remedy
+from fivenines_core.model.resources import owner_of, service_of
 from fivenines_core.model.similar_names import similar_names
-from fivenines_core.model.subject import owner_of, service_of
 from fivenines_core.wire.api_monitoring import Mute
 
 

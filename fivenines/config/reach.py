@@ -12,7 +12,7 @@ from cfa.delivery.planning.routes import Routes, concerns
 from cfa.incidents.incident import Incident
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import Node
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.incident import Category
 
 _ROUTED_CATEGORIES: tuple[Category, ...] = ("availability", "latency", "durability", "monitoring")
@@ -40,10 +40,10 @@ def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
     """Yield an outage of each service or table, and outages that fit each route with a scope or with categories."""
     services = cfa.inventory.services
     has_tables = _has_tables(cfa)
-    named = {name for route in cfa.routes for name in _subjects_of(route)}
+    named = {name for route in cfa.routes for name in _resources_of(route)}
     named.update(name for step in cfa.escalations for name in step.services)
-    subjects = {name for name in (*services, *named) if has_tables or owner_of(name) in services}
-    for name in subjects:
+    resources = {name for name in (*services, *named) if has_tables or owner_of(name) in services}
+    for name in resources:
         yield _outage({"service": name})
     if has_tables:
         yield _outage({})  # the whole store
@@ -60,8 +60,8 @@ def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
                 continue
             scope["endpoint"] = endpoints[0]
         scopes = [scope]
-        if names := _subjects_of(route):
-            scopes = [scope | {"service": name, "table": name} for name in names if name in subjects]
+        if names := _resources_of(route):
+            scopes = [scope | {"service": name, "table": name} for name in names if name in resources]
         for category in _ROUTED_CATEGORIES:
             if category in (route.categories or ("availability",)):
                 yield from (_outage(each, category) for each in scopes)
@@ -81,7 +81,7 @@ def _known_endpoints(route: Route, cfa: CfaConfig) -> list[str]:
     return sorted(checks if "*" in names else checks.intersection(names))
 
 
-def _subjects_of(route: Route) -> list[str]:
+def _resources_of(route: Route) -> list[str]:
     """Return the services and tables that a route names."""
     names = (*route.tables, *route.scope.get("service", ()), *route.scope.get("table", ()))
     return [name for name in names if name != "*"]

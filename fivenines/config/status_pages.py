@@ -15,9 +15,9 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.part_name import counted_form, typed_name
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.resources import owner_of
 from fivenines_core.model.settings import File, Holds, NeededBy, Public
 from fivenines_core.model.status_page import ServiceGroup, StatusPage
-from fivenines_core.model.subject import owner_of
 from fivenines_core.wire.part import WholeService, parse_part
 from fivenines_core.wire.service_points import MAX_SERVICES
 from fivenines_core.wire.traffic import OTHER

@@ -14,7 +14,7 @@ from fivenines.discovery.candidates import Candidate, candidates_in
 from fivenines.discovery.known_programs import KNOWN_METRICS
 from fivenines.discovery.program import Samples, requests_in
 from fivenines.discovery.unknown_programs import UNKNOWN
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 _REMEDY = "compare with the manual's page 'Known programs'"
 _HAPROXY_FRONTENDS = "haproxy_frontend_http_responses_total"

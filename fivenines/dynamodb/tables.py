@@ -13,7 +13,7 @@ from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.commands.display.views import format_percent
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
-from fivenines.commands.shared.name_checks import suggest_names, table_names
+from fivenines.commands.shared.name_checks import resource_names, suggest_names
 from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines_core.io.quantities import parse_duration
 from fivenines_core.model.formatting import budget_left
@@ -44,7 +44,7 @@ def tables(
     try:
         response = client.tables(_normalize_order(order), limit) if name is None else client.table(name)
     except RequestRejected as error:
-        fail(str(error) if name is None else f"{error}. {suggest_names(name, table_names(client, name))}")
+        fail(str(error) if name is None else f"{error}. {suggest_names(name, resource_names(client, name))}")
     except EngineUnreachable as error:
         fail(str(error))
     if as_json:

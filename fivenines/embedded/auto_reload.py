@@ -16,10 +16,10 @@ from time import monotonic
 from typing import NamedTuple
 
 from fivenines.config.includes import Includes
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.text_file import read_text_file
-from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 POLL_SECONDS = 1.0
 QUIET_SECONDS = 2.0
@@ -64,7 +64,9 @@ class AutoReload:
 
     async def run(self, reload: Callable[[], Awaitable[None]]) -> None:
         """Poll until cancelled."""
-        TROUBLES.clear(TroubleKind.RELOAD_REJECTED, COMPONENT)  # a ticket may be open from before a restart
+        INTERNAL_PROBLEMS.clear(
+            InternalProblemKind.RELOAD_REJECTED, COMPONENT
+        )  # a ticket may be open from before a restart
         while True:
             await self.poll(reload, monotonic())
             await asyncio.sleep(POLL_SECONDS)
@@ -139,12 +141,14 @@ class AutoReload:
     def _report(self) -> None:
         """Have a ticket opened for the present problems, or closed if there are none."""
         self._reported = self.problems
-        TROUBLES.clear(TroubleKind.RELOAD_REJECTED, COMPONENT)  # so that another mistake counts as news
+        INTERNAL_PROBLEMS.clear(
+            InternalProblemKind.RELOAD_REJECTED, COMPONENT
+        )  # so that another mistake counts as news
         if self.problems:
             detail = "; ".join(problem.strip() for problem in self.problems)
             names_file = any(str(file) in detail for file in (self._path, *self._includes.files))
             detail = detail if names_file else f"{self._path}: {detail}"
-            TROUBLES.report(TroubleKind.RELOAD_REJECTED, COMPONENT, without_secrets(detail))
+            INTERNAL_PROBLEMS.report(InternalProblemKind.RELOAD_REJECTED, COMPONENT, without_secrets(detail))
 
 
 def _has_lost_content(before: _Stamps, after: _Stamps) -> bool:

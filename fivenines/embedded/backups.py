@@ -9,9 +9,9 @@ from collections.abc import AsyncIterator
 from functools import partial
 
 from fivenines.embedded.reloading import Reloader
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.restarts import keep_running
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 
 @contextlib.asynccontextmanager
@@ -20,7 +20,7 @@ async def taking_backups(reloader: Reloader, *, run_by_up: bool) -> AsyncIterato
 
     async def follow_schedule() -> None:
         if reloader.config.backup is None:  # a ticket may be open from before a restart
-            TROUBLES.clear(TroubleKind.BACKUP_FAILED, "backup")
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.BACKUP_FAILED, "backup")
         await reloader.wait_for(lambda config: config.backup is not None)
         from fivenines.backup.schedule import BackupSchedule, run_job  # noqa: PLC0415
 

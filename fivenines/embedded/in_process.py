@@ -32,9 +32,9 @@ from fivenines.embedded.unreadable_logs import unreadable_logs
 from fivenines.embedded.unusable_destinations import announcing_unusable_destinations
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines_core.io.full_disk import unless_disk_full
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.listening import ListenAddress, listener_url
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 PROGRAMS = ("canary.running.process", "cfa.process", "collector.process", "dashboards.console.app")
 
@@ -83,7 +83,7 @@ def _prepare_folder(reloader: Reloader, state_dir: Path) -> Config:
     for warning in (*rename_hints(config, previous), *lost):
         reloader.announce(f"warning: {warning}", failed=False)
     if lost:
-        TROUBLES.report(TroubleKind.STATE_LOST, "up", ". ".join(lost))
+        INTERNAL_PROBLEMS.report(InternalProblemKind.STATE_LOST, "up", ". ".join(lost))
     used_folder.make_private(resolved)
     with unless_disk_full("the settings for other commands"):
         used_folder.remember_renames(resolved)

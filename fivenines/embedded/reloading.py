@@ -39,9 +39,9 @@ from fivenines.embedded.component_specs import COLLECTOR_KEYS
 from fivenines.embedded.config_files import find_problems, place_of, without_place
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import Comparison, ReloadOutcome, ReloadRequest, serve_reload_socket
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 if TYPE_CHECKING:
     from fivenines.embedded.auto_reload import AutoReload
@@ -361,11 +361,11 @@ class Reloader:
 def _storage_problems(sections: set[str]) -> list[str]:
     """Return a line for each component of ``sections`` that would lose what it holds in memory by a restart."""
     return [
-        f"the {trouble.component} works from memory and would lose data by restarting; "
-        f"reload once it can write again ({trouble.detail})"
-        for trouble in TROUBLES.reports()
-        if trouble.kind is TroubleKind.CANNOT_STORE and not trouble.is_over
-        if _STORING_SECTIONS.get(trouble.component) in sections
+        f"the {problem.component} works from memory and would lose data by restarting; "
+        f"reload once it can write again ({problem.detail})"
+        for problem in INTERNAL_PROBLEMS.reports()
+        if problem.kind is InternalProblemKind.CANNOT_STORE and not problem.is_over
+        if _STORING_SECTIONS.get(problem.component) in sections
     ]
 
 

@@ -9,8 +9,8 @@ from collections.abc import AsyncIterator
 
 from fivenines.embedded.config_files import destination_problems
 from fivenines.embedded.reloading import Reloader
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 COMPONENT = "destinations"
 RECHECK_SECONDS = 10.0
@@ -32,8 +32,8 @@ async def announcing_unusable_destinations(reloader: Reloader) -> AsyncIterator[
 
 async def _report_until_repaired(reloader: Reloader, problems: list[str]) -> None:
     while problems:
-        TROUBLES.report(TroubleKind.DESTINATION_UNUSABLE, COMPONENT, ". ".join(problems))
+        INTERNAL_PROBLEMS.report(InternalProblemKind.DESTINATION_UNUSABLE, COMPONENT, ". ".join(problems))
         await asyncio.sleep(RECHECK_SECONDS)
         problems = await asyncio.to_thread(destination_problems, reloader.config)
     reloader.known_problems = ()
-    TROUBLES.clear(TroubleKind.DESTINATION_UNUSABLE, COMPONENT)
+    INTERNAL_PROBLEMS.clear(InternalProblemKind.DESTINATION_UNUSABLE, COMPONENT)

@@ -16,11 +16,11 @@ from fivenines.log_report.record import GivenTime, given_downtime, record_of, wa
 from fivenines.log_report.wording import ACCOUNTING, limits_of_figures, long_silences, origin
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.spans import union
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals, key_of, merge_totals
@@ -45,11 +45,17 @@ class LogLedger:
         source: TrafficSource = "clients",
         kept_share: float = BAD_MINUTE_SHARE,
     ) -> None:
-        vantage = Vantage.CUSTOMER if source == "clients" else Vantage.SERVER
+        counted_by = Source.CUSTOMER if source == "clients" else Source.SERVER
         self._kept_share = kept_share
         self._sums = sums
         self._series = [
-            Series(vantage=vantage, host="log", zone="", operation=OperationClass.CHECK, table=str(Part(service, part)))
+            Series(
+                source=counted_by,
+                host="log",
+                zone="",
+                operation=OperationClass.CHECK,
+                resource=str(Part(service, part)),
+            )
             for part in parts
         ]
         self._keys = {

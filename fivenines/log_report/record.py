@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import WatchedTime
 from cfa.uptime.traffic_times import traffic_times
 from collector.logs.interval_sums import IntervalSums

@@ -10,7 +10,7 @@ from cfa.reports.figures.accounting import REQUEST_NOTES
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.tenants import tenant_rows
-from cfa.uptime.part_book import PartUptime
+from cfa.uptime.part_calculator import PartUptime
 from fivenines.log_report.counted_log import CountedLog, Statement
 from fivenines.log_report.terms import covered_share
 from fivenines_core.model.contracts import Sla

@@ -5,14 +5,14 @@ import contextlib
 import os
 from pathlib import Path
 
-from fivenines_core.io.troubles import TROUBLES, TroubleBoard
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS, InternalProblemBoard
 from fivenines_core.model.disk_forecast import DiskForecast, DiskUsage
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 POLL_SECONDS = 30.0
 
 
-async def watch_disk(folder: Path, component: str, board: TroubleBoard = TROUBLES) -> None:
+async def watch_disk(folder: Path, component: str, board: InternalProblemBoard = INTERNAL_PROBLEMS) -> None:
     """Measure the free space and inodes of ``folder`` until cancelled."""
     forecast = DiskForecast()
     while True:
@@ -20,7 +20,7 @@ async def watch_disk(folder: Path, component: str, board: TroubleBoard = TROUBLE
             stat = os.statvfs(folder)
             usage = DiskUsage(stat.f_bavail * stat.f_frsize, stat.f_blocks * stat.f_frsize, stat.f_favail, stat.f_files)
             if warning := forecast.step(usage, asyncio.get_running_loop().time()):
-                board.report(TroubleKind.DISK_NEARLY_FULL, component, f"{warning} in {folder}")
+                board.report(InternalProblemKind.DISK_NEARLY_FULL, component, f"{warning} in {folder}")
             else:
-                board.clear(TroubleKind.DISK_NEARLY_FULL, component)
+                board.clear(InternalProblemKind.DISK_NEARLY_FULL, component)
         await asyncio.sleep(POLL_SECONDS)

@@ -5,10 +5,10 @@ A canary reports on itself, with its limit. A collector does so for canaries in 
 
 import math
 
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from fivenines_core.wire.own_faults import OUT_OF_FILES
-from fivenines_core.wire.troubles import TroubleKind
 
 OVER_SECONDS = 120.0
 
@@ -28,11 +28,13 @@ class FileShortages:
         if 0 <= at - self._skipped_at.get(host, -math.inf) < 1.0:
             return
         self._skipped_at[host] = at
-        key = (TroubleKind.OUT_OF_FILES, f"canary {host}")
+        key = (InternalProblemKind.OUT_OF_FILES, f"canary {host}")
         if limit is not None:
-            TROUBLES.report(*key, f"its limit of {limit} open files is too low for all waiting probes")
-        elif not any((report.kind, report.component) == key and not report.is_over for report in TROUBLES.reports()):
-            TROUBLES.report(*key, "its limit of open files is too low for all waiting probes")
+            INTERNAL_PROBLEMS.report(*key, f"its limit of {limit} open files is too low for all waiting probes")
+        elif not any(
+            (report.kind, report.component) == key and not report.is_over for report in INTERNAL_PROBLEMS.reports()
+        ):
+            INTERNAL_PROBLEMS.report(*key, "its limit of open files is too low for all waiting probes")
 
     def record_batch(self, batch: Batch, at: float) -> None:
         """Record a batch that arrived at UTC time ``at``. Old skips from a host's spool are no trouble now."""
@@ -44,4 +46,4 @@ class FileShortages:
         """End a host's trouble if it has skipped no probe for a while."""
         if host in self._skipped_at and at - self._skipped_at[host] >= OVER_SECONDS:
             del self._skipped_at[host]
-            TROUBLES.clear(TroubleKind.OUT_OF_FILES, f"canary {host}")
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.OUT_OF_FILES, f"canary {host}")

@@ -5,9 +5,9 @@ import logging
 from collections.abc import Awaitable, Callable
 from time import monotonic
 
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 logger = logging.getLogger("fivenines")
 
@@ -34,13 +34,13 @@ async def keep_running(
             failures = 1 if monotonic() - began > HEALTHY_AFTER_SECONDS else failures + 1
             if failures == 1:
                 logger.exception("%s failed and is restarted", name)
-            TROUBLES.report(TroubleKind.COMPONENT_FAILED, name, _describe(error))
+            INTERNAL_PROBLEMS.report(InternalProblemKind.COMPONENT_FAILED, name, _describe(error))
         else:
             return
         if recovery is not None:
             recovery.cancel()
         recovery = asyncio.get_running_loop().call_later(
-            HEALTHY_AFTER_SECONDS, TROUBLES.clear, TroubleKind.COMPONENT_FAILED, name
+            HEALTHY_AFTER_SECONDS, INTERNAL_PROBLEMS.clear, InternalProblemKind.COMPONENT_FAILED, name
         )
         await asyncio.sleep(BACKOFF_SECONDS[min(failures, len(BACKOFF_SECONDS)) - 1])
 

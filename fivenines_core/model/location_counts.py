@@ -2,9 +2,9 @@
 
 import numpy as np
 
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.model.resources import service_of_key
+from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.counts import BUCKETS, OUTCOMES
-from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.service_points import STORE
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
@@ -18,7 +18,7 @@ GOOD_AND_BAD = np.array(
 
 def service_and_location(key: TotalKey) -> tuple[str, str] | None:
     """Return the service and the location of planned probes; None for other counts, and untrusted or excluded ones."""
-    if (key.vantage, key.level) != (Vantage.CANARY, Level.ATTEMPT) or key.recused or key.excluded:
+    if (key.source, key.level) != (Source.CANARY, Level.ATTEMPT) or key.untrusted or key.excluded:
         return None
     return service_of_key(key) or STORE, key.zone or ""
 

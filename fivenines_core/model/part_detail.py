@@ -5,7 +5,7 @@ A week of 10,000 tenants is 40 million sums, of which each reader needs only a f
 
 from typing import Literal
 
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.part import SUM_OF_PARTS, Part
 
 PartDetail = Literal["all", "large", "failing", "summed"]
@@ -23,6 +23,6 @@ MAX_SEPARATE_PARTS = 201
 """The default of ``parts_max``, and ``other``."""
 
 
-def small_parts_of(table: str) -> str:
+def small_parts_of(resource: str) -> str:
     """Return the name for the sum of a service's small parts: ``shop/`` for ``shop/acme``."""
-    return str(Part(owner_of(table), SUM_OF_PARTS))
+    return str(Part(owner_of(resource), SUM_OF_PARTS))

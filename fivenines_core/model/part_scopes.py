@@ -8,7 +8,7 @@ import re
 from collections.abc import Mapping
 
 from fivenines_core.model.part_name import counted_form
-from fivenines_core.model.subject import owner_of, service_of
+from fivenines_core.model.resources import owner_of, service_of
 
 
 def split_patterns(value: str) -> list[str]:
@@ -16,13 +16,13 @@ def split_patterns(value: str) -> list[str]:
     return [pattern.strip() for pattern in re.split(r",(?![^\[]*\])", value)]
 
 
-def parts_in(table: str) -> list[str]:
+def parts_in(resource: str) -> list[str]:
     """Return the parts that a value of ``table`` lists. A database table has none."""
-    if not service_of(table):
+    if not service_of(resource):
         return []
-    patterns = split_patterns(table)
+    patterns = split_patterns(resource)
     # The comma in "api/Acme, Inc." belongs to the name, so its silence must not cover the tenant "Acme".
-    return patterns if all(map(service_of, patterns)) else [table]
+    return patterns if all(map(service_of, patterns)) else [resource]
 
 
 def stored_scope(typed: Mapping[str, str]) -> dict[str, str]:
@@ -34,19 +34,19 @@ def stored_scope(typed: Mapping[str, str]) -> dict[str, str]:
         raise ValueError(
             "name either whole services, or parts such as api/acme,api/birch; write a comma within a name as [,]"
         )
-    return _with_table(typed, ",".join(map(counted_form, patterns)))
+    return _with_resource(typed, ",".join(map(counted_form, patterns)))
 
 
 def stored_filter(typed: Mapping[str, str]) -> dict[str, str]:
     """Return an exclusion's filter with its part under ``table``. Raises ``ValueError`` if it cannot be stored."""
     name = typed.get("service", "")
-    return _with_table(typed, counted_form(name)) if service_of(name) else dict(typed)
+    return _with_resource(typed, counted_form(name)) if service_of(name) else dict(typed)
 
 
-def _with_table(typed: Mapping[str, str], table: str) -> dict[str, str]:
-    if typed.get("table", table) != table:
+def _with_resource(typed: Mapping[str, str], resource: str) -> dict[str, str]:
+    if typed.get("table", resource) != resource:
         raise ValueError(f"service {typed['service']} names a part already, so leave out the table")
-    return {"table": table} | {key: value for key, value in typed.items() if key != "service"}
+    return {"table": resource} | {key: value for key, value in typed.items() if key != "service"}
 
 
 def with_services_of_parts(stored: Mapping[str, str]) -> dict[str, str]:

@@ -7,7 +7,7 @@ from collections.abc import Container
 from types import MappingProxyType
 from typing import NamedTuple
 
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 
 class Reason(NamedTuple):

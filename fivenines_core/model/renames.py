@@ -8,7 +8,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
-from fivenines_core.model.subject import owner_of, service_of, with_owner
+from msgspec import structs
+
+from fivenines_core.model.resources import owner_of, service_of, with_owner
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.part import ServiceOrPart
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
@@ -36,7 +38,7 @@ class Renames:
             return stored
         return replace(stored, service=self.current[stored.service])
 
-    def table(self, stored: str, operation: str) -> str:
+    def resource(self, stored: str, operation: str) -> str:
         """Return the current form of a ``table`` dimension. A database table that has a former name is left alone."""
         return self.name(stored) if service_of(stored, operation) else stored
 
@@ -48,13 +50,13 @@ class Renames:
 
     def series(self, series: Series) -> Series:
         """Return a series under its current name."""
-        table = self.table(series.table, series.operation) if self.current else series.table
-        return series if table == series.table else replace(series, table=table)
+        resource = self.resource(series.resource, series.operation) if self.current else series.resource
+        return series if resource == series.resource else structs.replace(series, resource=resource)
 
     def observation(self, observation: Observation) -> Observation:
         """Return a probe's result under its current name."""
-        table = self.table(observation.table, observation.operation)
-        return observation if table == observation.table else replace(observation, table=table)
+        resource = self.resource(observation.resource, observation.operation)
+        return observation if resource == observation.resource else structs.replace(observation, resource=resource)
 
     def entry(self, entry: FeedEntry) -> FeedEntry:
         """Return a feed entry under current names. Spools and replays deliver results from before a rename."""
@@ -66,7 +68,7 @@ class Renames:
             times = replace(
                 times, service=self.name(times.service), past=self._parts(times.past), missed=self._parts(times.missed)
             )
-        return replace(
+        return structs.replace(
             entry,
             readings=readings,
             excluded=excluded,

@@ -189,7 +189,7 @@ class Health(msgspec.Struct, frozen=True, kw_only=True):
     reason: str | None = None
     data_age_seconds: float | None = None
     feed_error: str | None = None
-    recused: list[UntrustedHost] = []
+    untrusted: list[UntrustedHost] = msgspec.field(name="recused", default=[])
     mutes: list[MuteSettings] = []
     feeds: list[FeedState] = []
     delivery: Delivery = Delivery()

@@ -8,6 +8,7 @@ from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin, get
 import msgspec
 
 from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.stored_names import fields_by_stored_name
 
 T = TypeVar("T")
 _field_types = cache(get_type_hints)
@@ -40,10 +41,10 @@ def _read(value: object, kind: Any) -> object:
 
 
 def _read_record(value: dict[str, object], kind: Any) -> object:
-    fields, types = {}, _field_types(kind)
-    for name in value.keys() & types.keys():
+    fields, types, field_names = {}, _field_types(kind), fields_by_stored_name(kind)
+    for name in value.keys() & field_names.keys():
         try:
-            fields[name] = _read(value[name], types[name])
+            fields[field_names[name]] = _read(value[name], types[field_names[name]])
         except msgspec.ValidationError as error:
             if kind is not Incident:
                 raise msgspec.ValidationError(f"{name}: {error}") from error

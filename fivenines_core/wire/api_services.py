@@ -13,7 +13,7 @@ class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
     """A check, zone, address or route of a service. ``vantage`` is the source of its counts, such as ``canary``."""
 
     scope: dict[str, str]
-    vantage: str = "canary"
+    source: str = msgspec.field(name="vantage", default="canary")
     windows: dict[str, WindowCounts] = {}
     objective: float | None = None
     """The objective of a table, which may differ from its service's. Set where servers or customers count it."""
@@ -34,7 +34,7 @@ class ZoneCell(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     zone: str
-    endpoint: str
+    check: str = msgspec.field(name="endpoint")
     good: int = 0
     bad: int = 0
     verdict: str = "unobserved"

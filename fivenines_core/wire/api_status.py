@@ -13,7 +13,7 @@ class Cell(msgspec.Struct, frozen=True, kw_only=True):
     """
 
     zone: str
-    endpoint: str
+    check: str = msgspec.field(name="endpoint")
     operation: str
     connection: str
     verdict: str = "unobserved"

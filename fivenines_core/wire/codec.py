@@ -26,7 +26,8 @@ from typing import TypeVar
 
 import msgspec
 
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series, Unobserved
 
 MAX_BODY_BYTES = 4 * 1024 * 1024
@@ -67,7 +68,7 @@ class IntervalRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     version: int
     counts: dict[Outcome, int]
     latency: tuple[int, ...] = ()
-    recused: bool = False
+    untrusted: bool = msgspec.field(name="recused", default=False)
     excluded: bool = False
     """True if removed from all statistics by ``fivenines ledger exclude``. Such rows are never summed with others."""
 
@@ -77,7 +78,7 @@ class UnobservedRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
 
     host: str
     zone: str
-    endpoint: str
+    check: str = msgspec.field(name="endpoint")
     connection: Connection
     operation: OperationClass
     start: int
@@ -95,7 +96,7 @@ class HealthSpan(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     zone: str
     since: float
     until: float
-    recused: bool
+    untrusted: bool = msgspec.field(name="recused")
     reasons: tuple[str, ...] = ()
 
 
@@ -110,9 +111,9 @@ class FailureRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
 
     host: str
     zone: str
-    vantage: Vantage
+    source: Source = msgspec.field(name="vantage")
     received_at: float
-    recused: bool
+    untrusted: bool = msgspec.field(name="recused")
     observation: Observation
     fate: str | None = None
     fate_detail: str | None = None

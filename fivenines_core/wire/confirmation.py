@@ -10,7 +10,7 @@ only useful immediately.
 
 import msgspec
 
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.categories import Connection, OperationClass
 
 SUBJECT = "fivenines.asks"
 WAIT_SECONDS_MAX = 30.0
@@ -27,7 +27,7 @@ class ConfirmationRequest(msgspec.Struct, frozen=True, kw_only=True):
     at: float
     zone: str
     host: str
-    endpoint: str
+    check: str = msgspec.field(name="endpoint")
     operation: OperationClass
     connection: Connection
     partition: str | None = None

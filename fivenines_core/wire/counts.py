@@ -6,12 +6,14 @@ and columns of an array in :mod:`collector.ledger.columns`.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from operator import add
 
+from msgspec import structs
+
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Outcome
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Series
+from fivenines_core.wire.series import Reading, Series
 
 OUTCOMES: tuple[Outcome, ...] = tuple(Outcome)
 BUCKETS = len(LATENCY_BOUNDS_MS) + 1
@@ -33,7 +35,7 @@ class LedgerKey:
 
     start: int
     series: Series
-    recused: bool = False
+    untrusted: bool = False
 
 
 def count_vector_of(reading: Reading) -> CountVector:
@@ -47,11 +49,11 @@ def merge(first: CountVector, second: CountVector) -> CountVector:
     return tuple(map(add, first, second))
 
 
-def collect(readings: Iterable[Reading], *, recused: bool) -> dict[LedgerKey, CountVector]:
+def collect(readings: Iterable[Reading], *, untrusted: bool) -> dict[LedgerKey, CountVector]:
     """Sum the readings' count vectors by ledger row, regardless of software version."""
     rows: dict[LedgerKey, CountVector] = {}
     for reading in readings:
-        key = LedgerKey(interval_of(reading.at), _without_version(reading.series), recused)
+        key = LedgerKey(interval_of(reading.at), _without_version(reading.series), untrusted)
         vector = count_vector_of(reading)
         previous = rows.get(key)
         rows[key] = vector if previous is None else merge(previous, vector)
@@ -60,7 +62,7 @@ def collect(readings: Iterable[Reading], *, recused: bool) -> dict[LedgerKey, Co
 
 def _without_version(series: Series) -> Series:
     """Drop the software version, which the ledger omits because each deployment would double its series."""
-    return series if series.software_version is None else replace(series, software_version=None)
+    return series if series.software_version is None else structs.replace(series, software_version=None)
 
 
 def counts_of(vector: CountVector) -> dict[Outcome, int]:

@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 from typing import Literal, Self
 
+import msgspec
+
 from fivenines_core.wire.flapping import Returns
 from fivenines_core.wire.marks import Scope, ServiceName, Timestamp
 from fivenines_core.wire.steps import TimedStep
@@ -65,13 +67,12 @@ class IncidentEvidence:
     would_happen_once_in_years: float = 0.0
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class IncidentObservers:
+class IncidentObservers(msgspec.Struct, frozen=True, kw_only=True):
     """The canary hosts that saw failures (``bad``), saw only successes (``good``) or are untrusted (``recused``)."""
 
     bad: tuple[str, ...] = ()
     good: tuple[str, ...] = ()
-    recused: tuple[str, ...] = ()
+    untrusted: tuple[str, ...] = msgspec.field(name="recused", default=())
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -82,8 +83,7 @@ class ServerAssessment:
     detail: str = ""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class FailureExample:
+class FailureExample(msgspec.Struct, frozen=True, kw_only=True):
     """One failed attempt, with enough detail to find it in a log.
 
     For a check, ``asked`` is the request, and ``status`` and ``detail`` describe the response. ``body`` is the
@@ -94,7 +94,7 @@ class FailureExample:
     at: Timestamp
     host: str
     reason: str
-    endpoint: str
+    check: str = msgspec.field(name="endpoint")
     operation: str
     request_id: str | None = None
     address: str | None = None
@@ -107,16 +107,15 @@ class FailureExample:
     steps: tuple[TimedStep, ...] | None = None
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class BlastRadius:
+class BlastRadius(msgspec.Struct, frozen=True, kw_only=True):
     """The extent of a failure; ``partitions`` is a count, ``share_of_region`` the fraction of all attempts in scope.
 
     ``share_of_operations`` is that fraction among the failing operations alone: of all writes, if only writes fail.
     """
 
-    endpoints: tuple[str, ...] = ()
+    checks: tuple[str, ...] = msgspec.field(name="endpoints", default=())
     operations: tuple[str, ...] = ()
-    tables: tuple[ServiceName, ...] = ()
+    resources: tuple[ServiceName, ...] = msgspec.field(name="tables", default=())
     partitions: int = 0
     share_of_region: float = 0.0
     share_of_operations: float = 0.0

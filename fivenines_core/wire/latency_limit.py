@@ -7,7 +7,7 @@ of the highest. No response is then in a bucket that lies on both sides of the l
 from bisect import bisect_left
 from functools import lru_cache
 
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 
 
 def buckets_within(limit_ms: float) -> int:

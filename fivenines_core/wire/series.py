@@ -1,18 +1,19 @@
 """The counts that canaries, collector and alarm engine exchange: series, readings and feed entries (pure)."""
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
+
+import msgspec
+from msgspec import structs
 
 from fivenines_core.wire.canary_report import CanaryReport
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.leads import FieldTally
 from fivenines_core.wire.marks import Timestamp
-from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.part import Part, parse_part
 from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.traffic import TrafficSource
-
-LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)
-"""Upper bounds of the latency buckets, suited to DynamoDB's single-digit-ms promise. One more holds the rest."""
 
 COLLECTOR = "collector"
 """The host name recorded for data that the collector gathered itself."""
@@ -32,8 +33,7 @@ DURABILITY_GAUGES = ("store_archive_oldest_unarchived_age_seconds", "store_wal_b
 """A storage node's gauges of data durability. Of several samples in one scrape, the worst (highest) is used."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Series:
+class Series(msgspec.Struct, frozen=True, kw_only=True):
     """The dimensions of a count. ``None`` means that the observer could not know.
 
     ``vantage`` says who counted: a canary, a customer's client or the server itself. ``host`` and ``zone`` are that
@@ -44,16 +44,16 @@ class Series:
     compare versions, but not in the long-term counts (:func:`fivenines_core.wire.counts.collect`).
     """
 
-    vantage: Vantage
+    source: Source = msgspec.field(name="vantage")
     host: str
     zone: str
     operation: OperationClass
-    table: str
-    endpoint: str | None = None
+    resource: str = msgspec.field(name="table")
+    check: str | None = msgspec.field(name="endpoint", default=None)
     connection: Connection | None = None
     partition: str | None = None
-    router: str | None = None
-    router_zone: str | None = None
+    address: str | None = msgspec.field(name="router", default=None)
+    address_zone: str | None = msgspec.field(name="router_zone", default=None)
     node: str | None = None
     node_zone: str | None = None
     level: Level = Level.ATTEMPT
@@ -62,11 +62,11 @@ class Series:
     @property
     def part(self) -> Part | None:
         """The part that it counts, or None for a service's checks and for a database table of no service."""
-        return parse_part(self.table)
+        return parse_part(self.resource)
 
     def of_part(self, name: str) -> "Series":
         """Return the series of one part of this service."""
-        return replace(self, table=str(Part(self.table, name)))
+        return structs.replace(self, resource=str(Part(self.resource, name)))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -196,11 +196,10 @@ def seconds_covered(since: float, at: float) -> int:
     return max(1, min(int(at) - int(since), COVERED_SECONDS_MAX))
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Unobserved:
+class Unobserved(msgspec.Struct, frozen=True, kw_only=True):
     """A count of planned probes that were not sent or whose results are not trusted; neither good nor bad."""
 
-    endpoint: str
+    check: str = msgspec.field(name="endpoint")
     connection: Connection
     operation: OperationClass
     at: int
@@ -208,14 +207,13 @@ class Unobserved:
     reason: str
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Health:
+class Health(msgspec.Struct, frozen=True, kw_only=True):
     """A canary host's assessment of itself. ``recused`` means that its results are stored but not trusted."""
 
     host: str
     zone: str
     at: float
-    recused: bool
+    untrusted: bool = msgspec.field(name="recused")
     reasons: tuple[str, ...] = ()
     loop_lag_ms: float = 0.0
     clock_offset_ms: float | None = None
@@ -319,8 +317,7 @@ class CutOff:
         return self.since <= at < self.until and host in self.hosts
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class FeedEntry:
+class FeedEntry(msgspec.Struct, frozen=True, kw_only=True):
     """One durable, ordered entry of the collector's feed: the contents of one accepted batch or one scrape.
 
     ``cursor`` grows by at least one with each entry; a reader stores the last cursor that it has applied.
@@ -344,11 +341,11 @@ class FeedEntry:
     received_at: float
     host: str
     zone: str
-    vantage: Vantage
+    source: Source = msgspec.field(name="vantage")
     readings: tuple[Reading, ...] = ()
     unobserved: tuple[Unobserved, ...] = ()
     health: tuple[Health, ...] = ()
-    targets: tuple[ScrapeState, ...] = field(default=())
+    targets: tuple[ScrapeState, ...] = msgspec.field(default=())
     fates: tuple[RequestFate, ...] = ()
     excluded: tuple[Reading, ...] = ()
     cut_off: CutOff | None = None
@@ -360,7 +357,7 @@ class FeedEntry:
     def expanded(self) -> "FeedEntry":
         """Return the entry with a reading for each part in place of ``by_part``."""
         of_parts = [reading for parts in self.by_part for reading in parts.readings()]
-        return replace(self, readings=(*self.readings, *of_parts), by_part=())
+        return structs.replace(self, readings=(*self.readings, *of_parts), by_part=())
 
     def readings_with_totals(self) -> tuple[Reading, ...]:
         """Return ``readings`` and the totals of ``by_part``, for those who do not tell parts apart."""

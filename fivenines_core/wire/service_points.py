@@ -2,17 +2,17 @@
 
 import msgspec
 
-from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.categories import Level, Source
 
 STORE = "/"
 """The pseudo-service for all tables that belong to no service. No real service can have this name."""
 ALL_SERVICES = ""
 """The pseudo-service for the sum of all services, which the kind ``locations`` returns if none is named."""
 SOURCES = (
-    (Vantage.CANARY, Level.ATTEMPT),
-    (Vantage.SERVER, Level.ATTEMPT),
-    (Vantage.CUSTOMER, Level.ATTEMPT),
-    (Vantage.CUSTOMER, Level.CALL),
+    (Source.CANARY, Level.ATTEMPT),
+    (Source.SERVER, Level.ATTEMPT),
+    (Source.CUSTOMER, Level.ATTEMPT),
+    (Source.CUSTOMER, Level.CALL),
 )
 """The observers and units that counts can come from, best first. A service uses only the first that has counts."""
 MAX_SERVICES = 100

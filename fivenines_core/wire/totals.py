@@ -21,9 +21,9 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
+from fivenines_core.wire.categories import BAD, Level, OperationClass, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import BUCKETS, LATENCY_COLUMNS, OUTCOME_COLUMNS, OUTCOMES
-from fivenines_core.wire.observation import BAD, Level, OperationClass, Vantage
 from fivenines_core.wire.packed_integers import pack_plain, unpack
 from fivenines_core.wire.part import Part, parse_part
 from fivenines_core.wire.series import Series
@@ -59,14 +59,14 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     calls with their retries.
     """
 
-    vantage: Vantage
+    source: Source = msgspec.field(name="vantage")
     level: Level
     operation: OperationClass
     zone: str | None = None
-    endpoint: str | None = None
-    table: str | None = None
+    check: str | None = msgspec.field(name="endpoint", default=None)
+    resource: str | None = msgspec.field(name="table", default=None)
     at_node: bool = False
-    recused: bool = False
+    untrusted: bool = msgspec.field(name="recused", default=False)
     excluded: bool = False
     host: str | msgspec.UnsetType = msgspec.UNSET
     """Set only in the kind ``hosts``. Other kinds leave it out of their JSON, as older readers refuse an unknown field."""
@@ -74,20 +74,20 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     @property
     def part(self) -> Part | None:
         """The part that it counts, or None for a service's checks, a database table of no service, or all tables."""
-        return parse_part(self.table or "")
+        return parse_part(self.resource or "")
 
 
-def key_of(kind: str, series: Series, *, recused: bool = False, excluded: bool = False) -> TotalKey:
+def key_of(kind: str, series: Series, *, untrusted: bool = False, excluded: bool = False) -> TotalKey:
     """Return the key under which the counts of ``series`` are summed for this kind of totals."""
     return TotalKey(
-        vantage=series.vantage,
+        source=series.source,
         level=series.level,
         operation=series.operation,
         zone=series.zone if kind in ("cells", "checks", "locations", "hosts") else None,
-        endpoint=series.endpoint if kind in ("cells", "checks") else None,
-        table=None if kind == "cells" else series.table,
-        at_node=kind != "latency" and series.vantage is Vantage.SERVER and series.node is not None,
-        recused=recused,
+        check=series.check if kind in ("cells", "checks") else None,
+        resource=None if kind == "cells" else series.resource,
+        at_node=kind != "latency" and series.source is Source.SERVER and series.node is not None,
+        untrusted=untrusted,
         excluded=excluded,
         host=series.host if kind == "hosts" else msgspec.UNSET,
     )
@@ -180,7 +180,7 @@ def sum_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
     keys: dict[TotalKey, int] = {}
     records = []
     for row in rows:
-        key = key_of(kind, row.series, recused=row.recused, excluded=row.excluded)
+        key = key_of(kind, row.series, untrusted=row.untrusted, excluded=row.excluded)
         outcomes = (row.counts.get(outcome, 0) for outcome in OUTCOMES)
         latency = row.latency or (0,) * BUCKETS
         # The slice drops the latency buckets for the kinds that have only outcomes.

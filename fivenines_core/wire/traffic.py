@@ -3,15 +3,15 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.leads import Leads
 from fivenines_core.wire.marks import Timestamp
-from fivenines_core.wire.observation import Vantage
 
 TrafficSource = Literal["servers", "clients"]
 EvidenceSource = Literal["checks", "servers", "clients"]
 ALL_SOURCES: tuple[EvidenceSource, ...] = ("checks", "servers", "clients")
-VANTAGE_OF: dict[TrafficSource, Vantage] = {"servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
-SOURCE_OF = {vantage: source for source, vantage in VANTAGE_OF.items()}
+SOURCE_BY_NAME: dict[TrafficSource, Source] = {"servers": Source.SERVER, "clients": Source.CUSTOMER}
+NAME_OF_SOURCE = {source: name for name, source in SOURCE_BY_NAME.items()}
 
 WhenTrafficStops = Literal["page", "ticket", "ignore"]
 TRAFFIC_STOPPED = "traffic_stopped"

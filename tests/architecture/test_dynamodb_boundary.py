@@ -91,7 +91,9 @@ def run_without_marked_folders(tmp_path):
 
     def run(*arguments):
         command = [sys.executable, *arguments]
-        return subprocess.check_output(command, cwd=tmp_path, env=environment, stderr=subprocess.STDOUT, text=True, timeout=180)
+        return subprocess.check_output(
+            command, cwd=tmp_path, env=environment, stderr=subprocess.STDOUT, text=True, timeout=180
+        )
 
     return run
 

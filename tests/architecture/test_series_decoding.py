@@ -1,4 +1,4 @@
-"""Only ``fivenines_core.model.subject`` knows how the stored columns of a series encode services and checks."""
+"""Only ``fivenines_core.model.resources`` knows how the stored columns of a series encode services and checks."""
 
 import ast
 import re
@@ -8,7 +8,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("canary", "cfa", "collector", "dashboards", "fivenines", "fivenines_core")
-DECODERS = (ROOT / "fivenines_core/model/subject.py", ROOT / "fivenines_core/wire/api_incidents.py")
+DECODERS = (ROOT / "fivenines_core/model/resources.py", ROOT / "fivenines_core/wire/api_incidents.py")
 """The second has one comparison of its own, because ``wire`` cannot import ``model``."""
 SUSPECT = re.compile(r'\.CHECK\b|"check"|(partition|split)\("/"|"/" (not )?in ')
 STORED_NAME = re.compile(r"(?<!:)table|scope|service|stored|subject|values")  # ":table" is part of an ARN
@@ -43,4 +43,4 @@ def test_no_other_module_decodes_a_series(package):
         for node in ast.walk(ast.parse(text))
         if decodes(node)
     ]
-    assert found == [], "use a function of fivenines_core.model.subject"
+    assert found == [], "use a function of fivenines_core.model.resources"

@@ -25,7 +25,7 @@ from canary.self_check.selfcheck import LagTicker
 from fivenines.config import parse
 from fivenines.practice.simulated_store.clock_patching import patched_clocks
 from fivenines.practice.simulated_store.loop import STARTS_AT, VirtualLoop
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 
 Response = tuple[float, str | None]
 """The time that the service takes, and the reason of the failure, if any."""

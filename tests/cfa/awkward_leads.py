@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.leads import FieldTally, TallyRow
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import FeedEntry, PartReadings
 from tests.cfa.detectors.traffic.story import COUNTED
 from tests.cfa.status_story import CountedStory
@@ -27,8 +27,8 @@ class AwkwardStory(CountedStory):
     def __init__(self, services=None, **options):
         super().__init__(services or {"api": {"counters": COUNTED}}, **options)
 
-    def _sample(self, stream, vantage):
-        reading = super()._sample(stream, vantage)
+    def _sample(self, stream, counted_by):
+        reading = super()._sample(stream, counted_by)
         ninth = -(-reading.counts.get(Outcome.SERVER_FAULT, 0) // 9)
         good = reading.counts.get(Outcome.SUCCESS, 0)
         rows = [TallyRow(stream.part, "", ("GET", "/", "10.0.0.1:80"), good, 0)]
@@ -37,10 +37,10 @@ class AwkwardStory(CountedStory):
             rows.append(TallyRow(stream.part, "", ("GET", route, "10.0.0.1:80"), 0, 2 * ninth, request_id))
             rows.append(TallyRow(stream.part, "", ("GET", "/", upstream), 0, ninth))
         tally = FieldTally(fields=("method", "route", "upstream"), rows=tuple(rows if ninth else rows[:1]))
-        source = PartReadings(series=replace(reading.series, table=stream.service), at=reading.at, counts={})
+        source = PartReadings(series=replace(reading.series, resource=stream.service), at=reading.at, counts={})
         at = START + self.second
         entry = FeedEntry(
-            cursor=0, received_at=at, host="", zone="", vantage=vantage, by_part=(source,), tallies=(tally,)
+            cursor=0, received_at=at, host="", zone="", source=counted_by, by_part=(source,), tallies=(tally,)
         )
         self.evaluator.tallies.ingest(entry, at)
         return reading

@@ -15,9 +15,9 @@ from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage
 from fivenines.config import load
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry
-from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import Reading
 from tests.cfa.reports.as_read import render
 from tests.cfa.sample_report import WEEK, at, outage, record_of
@@ -85,7 +85,7 @@ class Ledger(CountedLedger):
 def _rows(service: str, outages: Sequence[RecordedOutage], step: int) -> Iterator[IntervalRow]:
     for zone in ("frankfurt", "dublin"):
         series = make_series(
-            operation=OperationClass.CHECK, table=service, endpoint=f"{service}-health", zone=zone, partition=None
+            operation=OperationClass.CHECK, resource=service, check=f"{service}-health", zone=zone, partition=None
         )
         for start in range(WEEK.start, WEEK.end, step):
             down = sum(max(0, min(one.ended_at, start + step) - max(one.stretches[0].start, start)) for one in outages)

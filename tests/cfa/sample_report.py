@@ -10,14 +10,14 @@ from cfa.incidents.incident import Incident
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedIncident
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.spans import Span, Stretch
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import AffectedService, FailureExample, IncidentEvidence, TimelineEntry
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from tests.cfa.reports.from_rows import build_report
 from tests.collector.samples import make_series
@@ -48,12 +48,12 @@ FAILURES = {
 def rows(service: str) -> Iterator[IntervalRow]:
     """A check a second; Thursday morning is slow, and the canary is off for a while on Saturday."""
     series = Series(
-        vantage=Vantage.CANARY,
+        source=Source.CANARY,
         host="canary",
         zone="local",
         operation=OperationClass.CHECK,
-        table=service,
-        endpoint=service,
+        resource=service,
+        check=service,
     )
     for start in range(at(-23, 0), WEEK.end, 300):
         if not at(5, 2) <= start < at(5, 2, 25):
@@ -65,7 +65,7 @@ def rows(service: str) -> Iterator[IntervalRow]:
 
 def table_rows(service: str) -> Iterator[IntervalRow]:
     """The same counts as probes of the service's DynamoDB table, which has no uptime."""
-    series = make_series(table=f"{service}/orders")
+    series = make_series(resource=f"{service}/orders")
     return (structs.replace(row, series=series) for row in rows(service))
 
 
@@ -82,7 +82,7 @@ def outage(
         at=began,
         host="canary",
         reason="unexpected_status",
-        endpoint=service,
+        check=service,
         operation="check",
         status=status,
         asked=f"{method} https://{service}.example{path}",
@@ -170,7 +170,7 @@ def sample(*services: str, of_tables: bool = False) -> Report:
     terms = ReportTerms(
         region="local",
         objective=0.9999,
-        tables=OBJECTIVES,
+        resources=OBJECTIVES,
         slow={"shop": SlowObjective(limit_ms=500)},
         inventory=inventory,
     )

@@ -1,9 +1,11 @@
 """A simulated feed of users' services: six canary hosts probe each check at each address."""
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import replace
 
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
+from msgspec import structs
+
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Phase, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.world import START, ZONES
 
@@ -21,36 +23,36 @@ Fails = Callable[[int, str, str, str], bool]
 def series(host: str, service: str, check: str, zone: str) -> Series:
     """What is counted of a check at its address in ``zone``."""
     return Series(
-        vantage=Vantage.CANARY,
+        source=Source.CANARY,
         host=host,
         zone=host.split("-", 1)[0],
         operation=OperationClass.CHECK,
-        table=service,
-        endpoint=check,
+        resource=service,
+        check=check,
         connection=Connection.FRESH,
-        router=f"{service}-{zone}",
-        router_zone=zone,
+        address=f"{service}-{zone}",
+        address_zone=zone,
     )
 
 
 def failure(at: float, s: Series) -> Observation:
     """HTTP 500, whole."""
-    address = f"10.0.{ZONES.index(s.router_zone or ZONES[0]) + 1}.5:443"
+    address = f"10.0.{ZONES.index(s.address_zone or ZONES[0]) + 1}.5:443"
     return Observation(
         at=at,
-        endpoint=s.endpoint or "",
+        check=s.check or "",
         connection=Connection.FRESH,
         operation=s.operation,
-        table=s.table,
+        resource=s.resource,
         outcome=Outcome.SERVER_FAULT,
         reason="unexpected_status",
         phase=Phase.HTTP,
-        address=address,
-        router=s.router,
-        router_zone=s.router_zone,
+        peer=address,
+        address=s.address,
+        address_zone=s.address_zone,
         status=500,
         detail="status 500, expected 200",
-        asked="POST https://shop.example/orders" if s.endpoint == "shop-orders" else None,
+        asked="POST https://shop.example/orders" if s.check == "shop-orders" else None,
     )
 
 
@@ -69,7 +71,7 @@ def feed(
             for nth, (service, check) in enumerate((s, c) for s, checks in services.items() for c in checks):
                 zone, at = ZONES[(second + number + nth) % 3], START + second + number / 6
                 one = series(host, service, check, zone)
-                one = one if zoned else replace(one, router_zone=None)
+                one = one if zoned else structs.replace(one, address_zone=None)
                 if fails(second, service, check, zone):
                     bad = Reading(
                         series=one, at=int(at), counts={Outcome.SERVER_FAULT: 1}, failures=(failure(at, one),)
@@ -85,6 +87,6 @@ def feed(
                 received_at=at,
                 host=host,
                 zone=host.split("-", 1)[0],
-                vantage=Vantage.CANARY,
+                source=Source.CANARY,
                 readings=readings,
             )

@@ -12,9 +12,9 @@ from aiohttp import web
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident, IncidentEvent
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.codec import encode
 from fivenines_core.wire.incident import IncidentEvidence, IncidentObservers, TimelineEntry
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from fivenines_core.wire.totals import sum_rows
 
@@ -51,12 +51,12 @@ def updated(before: Incident, at: float = EPOCH, reason: str = "update") -> Inci
 def entry(cursor: int, word: str = "calm", name: str = "", *, canary: bool = True) -> FeedEntry:
     """Return an entry whose host is a command: ``trigger``, ``update``, ``resolve`` or ``ticket``, and a name."""
     series = Series(
-        vantage=Vantage.CANARY,
+        source=Source.CANARY,
         host="az1-canary-1",
         zone="az1",
         operation=OperationClass.WRITE,
-        table="canary",
-        endpoint="standard",
+        resource="canary",
+        check="standard",
         connection=Connection.FRESH,
     )
     at = EPOCH + cursor
@@ -65,7 +65,7 @@ def entry(cursor: int, word: str = "calm", name: str = "", *, canary: bool = Tru
         received_at=at,
         host=f"{word} {name}".strip(),
         zone="az1",
-        vantage=Vantage.CANARY if canary else Vantage.SERVER,
+        source=Source.CANARY if canary else Source.SERVER,
         readings=(Reading(series=series, at=int(at), counts={Outcome.SUCCESS: 1}),),
     )
 
@@ -84,7 +84,7 @@ class ScriptedEvaluator(Evaluator):
         self.steps += 1
         word, _, name = entry.host.partition(" ")
         at = entry.received_at
-        if entry.vantage is Vantage.CANARY:
+        if entry.source is Source.CANARY:
             self.canary_at = at
         if word in ("trigger", "ticket"):
             severity = "page" if word == "trigger" else "ticket"

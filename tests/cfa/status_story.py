@@ -13,9 +13,9 @@ from cfa.incidents.silence import Mute
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.excuses import excluded_windows
-from cfa.uptime.part_book import divided_services
+from cfa.uptime.part_calculator import divided_services
 from fivenines_core.model.outage_id import outage_id
 from fivenines_core.model.status_page import main_page
 from fivenines_core.wire.interval import whole_intervals
@@ -46,7 +46,7 @@ class StatusStory(Story):
 
     def act(self, kind, subject, mute=None, **fields):
         """Validate, journal and apply an operator's action."""
-        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute, **fields)
+        action = OperatorAction(kind=kind, by="ada", object_id=subject, mute=mute, **fields)
         at, number = START + self.second, self.evaluator.triage.applied + 1
         assert self.evaluator.check_action(action, at) is None
         recorded = RecordedAction(number=number, after=self._cursor, at=at, action=action)
@@ -78,16 +78,16 @@ class StatusStory(Story):
         listed = list(filter(may_be_listed, incidents.values()))
         catalogue = ServiceCatalogue(self.config.cfa.services)
         return StatusSituation(
-            self.evaluator, catalogue, listed, self.book(), maintenance=self.log, part_counts=part_counts
+            self.evaluator, catalogue, listed, self.calculator(), maintenance=self.log, part_counts=part_counts
         )
 
-    def book(self):
+    def calculator(self):
         """Return the engine's record, with the ledger's counts if there are any."""
         at = max(self.evaluator.at, START + self.second)
         windows = excluded_windows(self.log.windows(0.0, at), self.config.cfa.region)
         record = self.evaluator.uptime_record(0.0, windows)
         record = replace(record, excluded=self.log.exclusions, recorded_times=self.log.recorded_times)
-        return UptimeBook(self.config.cfa.inventory, record, at, shares=self.shares)
+        return UptimeCalculator(self.config.cfa.inventory, record, at, shares=self.shares)
 
     def outages(self, *names):
         """Return the service, first second and last second of every listed outage."""
@@ -112,8 +112,8 @@ class CountedStory(StatusStory, TrafficStory):
         self._readings = []
         self._part_counts = None
 
-    def _sample(self, stream, vantage):
-        self._readings.append(super()._sample(stream, vantage))
+    def _sample(self, stream, source):
+        self._readings.append(super()._sample(stream, source))
         return self._readings[-1]
 
     def count_afterwards(self, name, *, second, seconds, failed):
@@ -130,12 +130,14 @@ class CountedStory(StatusStory, TrafficStory):
         self._ledger.add(self._readings)
         self._readings = []
         self.shares = None
-        book = self.book()
-        period = whole_intervals(START, book.at)
-        await read_shares(book, self._ledger, *period)
-        self.shares = book.shares
-        self.shares.read_at = ceil(book.at)
-        self._part_counts = await read_part_counts(self._ledger, book, divided_services(book.inventory), *period)
+        calculator = self.calculator()
+        period = whole_intervals(START, calculator.at)
+        await read_shares(calculator, self._ledger, *period)
+        self.shares = calculator.shares
+        self.shares.read_at = ceil(calculator.at)
+        self._part_counts = await read_part_counts(
+            self._ledger, calculator, divided_services(calculator.inventory), *period
+        )
 
 
 def second_of(moment):

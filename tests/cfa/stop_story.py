@@ -13,10 +13,10 @@ class ShownStop(StopStory, CountedStory):
     def __init__(self, *, days=8, **settings):
         super().__init__({"api": API | settings}, days=days, status_pages={"acme": {"services": ["api/acme"]}})
 
-    def _sample(self, stream, vantage):
+    def _sample(self, stream, source):
         if stream.source in self.silent:
             del self._uncounted[stream]
-        return super()._sample(stream, vantage)
+        return super()._sample(stream, source)
 
     def contents(self):
         """Return the content of both status pages."""

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.backtest import Backtest, BacktestResult
 from cfa.config import CfaConfig
@@ -12,10 +13,10 @@ from cfa.engine.evaluator import Evaluator
 from cfa.feeds.rebuilding import EntrySequencer, RetainedFeed, rebuild_interval
 from cfa.incidents.incident import Incident
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.codec import FailureRow, IntervalRow
 from fivenines_core.wire.counts import collect, counts_of
 from fivenines_core.wire.incident import BlastRadius
-from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.backtest_samples import OUTAGE, SECONDS, refused
 from tests.cfa.world import START, World
@@ -111,7 +112,7 @@ def test_gaps_are_ticked_as_in_the_engine(monkeypatch: pytest.MonkeyPatch, feed:
     monkeypatch.setattr("cfa.backtest.Evaluator", CountingEvaluator)
     trial = Backtest("new", CfaConfig(), since=START, until=START + SECONDS)
     trial.ingest(feed[0])
-    trial.ingest(replace(feed[1], received_at=feed[0].received_at + 120))
+    trial.ingest(structs.replace(feed[1], received_at=feed[0].received_at + 120))
     assert 15 <= len(ticks) <= 20
 
 
@@ -120,14 +121,14 @@ def in_intervals(feed: list[FeedEntry]) -> tuple[list[IntervalRow], list[Failure
     tallies: dict = {}
     failures = []
     for entry in feed:
-        for key, tally in collect(entry.readings, recused=False).items():
+        for key, tally in collect(entry.readings, untrusted=False).items():
             before = tallies.get(key, (0,) * len(tally))
             tallies[key] = tuple(a + b for a, b in zip(before, tally, strict=True))
         for reading in entry.readings:
             failures += [
                 FailureRow(
-                    host=entry.host, zone=entry.zone, vantage=entry.vantage, received_at=entry.received_at,
-                    recused=False, observation=one,
+                    host=entry.host, zone=entry.zone, source=entry.source, received_at=entry.received_at,
+                    untrusted=False, observation=one,
                 )
                 for one in reading.failures
             ]  # fmt: skip
@@ -159,12 +160,12 @@ def test_entries_rebuilt_from_intervals_add_up_and_page_with_the_recorded_delay(
     assert [e.cursor for e in again] == list(range(1, len(again) + 1))
     assert all(a.received_at <= b.received_at for a, b in itertools.pairwise(again))
 
-    def sums(entries: list[FeedEntry]) -> dict[tuple[Vantage, Outcome], int]:
-        found: dict[tuple[Vantage, Outcome], int] = {}
+    def sums(entries: list[FeedEntry]) -> dict[tuple[Source, Outcome], int]:
+        found: dict[tuple[Source, Outcome], int] = {}
         for entry in entries:
             for reading in entry.readings:
                 for outcome, count in reading.counts.items():
-                    key = (entry.vantage, outcome)
+                    key = (entry.source, outcome)
                     found[key] = found.get(key, 0) + count
         return found
 
@@ -180,7 +181,11 @@ def test_entries_rebuilt_from_intervals_add_up_and_page_with_the_recorded_delay(
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "difference",
-    [{"scope": {"endpoint": "another"}}, {"blast_radius": BlastRadius(tables=("another",))}, {"category": "latency"}],
+    [
+        {"scope": {"endpoint": "another"}},
+        {"blast_radius": BlastRadius(resources=("another",))},
+        {"category": "latency"},
+    ],
     ids=["scope", "tables", "category"],
 )
 def test_a_page_about_tables_does_not_stand_for_another_failure_at_the_same_time(

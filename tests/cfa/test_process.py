@@ -8,11 +8,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec import structs
 
 from cfa import process as server
 from cfa.config import Destination
 from cfa.incidents.notification import UNANSWERED_SECONDS
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from tests.cfa.process_support import config_for, get
 from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedEvaluator, entry, eventually, running, serving
 
@@ -57,11 +58,12 @@ async def test_tables_are_shown_without_a_feed_of_columns(tmp_path: Path) -> Non
         config, ready = config_for(tmp_path, feed_url), asyncio.Event()
         async with running(server.run(config, ready)):
             await ready.wait()
-            series = replace(entry(1).readings[0].series, vantage=Vantage.SERVER)
+            series = structs.replace(entry(1).readings[0].series, source=Source.SERVER)
             counted = [
-                replace(one, readings=(replace(one.readings[0], series=series),)) for one in (entry(1), entry(30))
+                structs.replace(one, readings=(replace(one.readings[0], series=series),))
+                for one in (entry(1), entry(30))
             ]
-            collector.append(*(replace(one, vantage=Vantage.SERVER) for one in counted))
+            collector.append(*(structs.replace(one, source=Source.SERVER) for one in counted))
 
             async def known() -> Any:
                 return (await get(config, "/v1/tables"))[1]["tables"]

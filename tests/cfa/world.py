@@ -3,10 +3,13 @@
 import random
 from collections import Counter
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
+from msgspec import structs
+
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Phase, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Health, Reading, ScrapeState, Series
 
 START = 1_764_000_000.0
@@ -102,14 +105,14 @@ class World:
         if self.scraping:
             yield from self._scrapes(seconds, served)
         for start, end, host in self.recusals:
-            for at, recused in ((start, True), (end, False)):
+            for at, untrusted in ((start, True), (end, False)):
                 health = Health(
-                    host=host, zone=zone_of(host), at=START + at, recused=recused, reasons=("control_echo_failed",)
+                    host=host, zone=zone_of(host), at=START + at, untrusted=untrusted, reasons=("control_echo_failed",)
                 )
                 yield at, self._entry(host, health=(health,))
 
-    def _entry(self, host: str, vantage: Vantage = Vantage.CANARY, **content: object) -> dict:
-        return {"host": host, "zone": zone_of(host), "vantage": vantage, **content}
+    def _entry(self, host: str, source: Source = Source.CANARY, **content: object) -> dict:
+        return {"host": host, "zone": zone_of(host), "source": source, **content}
 
     def _host(
         self, host: str, zone: str, rng: random.Random, seconds: float, served: Counter
@@ -162,16 +165,16 @@ class World:
         router = a.router if answer is None or answer.router else None
         node = a.node if answer is None or answer.node else None
         return Series(
-            vantage=Vantage.CANARY,
+            source=Source.CANARY,
             host=a.host,
             zone=a.zone,
             operation=a.operation,
-            table="canary",
-            endpoint=a.endpoint,
+            resource="canary",
+            check=a.endpoint,
             connection=a.connection,
             partition=f"p{a.partition}",
-            router=router,
-            router_zone=router and zone_of(router),
+            address=router,
+            address_zone=router and zone_of(router),
             node=node,
             node_zone=node and zone_of(node),
         )
@@ -180,16 +183,16 @@ class World:
         series = self._series(a, answer)
         failure = Observation(
             at=START + a.at,
-            endpoint=a.endpoint,
+            check=a.endpoint,
             connection=a.connection,
             operation=a.operation,
-            table="canary",
+            resource="canary",
             outcome=answer.outcome,
             reason=answer.reason,
             partition=series.partition,
             phase=answer.phase,
-            router=series.router,
-            router_zone=series.router_zone,
+            address=series.address,
+            address_zone=series.address_zone,
             node=series.node,
             node_zone=series.node_zone,
             status=answer.status,
@@ -205,23 +208,26 @@ class World:
                 role = name.split("-")[1]
                 state = ScrapeState(target=name, zone=zone_of(name), role=role, up=up, at=START + at)
                 readings = tuple(self._counted(name, at, served)) if up else ()
-                yield at + 0.1 + i / 1000, self._entry(name, Vantage.SERVER, targets=(state,), readings=readings)
+                yield at + 0.1 + i / 1000, self._entry(name, Source.SERVER, targets=(state,), readings=readings)
 
     def _counted(self, name: str, at: int, served: Counter) -> Iterator[Reading]:
         for endpoint in ENDPOINTS:
             kinds = ((Outcome.SUCCESS, True), (Outcome.SERVER_FAULT, False))
             counts = {o: n for o, good in kinds if (n := served[(at - 2, name, endpoint, good)])}
             series = Series(
-                vantage=Vantage.SERVER,
+                source=Source.SERVER,
                 host=name,
                 zone=zone_of(name),
                 operation=OperationClass.WRITE,
-                table="canary",
-                endpoint=endpoint,
-                router=name,
+                resource="canary",
+                check=endpoint,
+                address=name,
             )
             if any(s <= at < e and n == name for s, e, n in self.masked) and endpoint == ENDPOINTS[0]:
-                series, counts = replace(series, table="orders"), {Outcome.SUCCESS: 20, Outcome.SERVER_FAULT: 4}
+                series, counts = (
+                    structs.replace(series, resource="orders"),
+                    {Outcome.SUCCESS: 20, Outcome.SERVER_FAULT: 4},
+                )
             if counts:
                 yield Reading(series=series, at=int(START) + at, counts=counts)
 
@@ -344,7 +350,7 @@ def canaries_down(world: World, start: float, seconds: float) -> None:
     world.silent += [(start, start + seconds, zone) for zone in ZONES]
 
 
-def canaries_recused(world: World, start: float, seconds: float) -> None:
+def canaries_untrusted(world: World, start: float, seconds: float) -> None:
     """Every canary host fails its self-check, and reports that."""
     hosts = [f"{zone}-canary-{k}" for zone in ZONES for k in (1, 2)]
     world.recusals += [(start + i / 10, start + seconds + i / 10, host) for i, host in enumerate(hosts)]
@@ -371,6 +377,6 @@ FAULTS = {
         only_servers_see,
         collector_down,
         canaries_down,
-        canaries_recused,
+        canaries_untrusted,
     )
 }

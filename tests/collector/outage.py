@@ -11,7 +11,7 @@ import msgspec
 
 from collector.config import CollectorConfig
 from collector.config.remote_write import RemoteWriteConfig
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 from tests.collector.receivers import Held, RealReceiver
 from tests.collector.samples import Client, make_batch, make_failure, make_series, running

@@ -7,8 +7,8 @@ from pathlib import Path
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.counts import count_vector_of
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 
 
@@ -18,8 +18,8 @@ def write_past_requests(folder: Path, starts: Iterable[int], counts: Mapping[str
         registry = SeriesRegistry(database)
         rows = {}
         for table, (good, bad) in counts.items():
-            for vantage in (Vantage.SERVER, Vantage.CUSTOMER):
-                series = Series(vantage=vantage, host="past", zone="az1", operation=OperationClass.CHECK, table=table)
+            for source in (Source.SERVER, Source.CUSTOMER):
+                series = Series(source=source, host="past", zone="az1", operation=OperationClass.CHECK, resource=table)
                 reading = Reading(series=series, at=0, counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad})
                 rows[registry.intern(series), 0] = count_vector_of(reading)
         body = columns.pack(rows)

@@ -11,19 +11,20 @@ import aiohttp
 from collector import process as server
 from collector.config import CollectorConfig
 from fivenines_core.wire import codec
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Health, Reading, Series
 
 
 def make_series(host: str = "az1-canary-1", **changes: Any) -> Series:
     known: dict[str, Any] = {
-        "vantage": Vantage.CANARY,
+        "source": Source.CANARY,
         "host": host,
         "zone": host[:3],
         "operation": OperationClass.WRITE,
-        "table": "canary",
-        "endpoint": "standard",
+        "resource": "canary",
+        "check": "standard",
         "connection": Connection.FRESH,
         "partition": "p-1",
     }
@@ -33,10 +34,10 @@ def make_series(host: str = "az1-canary-1", **changes: Any) -> Series:
 def make_failure(at: float, **changes: Any) -> Observation:
     known: dict[str, Any] = {
         "at": at,
-        "endpoint": "standard",
+        "check": "standard",
         "connection": Connection.FRESH,
         "operation": OperationClass.WRITE,
-        "table": "canary",
+        "resource": "canary",
         "outcome": Outcome.UNREACHABLE,
         "reason": "connect_refused",
     }
@@ -58,9 +59,9 @@ def make_batch(sequence: int = 1, at: float | None = None, **changes: Any) -> Ba
 
 
 def make_health(
-    at: float, *, host: str = "az1-canary-1", recused: bool = False, reasons: tuple[str, ...] = ()
+    at: float, *, host: str = "az1-canary-1", untrusted: bool = False, reasons: tuple[str, ...] = ()
 ) -> Health:
-    return Health(host=host, zone=host[:3], at=at, recused=recused, reasons=reasons)
+    return Health(host=host, zone=host[:3], at=at, untrusted=untrusted, reasons=reasons)
 
 
 class Client:

@@ -5,11 +5,11 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
-from collector.ledger.slot_sums import WHOLE_SERVICE, Sheet, Source
+from collector.ledger.slot_sums import WHOLE_SERVICE, Sheet, SlotSeries
 from collector.ledger.slot_tables import settle, store_sheets
 from fivenines_core.wire import slots
+from fivenines_core.wire.categories import Level, OperationClass, Source
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
-from fivenines_core.wire.observation import Level, OperationClass, Vantage
 
 
 def scattered(counts: np.ndarray, seed: int) -> np.ndarray:
@@ -33,10 +33,10 @@ def kept_sheet(parts: Sequence[str], good: np.ndarray, failed: np.ndarray) -> Sh
 
 
 def write_slots(
-    database: sqlite3.Connection, start: int, vantage: Vantage, by_service: Mapping[str, Sheet | None]
+    database: sqlite3.Connection, start: int, source: Source, by_service: Mapping[str, Sheet | None]
 ) -> None:
     """Store the sheets of one interval."""
     for service, sheet in by_service.items():
         if sheet:
-            store_sheets(database, {(start, Source(service, vantage, Level.ATTEMPT, OperationClass.CHECK)): sheet})
+            store_sheets(database, {(start, SlotSeries(service, source, Level.ATTEMPT, OperationClass.CHECK)): sheet})
     settle(database, start, BAD_MINUTE_SHARE)

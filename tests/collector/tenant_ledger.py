@@ -6,8 +6,8 @@ from pathlib import Path
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.counts import count_vector_of
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 
 HOUR = 1_764_158_400
@@ -28,7 +28,7 @@ def write_tenants(folder: Path, hour: int = HOUR) -> None:
         registry = SeriesRegistry(database)
 
         def row(table: str, zone: str, outcome: Outcome) -> tuple:
-            series = Series(vantage=Vantage.SERVER, host=zone, zone=zone, operation=OperationClass.CHECK, table=table)
+            series = Series(source=Source.SERVER, host=zone, zone=zone, operation=OperationClass.CHECK, resource=table)
             reading = Reading(series=series, at=hour, counts={outcome: REQUESTS_PER_ZONE[table]})
             return (registry.intern(series), 0), count_vector_of(reading)
 

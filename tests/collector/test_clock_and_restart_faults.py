@@ -21,10 +21,10 @@ from canary.reporting.spool_files import DiskStorage
 from collector.config import CollectorConfig, HistoryConfig
 from collector.dynamodb.bulk.outgoing import Outgoing
 from collector.process import Ports
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import decode_intervals
 from fivenines_core.wire.column_batch import Counts, decode
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 from tests.collector.clients.otlp_samples import a_request
 from tests.collector.dynamodb.bulk.frames import open_storage, totals
@@ -154,7 +154,7 @@ class Balancer:
         """Five minutes' counts, and what waits."""
         day, operation = self.day, OperationClass.WRITE
         for table in ("orders", "carts"):
-            series = Series(vantage=Vantage.CUSTOMER, host="lb-1", zone="az1", operation=operation, table=table)
+            series = Series(source=Source.CUSTOMER, host="lb-1", zone="az1", operation=operation, resource=table)
             self.outgoing.add("success", self.outgoing.number(series), 1 + day.rng.randrange(50))
         self.outgoing.cut(int(day.now), sent_at=day.now)
         while (body := self.outgoing.next()) is not None:
@@ -236,11 +236,11 @@ async def test_a_day_of_wrong_clocks_and_restarts_is_counted_exactly(
             span = {"start": BEGIN - 86400, "end": BEGIN + 2 * 86400}
             async with client.session.get(f"{client.base}/v1/intervals", params=span) as answer:
                 rows = decode_intervals(await answer.read())
-    found = {vantage: Sums() for vantage in Vantage}
+    found = {source: Sums() for source in Source}
     for row in rows:
-        found[row.series.vantage].update({(row.start, str(outcome)): count for outcome, count in row.counts.items()})
-    assert +found[Vantage.CANARY] == +day.sums("canary")
-    assert_spread_since_previous_export(found[Vantage.CUSTOMER], day.sums("program"))
+        found[row.series.source].update({(row.start, str(outcome)): count for outcome, count in row.counts.items()})
+    assert +found[Source.CANARY] == +day.sums("canary")
+    assert_spread_since_previous_export(found[Source.CUSTOMER], day.sums("program"))
     storage, tables = open_storage(config.data_dir / "counters"), Sums()
     for (_, _, _, start, place), count in totals(storage).items():
         tables[start, place] += count

@@ -10,14 +10,16 @@ from collector.clients.remote_write import CounterMapper, RemoteSample
 from collector.clients.streams import SECOND_NS, StreamPoint, StreamTracker, digest_of
 from collector.config.customers import CustomersConfig
 from collector.ingest.submission import LastPoint
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import Batch, decode_batch, encode_batch
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 from tests.collector.scrape.service_ledger import Ledger
 
 
 def batch_covering(seconds):
-    series = Series(vantage=Vantage.CUSTOMER, host="web", zone="", operation=OperationClass.CHECK, table="api/requests")
+    series = Series(
+        source=Source.CUSTOMER, host="web", zone="", operation=OperationClass.CHECK, resource="api/requests"
+    )
     reading = Reading(series=series, at=int(time.time()), counts={Outcome.SUCCESS: 1}, covered_seconds=seconds)
     return Batch(host="web", zone="", boot="one", sequence=1, sent_at=reading.at, readings=(reading,))
 

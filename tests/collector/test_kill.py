@@ -9,8 +9,8 @@ import aiohttp
 import pytest
 
 from collector.config import CollectorConfig
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.codec import decode_feed
-from fivenines_core.wire.observation import Outcome
 from tests.collector.child_process import process
 from tests.collector.samples import Client, make_batch
 

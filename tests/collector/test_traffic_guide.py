@@ -13,7 +13,7 @@ from aiohttp import web
 from fivenines.commands.checking.check_counters import check_counters
 from fivenines.commands.checking.check_pushed import check_pushed
 from fivenines.config import parse
-from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.categories import Outcome, Source
 from tests.collector.samples import running
 from tests.collector.scrape.fake_server import counted, eventually
 from tests.collector.scrape.replica_servers import serving
@@ -108,9 +108,9 @@ async def test_haproxy_counts_the_requests_that_reach_no_server(config_of, tmp_p
                     await response.read()
             entries = await eventually(client, lambda entries: sum(counted(entries).values()) >= 5)
     assert counted(entries) == {Outcome.SUCCESS: 3, Outcome.SERVER_FAULT: 2}
-    counts = {(entry.vantage, each.series.vantage, each.series.table) for entry in entries for each in entry.readings}
-    assert counts == {(Vantage.CUSTOMER, Vantage.CUSTOMER, "api/requests")}
-    assert {(entry.vantage, state.role) for entry in entries for state in entry.targets} == {(Vantage.SERVER, "client")}
+    counts = {(entry.source, each.series.source, each.series.resource) for entry in entries for each in entry.readings}
+    assert counts == {(Source.CUSTOMER, Source.CUSTOMER, "api/requests")}
+    assert {(entry.source, state.role) for entry in entries for state in entry.targets} == {(Source.SERVER, "client")}
 
 
 @pytest.mark.slow

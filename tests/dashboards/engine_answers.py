@@ -35,7 +35,7 @@ def answers_of(evaluator: Evaluator, locations: list[dict] | None = None) -> dic
         spans = history.incident_spans(own, name, starts)
         built = history.build_graph(starts, points, ())
         if board.has_uptime(catalogue.numbers[name]):
-            built = history.with_uptime(built, board.book.timeline(name), starts)
+            built = history.with_uptime(built, board.calculator.timeline(name), starts)
         return msgspec.to_builtins(msgspec.structs.replace(built, incidents=spans)) | {"locations": locations}
 
     def graphs(query, now: float) -> dict:

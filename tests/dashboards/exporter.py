@@ -13,7 +13,7 @@ from cluster.replica.metrics import GroupView, NodeMetrics
 from collector.ingest.metrics import Metrics as CollectorMetrics
 from fivenines_core.wire import api_status
 from fivenines_core.wire.api_reading import read
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.categories import Connection, OperationClass
 from tests.dashboards import samples
 
 Page = Callable[[], bytes]
@@ -53,7 +53,7 @@ def node() -> Page:
 def canary() -> Page:
     """A canary process."""
     metrics = CanaryMetrics(CollectorRegistry())
-    cell = Cell(index=0, endpoint="standard", operation=OperationClass.WRITE, connection=Connection.FRESH)
+    cell = Cell(index=0, check="standard", operation=OperationClass.WRITE, connection=Connection.FRESH)
 
     def page() -> bytes:
         metrics.stats_for(cell).success(4, 0.01)

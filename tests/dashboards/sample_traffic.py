@@ -14,8 +14,8 @@ WINDOWS = {
 }
 
 
-def counted(tables, vantages) -> list[dict[str, Any]]:
-    return [{"scope": {"table": table}, "vantage": each, "windows": WINDOWS} for table in tables for each in vantages]
+def counted(tables, sources) -> list[dict[str, Any]]:
+    return [{"scope": {"table": table}, "vantage": each, "windows": WINDOWS} for table in tables for each in sources]
 
 
 def checked(name: str, now: float, **changes: Any) -> dict[str, Any]:

@@ -76,7 +76,7 @@ async def after_the_outage(folder: Path):
         for second in range(SECONDS + 1):
             now = START + second
             readings = tuple(story.readings(second, "az1", lambda probe: probe.second in OUTAGE))
-            health = Health(host="az1-canary-1", zone="az1", at=now, recused=False)
+            health = Health(host="az1-canary-1", zone="az1", at=now, untrusted=False)
             status, body = await canary.post(samples.make_batch(second + 1, now, readings=readings, health=health))
             assert status == 200, body
 

@@ -17,7 +17,7 @@ from collector.config import CollectorConfig
 from collector.export.metrics import RemoteWriteMetrics
 from collector.ledger.running_totals import OTHER, ExportTotals
 from dashboards.console.metrics import ConsoleMetrics
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_failure, make_series, running
 from tests.dashboards import exporter
@@ -115,10 +115,11 @@ async def test_label_sets_are_bounded_and_totals_stay_right() -> None:
     """What comes after the bound is counted under ``_other``, and counted as overflow."""
     totals = ExportTotals(cells_max=10)
     readings = [
-        Reading(series=make_series(table=f"t{i}"), at=int(time.time()), counts={Outcome.SUCCESS: 1}) for i in range(50)
+        Reading(series=make_series(resource=f"t{i}"), at=int(time.time()), counts={Outcome.SUCCESS: 1})
+        for i in range(50)
     ]
-    totals.add_readings(readings, recused=False)
-    totals.add_readings(readings, recused=False)
+    totals.add_readings(readings, untrusted=False)
+    totals.add_readings(readings, untrusted=False)
     assert len(totals.cells) == 11
     assert totals.overflow == 80
     assert sum(tally[0] for tally in totals.cells.values()) == 100

@@ -4,7 +4,8 @@ import msgspec
 
 from cluster.api.seen import SeenRequests
 from collector.ingest.server_outcome import ServerOutcome, classify_request, decode
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome
+from fivenines_core.wire.observation import Observation
 
 
 def test_the_collector_reads_a_routers_own_outcomes() -> None:
@@ -19,10 +20,10 @@ def test_the_collector_reads_a_routers_own_outcomes() -> None:
     def fate(name: str) -> ServerOutcome:
         one = Observation(
             at=100.0,
-            endpoint="standard",
+            check="standard",
             connection=Connection.FRESH,
             operation=OperationClass.WRITE,
-            table="canary",
+            resource="canary",
             outcome=Outcome.TIMEOUT,
             reason="deadline",
             request_id=name,

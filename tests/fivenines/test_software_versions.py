@@ -80,5 +80,5 @@ def test_a_build_label_cannot_break_a_header() -> None:
 def test_pages_can_name_the_version_of_a_check_only_by_the_standard_header(setting, named) -> None:
     paths = PathMap(parse(f"services: {{shop: {{{setting} checks: ['http://127.0.0.1/']}}}}", "file").canary)
     version = paths.path_of_check("shop", None, {"x-fivenines-version": "7", "x-build": "8"}, 0).software_version
-    series = Series(vantage="canary", host="a", zone="z", operation="check", table="shop", software_version=version)
+    series = Series(source="canary", host="a", zone="z", operation="check", resource="shop", software_version=version)
     assert path_of(series).version == ("7" if named else None)

@@ -20,7 +20,7 @@ for package in ("canary", "cfa", "collector", "dashboards", "fivenines.embedded"
 import numpy as np
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.ledger import Ledger
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import KINDS, TRAFFIC_KINDS
 from tests.collector.dynamodb.bulk.frames import NOW, counts, names, open_storage

@@ -11,7 +11,7 @@ from typing import Any
 
 import yaml
 
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.end_to_end.conftest import FIVENINES, start
 from tests.end_to_end.polling import _counted, _query, eventually
 from tests.ports import free_port

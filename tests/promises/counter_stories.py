@@ -3,17 +3,21 @@
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import msgspec
+
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.silence import Mute
+from collector.observation import OperationClass, Outcome
 from fivenines_core.model.inventory import Inventory, MonitoredService
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 SNAPSHOTS = Path(__file__).parent / "fixtures/85ce5e7f-counter-snapshots.msgpack.xz"
 START = 1_795_000_200
+SERVER = {"host": "a", "zone": "az1", "vantage": "server"}
+"""Records are made from their stored names, which are the same in every release."""
 STEP_SECONDS = 10
 REQUESTS_PER_STEP = 400
 SHOP = tuple(f"shop/r{number}" for number in range(10))
@@ -62,11 +66,8 @@ def play(evaluator: Evaluator, story: Story, since: int, until: int) -> list[Inc
     for second in range(since, until, STEP_SECONDS):
         at = START + second
         readings = tuple(_reading(story, table, second) for table in TABLES)
-        events += evaluator.step(
-            FeedEntry(
-                cursor=second + 1, received_at=at + 1.0, host="a", zone="az1", vantage=Vantage.SERVER, readings=readings
-            )
-        )
+        entry = {"cursor": second + 1, "received_at": at + 1.0, "readings": msgspec.to_builtins(readings), **SERVER}
+        events += evaluator.step(msgspec.convert(entry, FeedEntry))
         if action := _action(evaluator, story, second):
             events += evaluator.act(RecordedAction(number=1, after=second + 1, at=at + 1.0, action=action))
     return events
@@ -80,7 +81,7 @@ def _reading(story: Story, table: str, second: int) -> Reading:
     latency[-1 if story.is_slow else 0] = good
     operation = OperationClass.CHECK if "/" in table else OperationClass.WRITE
     return Reading(
-        series=Series(vantage=Vantage.SERVER, host="a", zone="az1", operation=operation, table=table),
+        series=msgspec.convert({"operation": operation, "table": table, **SERVER}, Series),
         at=START + second,
         counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad},
         latency=tuple(latency),
@@ -90,10 +91,10 @@ def _reading(story: Story, table: str, second: int) -> Reading:
 def _action(evaluator: Evaluator, story: Story, second: int) -> OperatorAction | None:
     if second == story.acknowledged_at:
         (incident,) = evaluator.incidents()
-        return OperatorAction(kind="acknowledge", by="ann", subject=incident.id)
+        return msgspec.convert({"kind": "acknowledge", "by": "ann", "subject": incident.id}, OperatorAction)
     if second == 0 and story.is_shop_muted:
         window = Mute(
             id="m-1", kind="maintenance", scope={"service": "shop"}, starts_at=START, ends_at=START + 500, author="ann"
         )
-        return OperatorAction(kind="mute", by="ann", subject=window.id, mute=window)
+        return msgspec.convert({"kind": "mute", "by": "ann", "subject": window.id, "mute": window}, OperatorAction)
     return None

@@ -96,7 +96,7 @@ def test_a_muted_failure_pages_once_when_its_window_ends() -> None:
     upgrade.play(100)
     events = upgrade.play(200)
     assert paged(events) == [("shop",)]
-    assert set(events[0].incident.blast_radius.tables) == set(SHOP)
+    assert set(events[0].incident.blast_radius.resources) == set(SHOP)
 
 
 @pytest.mark.parametrize(("table", "service"), [("billing/pay", "billing"), ("orders", "store"), ("shop/r9", "shop")])

@@ -18,9 +18,10 @@ from canary.schedule.confirmations import Confirmer
 from canary.schedule.plan import Cell, Host, cells, groups, hosts, phases_of
 from canary.schedule.retry_policy import Trigger
 from canary.schedule.schedule import Schedule
+from fivenines_core.wire.categories import Level, Outcome, Phase, Source
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest
-from fivenines_core.wire.observation import Level, Observation, Outcome, Phase, Vantage
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Health, Reading, Series, Unobserved
 from tests.simulated_monitor.clock import VirtualClock
 from tests.simulated_monitor.faults import FaultKind, Network
@@ -62,16 +63,16 @@ def _plan_checks(config: CanaryConfig, host: Host) -> dict[int, _Check]:
     settings, checks = {check.name: check for check in config.checks}, {}
     for group in groups(config):
         for cell, phase in zip(group.cells, phases_of(group, host, len(hosts(config))), strict=True):
-            check = settings[cell.endpoint]
+            check = settings[cell.check]
             service = service_number(check.service or check.name)
             planned, extra = (
                 Series(
-                    vantage=Vantage.CANARY,
+                    source=Source.CANARY,
                     host=host.name,
                     zone=host.zone,
                     operation=cell.operation,
-                    table=service_name(service),
-                    endpoint=cell.endpoint,
+                    resource=service_name(service),
+                    check=cell.check,
                     connection=cell.connection,
                     level=level,
                 )
@@ -99,7 +100,7 @@ class Canary:
         self._config, self._host, self._clock, self._network = config, host, clock, network
         self._send, self._is_quiet = send, is_quiet
         self._checks = _plan_checks(config, host)
-        self._service_of = {check.cell.endpoint: service for service, check in self._checks.items()}
+        self._service_of = {check.cell.check: service for service, check in self._checks.items()}
         self._boot = self._sequence = 0
         self._stopped_at: float | None = 0.0
         self.probes: list[Probe] = []
@@ -139,7 +140,7 @@ class Canary:
     def confirm(self, request: ConfirmationRequest) -> None:
         """Handle the collector's request to repeat another location's failed probe."""
         if self._stopped_at is None and (confirmation := self._confirmer.accept(request, (), self._clock.now)):
-            self._retries.request_confirmation(request.endpoint, confirmation.address, self._clock.now)
+            self._retries.request_confirmation(request.check, confirmation.address, self._clock.now)
             self._plan_retries()
 
     def _call_at(self, at: float, callback: Callable[..., None], *arguments: object) -> None:
@@ -165,7 +166,7 @@ class Canary:
             self._call_at(math.floor(now - self._report_offset) + self._report_offset + 1.0, self._report_every_second)
 
     def _run_planned(self, service: int, schedule: Schedule) -> None:
-        if self._is_quiet(service) and self._retries.is_idle(self._checks[service].cell.endpoint):
+        if self._is_quiet(service) and self._retries.is_idle(self._checks[service].cell.check):
             self._quiet_since[service] = self._clock.now
             return
         for _ in schedule.step(self._clock.now).ticks:
@@ -181,7 +182,7 @@ class Canary:
         if planned_at == self._retry_at:
             self._retry_at = math.inf
             for retry in self._retries.due(self._clock.now):
-                self._probe(self._service_of[retry.cell.endpoint], retry.address, is_planned=False)
+                self._probe(self._service_of[retry.cell.check], retry.address, is_planned=False)
             self._plan_retries()
 
     def _probe(self, service: int, aimed_at: str | None, *, is_planned: bool) -> None:
@@ -199,14 +200,14 @@ class Canary:
             reason, phase, status = FAILURES[probe.failure]
             observation = Observation(
                 at=EPOCH + probe.started,
-                endpoint=check.cell.endpoint,
+                check=check.cell.check,
                 connection=check.cell.connection,
                 operation=check.cell.operation,
-                table=series.table,
+                resource=series.resource,
                 outcome=OUTCOMES[reason],
                 reason=reason,
                 phase=phase,
-                address=check.address,
+                peer=check.address,
                 status=status,
                 total_ms=total_ms,
             )
@@ -215,7 +216,7 @@ class Canary:
                 self._urgent_flush_at = max(probe.ended, self._urgent_flush_at + MIN_FLUSH_GAP_SECONDS)
                 self._call_at(self._urgent_flush_at, self._report)
         self._retries.record_result(
-            check.cell.endpoint,
+            check.cell.check,
             check.address,
             is_bad=probe.is_bad,
             started=probe.started,
@@ -242,6 +243,6 @@ class Canary:
             sent_at=at,
             readings=(*readings, *self._counts.flush().readings),
             unobserved=unobserved,
-            health=Health(host=host.name, zone=host.zone, at=at, recused=False),
+            health=Health(host=host.name, zone=host.zone, at=at, untrusted=False),
         )
         self._send(batch)

@@ -12,9 +12,9 @@ from cfa.incidents.notification import LOG, Notification
 from cfa.incidents.silence import Mute
 from collector.api.confirmation_requests import ConfirmationBoard
 from fivenines.config import Config
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
 from tests.simulated_monitor.clock import VirtualClock
 from tests.simulated_monitor.faults import Message, MessageKind
@@ -77,7 +77,7 @@ class Engine:
         number, scope = self.evaluator.triage.applied + 1, {"service": service_name(silence.service)}
         starts_at, ends_at = EPOCH + silence.start, EPOCH + silence.end
         mute = Mute(id=f"s-{number}", kind="silence", scope=scope, starts_at=starts_at, ends_at=ends_at, author="ada")
-        action = OperatorAction(kind="mute", by="ada", subject=mute.id, mute=mute)
+        action = OperatorAction(kind="mute", by="ada", object_id=mute.id, mute=mute)
         self._notify(self.evaluator.act(RecordedAction(number=number, after=0, at=starts_at, action=action)))
 
     def tick(self) -> None:
@@ -150,7 +150,7 @@ class Collector:
             received_at=at,
             host=batch.host,
             zone=batch.zone,
-            vantage=Vantage.CANARY,
+            source=Source.CANARY,
             readings=batch.readings,
             unobserved=batch.unobserved,
             health=(batch.health,) if batch.health else (),

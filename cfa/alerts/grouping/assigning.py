@@ -11,10 +11,10 @@ of each incident, by the incident's id. Assigning an alert adds it there.
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from cfa.alerts.grouping.book import UNGROUPED_KINDS, GroupBook
 from cfa.alerts.grouping.common_cause import CommonCause
 from cfa.alerts.grouping.group import Group, Members
 from cfa.alerts.grouping.held_back import HeldBack
+from cfa.alerts.grouping.registry import UNGROUPED_KINDS, GroupRegistry
 from cfa.alerts.model.alert import Alert
 from cfa.alerts.model.signs import is_same_outage
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -34,9 +34,9 @@ class Assigner:
     """Puts alerts into incidents. ``healthy_at`` returns when an alert's service was last seen to work."""
 
     def __init__(
-        self, book: GroupBook, inventory: Inventory, triage: Triage, healthy_at: Callable[[Alert], float]
+        self, registry: GroupRegistry, inventory: Inventory, triage: Triage, healthy_at: Callable[[Alert], float]
     ) -> None:
-        self._book = book
+        self._registry = registry
         self._inventory = inventory
         self._triage = triage
         self._healthy_at = healthy_at
@@ -57,10 +57,10 @@ class Assigner:
             return self._return(earlier_id, [alert, *returning], members, at)
         # A chronic, standing or silent alert gets an incident to itself.
         if alert.kind in UNGROUPED_KINDS:
-            return self._book.open([alert], members, at)
+            return self._registry.open([alert], members, at)
         # All services that one location cannot reach share an incident, because that location is their common cause.
         if alert.kind == "location":
-            return self._book.open([alert, *others], members, at)
+            return self._registry.open([alert, *others], members, at)
         # Returns are left out, because each continues its earlier incident. In this alert's incident a return would
         # count as a first failure, and page at once.
         first_failures = [other for other in others if not self._returns_to(other, at)]
@@ -89,11 +89,11 @@ class Assigner:
             cause = CommonCause(failing, self._inventory)
             if self._may_join(alert, cause, triaged):
                 joining = [other for other in others if self._may_join(other, cause, triaged)]
-                return self._join(self._book.state.open[name], [alert, *joining], members, at)
+                return self._join(self._registry.state.open[name], [alert, *joining], members, at)
             if cause.is_related(alert):
                 related_services += [each.service for each in failing]
 
-        for name, group in self._book.state.open.items():
+        for name, group in self._registry.state.open.items():
             # An incident with only short returns asks for no page, but a first failure needs one.
             asks_for_page = group.incident.paged_at is not None
             if asks_for_page and self._waits_with(alert, name, members, at):
@@ -102,11 +102,11 @@ class Assigner:
 
         own_cause = CommonCause([alert], self._inventory)
         together = [other for other in others if own_cause.is_related(other)]
-        return self._book.open([alert, *together], members, at, tuple(related_services))
+        return self._registry.open([alert, *together], members, at, tuple(related_services))
 
     def _join(self, group: Group, alerts: list[Alert], members: Members, at: float) -> list[IncidentEvent]:
         open_alerts = group.add(alerts, members)
-        return [self._book.update(group, open_alerts, "joined", at)]
+        return [self._registry.update(group, open_alerts, "joined", at)]
 
     def _may_join(self, alert: Alert, cause: CommonCause, triaged: TriagedIncident) -> bool:
         return cause.may_join(alert, triaged, self._healthy_at(alert), self._triage.needs)
@@ -130,10 +130,10 @@ class Assigner:
 
     def _returns_to(self, alert: Alert, at: float) -> str | None:
         """Return the incident that an outage continues, if its service was resolved a short while ago."""
-        resolution = self._book.state.resolved.get(alert.service)
+        resolution = self._registry.state.resolved.get(alert.service)
         if alert.kind != "outage" or resolution is None:
             return None
-        if at - resolution.at > RETURN_SECONDS or not self._book.state.is_known(resolution.incident_id):
+        if at - resolution.at > RETURN_SECONDS or not self._registry.state.is_known(resolution.incident_id):
             return None
         # A failure of another tenant, or one that another source sees, is probably another fault.
         if not is_same_outage(alert.signs, resolution.signs):
@@ -144,23 +144,23 @@ class Assigner:
         """Put alerts that have returned into their earlier incident, or into a new one if that is about others now."""
         for alert in alerts:
             # Start from who saw the earlier outage and what failed in it, so that a different failure is noticed.
-            alert.signs = list(self._book.state.resolved[alert.service].signs)
+            alert.signs = list(self._registry.state.resolved[alert.service].signs)
             alert.become_return()
         event_name: EventName = "reopened"
-        if earlier_id not in self._book.state.open:
+        if earlier_id not in self._registry.state.open:
             group = self._reopen(earlier_id, alerts, at)
         elif self._may_rejoin(alerts[0], earlier_id, members, at):
-            group = self._book.state.open[earlier_id]
+            group = self._registry.state.open[earlier_id]
             event_name = "updated"
         else:
             group = self._continue_in(self._new_incident_for_returns(alerts, at), earlier_id)
         open_alerts = group.add(alerts, members)
-        returned = self._book.update(group, open_alerts, RETURNED, at, event_name)
+        returned = self._registry.update(group, open_alerts, RETURNED, at, event_name)
         # With a long page_after, a return may have lasted long enough to page by the time that it fires. Then only the
         # page is emitted, and not the update before it.
         has_lasting_return = any(alert.returns and alert.returns.lasting for alert in alerts)
         if has_lasting_return:
-            return [self._book.update(group, open_alerts, STAYS_DOWN, at, "paged")]
+            return [self._registry.update(group, open_alerts, STAYS_DOWN, at, "paged")]
         return [returned]
 
     def _may_rejoin(self, alert: Alert, open_id: str, members: Members, at: float) -> bool:
@@ -178,10 +178,10 @@ class Assigner:
 
     def _reopen(self, closed_id: str, alerts: list[Alert], at: float) -> Group:
         """Return an open group for alerts that return to a closed incident."""
-        do_all_return = set(self._book.state.closed[closed_id].services) <= {alert.service for alert in alerts}
+        do_all_return = set(self._registry.state.closed[closed_id].services) <= {alert.service for alert in alerts}
         if do_all_return:
             first_failure_at = min(alert.started_at for alert in alerts)
-            incident = reopen_incident(self._book.state.closed.pop(closed_id), at, first_failure_at)
+            incident = reopen_incident(self._registry.state.closed.pop(closed_id), at, first_failure_at)
         else:
             # The closed incident stays on record for its other services.
             incident = self._new_incident_for_returns(alerts, at)
@@ -189,13 +189,13 @@ class Assigner:
 
     def _new_incident_for_returns(self, alerts: list[Alert], at: float) -> Incident:
         # WATCH opens it without a page, because a return pages only if it lasts.
-        detection = Detection(AlarmSignal.WATCH, RETURNED, at, self._book.details(alerts))
-        return self._book.new_incident(detection, alerts[0])[-1].incident
+        detection = Detection(AlarmSignal.WATCH, RETURNED, at, self._registry.details(alerts))
+        return self._registry.new_incident(detection, alerts[0])[-1].incident
 
     def _continue_in(self, incident: Incident, earlier_id: str) -> Group:
         """Open a group for an incident of returns. Later returns from ``earlier_id`` then come to this incident."""
-        for service, resolution in self._book.state.resolved.items():
+        for service, resolution in self._registry.state.resolved.items():
             if resolution.incident_id == earlier_id:
-                self._book.state.resolved[service] = resolution._replace(incident_id=incident.id)
-        self._book.state.open[incident.id] = Group(incident)
-        return self._book.state.open[incident.id]
+                self._registry.state.resolved[service] = resolution._replace(incident_id=incident.id)
+        self._registry.state.open[incident.id] = Group(incident)
+        return self._registry.state.open[incident.id]

@@ -29,7 +29,7 @@ class CommonCause:
         self._services = {alert.service for alert in alerts}
         self._needed = {name for service in self._services for name in inventory.dependencies_of(service)}
         # An endpoint is the ``IP:port`` at which a probe failed.
-        self._endpoints = {endpoint for alert in alerts for endpoint in alert.counts.endpoints}
+        self._addresses = {address for alert in alerts for address in alert.counts.addresses}
         self._started_at = min(alert.started_at for alert in alerts)
 
     def is_related(self, alert: Alert) -> bool:
@@ -38,9 +38,9 @@ class CommonCause:
         It does if it began at the same time, fails at the same endpoint, or if either service needs the other.
         """
         began_together = abs(alert.started_at - self._started_at) <= SAME_TIME_SECONDS
-        shares_endpoint = not self._endpoints.isdisjoint(alert.counts.endpoints)
+        shares_address = not self._addresses.isdisjoint(alert.counts.addresses)
         is_needed = alert.service in self._needed
-        return began_together or shares_endpoint or is_needed or self._is_follower(alert)
+        return began_together or shares_address or is_needed or self._is_follower(alert)
 
     def may_join(self, alert: Alert, paged: TriagedIncident, last_healthy_at: float, needs: Needs) -> bool:
         """Return whether an alert may join ``paged``, the incident of the failing ones, which has already paged.

@@ -108,18 +108,18 @@ class IncidentWriter:
         """Return the details of an incident with these open and ``ended`` alerts."""
         # The subjects are the alerts that set the scope and the headline: the open alerts, or the ended alerts if none
         # is open any more.
-        subjects, cause = self._cause_first(alerts or ended)
+        headlined, cause = self._cause_first(alerts or ended)
         recovered = ended if alerts else ()
-        everything = [*subjects, *recovered]
+        everything = [*headlined, *recovered]
 
-        scope = self._scope(subjects)
+        scope = self._scope(headlined)
         evidence = self._evidence(everything)
         reasons = total_counts(alert.counts.reasons for alert in everything)
         phase_counts = total_counts(alert.counts.phases for alert in everything)
         # A phase is the step at which a probe failed. The counts use "" for an unknown one, and the breakdown None.
         phases: dict[str | None, int] = {phase or None: count for phase, count in phase_counts.items()}
         # An alert has a ``location`` only if the problem is that this location cannot reach the service.
-        is_about_location = bool(subjects[0].location)
+        is_about_location = bool(headlined[0].location)
         breakdown = FailureBreakdown(
             kind="observer_zone" if is_about_location else "service",
             failures=evidence.failures,
@@ -142,13 +142,13 @@ class IncidentWriter:
             operations=("read",),
             side=side_of(NO_SERVERS, phases),
             first_failure_at=min(alert.started_at for alert in everything),
-            summary=summary(headline(subjects, cause, scope), subjects, recovered, evidence, ended_at),
+            summary=summary(headline(headlined, cause, scope), headlined, recovered, evidence, ended_at),
             evidence=evidence,
             witnesses=IncidentObservers(bad=evidence.hosts, good=tuple(sorted(succeeding_hosts - set(evidence.hosts)))),
             servers=NO_SERVERS,
             reasons=reasons,
-            examples=tuple(examples_of(subjects)[:MAX_EXAMPLES]),
-            blast_radius=BlastRadius(endpoints=checks, operations=("check",), tables=tuple(sorted(services))),
+            examples=tuple(examples_of(headlined)[:MAX_EXAMPLES]),
+            blast_radius=BlastRadius(checks=checks, operations=("check",), resources=tuple(sorted(services))),
             services=services,
             checks=checks,
             faults=faults_of(everything),
@@ -187,7 +187,7 @@ class IncidentWriter:
             attempts=alert.attempts,
             reason=reason,
             status=example.status if example else None,
-            address=counts.endpoints[0] if len(counts.endpoints) == 1 else None,
+            address=counts.addresses[0] if len(counts.addresses) == 1 else None,
             locations=tuple(sorted(counts.locations)),
             healthy_checks=healthy.checks,
             healthy_addresses=healthy.addresses,

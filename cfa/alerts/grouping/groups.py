@@ -16,10 +16,10 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
 from cfa.alerts.grouping.assigning import Assigner
-from cfa.alerts.grouping.book import GroupBook
 from cfa.alerts.grouping.describe import IncidentWriter
 from cfa.alerts.grouping.ending import record_end
 from cfa.alerts.grouping.group import Group, by_incident
+from cfa.alerts.grouping.registry import GroupRegistry
 from cfa.alerts.grouping.updating import update_or_close
 from cfa.alerts.model.alert import Alert, AlertState
 from cfa.alerts.model.summary import record_fault_of_checks
@@ -44,18 +44,20 @@ class IncidentGroups:
     ) -> None:
         self._triage = triage
         self._writer = writer
-        self.book = GroupBook(triage, writer)
-        self._assigner = Assigner(self.book, inventory, triage, healthy_at)
+        self.registry = GroupRegistry(triage, writer)
+        self._assigner = Assigner(self.registry, inventory, triage, healthy_at)
 
     def incidents(self, alerts: Iterable[Alert]) -> list[Incident]:
         """Return the open incidents with their current counts, and those that closed recently."""
         members = by_incident(alerts)
-        current = [self.book.described(group, members.get(name, [])) for name, group in self.book.state.open.items()]
-        return [*current, *self.book.state.closed.values()]
+        current = [
+            self.registry.described(group, members.get(name, [])) for name, group in self.registry.state.open.items()
+        ]
+        return [*current, *self.registry.state.closed.values()]
 
     def last_reported(self) -> list[Incident]:
         """Return the open and the recently closed incidents, each as it was in its latest event."""
-        return [*(group.incident for group in self.book.state.open.values()), *self.book.state.closed.values()]
+        return [*(group.incident for group in self.registry.state.open.values()), *self.registry.state.closed.values()]
 
     def evaluate(self, alerts: Sequence[Alert], ended: Iterable[Alert], at: float) -> list[IncidentEvent]:
         """Return the events that follow from the open ``alerts`` and from those that have just ``ended``."""
@@ -64,19 +66,19 @@ class IncidentGroups:
         run = self._triage.faults.run
         events = []
         for alert in ended:
-            events += run(f"service {alert.service}", record_end, self.book, self._triage, alert, at)
+            events += run(f"service {alert.service}", record_end, self.registry, self._triage, alert, at)
         for alert in alerts:
             if alert.kind == "outage" and alert.traffic is None:  # a joint alert keeps its own log
                 run(f"service {alert.service}", record_fault_of_checks, alert, alert, at)
 
         members = by_incident(alerts)
         down = {alert.service for alert in alerts if alert.kind == "outage"}
-        for name, group in list(self.book.state.open.items()):
+        for name, group in list(self.registry.state.open.items()):
             if name not in members:
                 # The incident has no open alerts, so it is about to close. Leave out any service that never fired in it
                 # and is failing again, or the closing message would call that service recovered.
                 group.leave_out_blips_of(down)
-            events += run(f"incident {name}", update_or_close, self.book, group, members.get(name, []), at)
+            events += run(f"incident {name}", update_or_close, self.registry, group, members.get(name, []), at)
 
         unassigned = [alert for alert in alerts if alert.incident_id is None]
         unassigned.sort(key=lambda alert: (alert.started_at, alert.service))
@@ -87,12 +89,12 @@ class IncidentGroups:
             events += run(f"service {alert.service}", self._assigner.assign, alert, unassigned, members, at)
             has_grouping_failed = alert.incident_id is None
             if has_grouping_failed:
-                events += self.book.open([alert], members, at)
+                events += self.registry.open([alert], members, at)
         return events
 
     def prune(self, at: float) -> None:
         """Forget what closed long ago."""
-        state = self.book.state
+        state = self.registry.state
         state.resolved = {
             service: resolution
             for service, resolution in state.resolved.items()
@@ -104,9 +106,9 @@ class IncidentGroups:
 
     def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
         """Close an incident that has no alert of its own, for an operator."""
-        if incident_id not in self.book.state.open:
+        if incident_id not in self.registry.state.open:
             return []
-        return [self.book.close(self.book.state.open[incident_id], at, reason)]
+        return [self.registry.close(self.registry.state.open[incident_id], at, reason)]
 
     def adopt(self, incident: Incident, alerts: list[Alert]) -> Incident:
         """Take over an open incident from an older snapshot without announcing anything, and return it."""
@@ -117,11 +119,11 @@ class IncidentGroups:
             affected=tuple(self._writer.entry_with_figures(alert) for alert in alerts),
         )
         group = Group(adopted)
-        self.book.state.open[incident.id] = group
+        self.registry.state.open[incident.id] = group
         for alert in alerts:
             # An older release could have several incidents for one service. If another of them has taken the service's
             # alert, this incident stays open for as long as that one does.
-            if alert.incident_id in self.book.state.open:
+            if alert.incident_id in self.registry.state.open:
                 group.follows = alert.incident_id
         unassigned = [alert for alert in alerts if alert.incident_id is None]
         # This sets each alert's ``incident_id``. No map of members needs updating, since ``evaluate`` builds its own.

@@ -7,8 +7,8 @@ alerts.
 from collections.abc import Iterable
 from dataclasses import replace
 
-from cfa.alerts.grouping.book import GroupBook
 from cfa.alerts.grouping.group import Group
+from cfa.alerts.grouping.registry import GroupRegistry
 from cfa.alerts.model.affected import affected_service
 from cfa.alerts.model.alert import Alert
 from cfa.incidents.incident import IncidentEvent
@@ -17,18 +17,18 @@ from fivenines_core.wire.flapping import STAYS_DOWN
 from fivenines_core.wire.incident import AffectedService
 
 
-def update_or_close(book: GroupBook, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
+def update_or_close(registry: GroupRegistry, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
     """Compare an open incident with its open alerts, and return the event that brings it up to date, if any."""
     if not alerts:
         # After an upgrade, ``follows`` may name another incident that holds this one's alert. Both close together.
-        if group.follows in book.state.open:
+        if group.follows in registry.state.open:
             return []
-        return [book.close(group, at, _end_reason(book, group))]
+        return [registry.close(group, at, _end_reason(registry, group))]
 
     # Standing errors spend the error budget without paging. Their ticket has only this alert, and reports its figures.
     if alerts[0].kind == "standing":
         has_new_figures = alerts[0].traffic != group.incident.affected[0].traffic
-        return [book.update(group, alerts, STANDING_ERRORS, at)] if has_new_figures else []
+        return [registry.update(group, alerts, STANDING_ERRORS, at)] if has_new_figures else []
 
     before = {each.service: each for each in group.incident.affected if each.state != "recovered"}
     after = {alert.service: affected_service(alert) for alert in alerts}
@@ -37,29 +37,29 @@ def update_or_close(book: GroupBook, group: Group, alerts: list[Alert], at: floa
 
     # A return has lasted long enough to page.
     if any(_lasting_return(each) > _lasting_return(before[service]) for service, each in after.items()):
-        return [book.update(group, alerts, STAYS_DOWN, at, "paged")]
+        return [registry.update(group, alerts, STAYS_DOWN, at, "paged")]
     # A chronic failure, which is the only alert of its incident, has grown from a ticket into a page.
     if alerts[0].severity == "page" and group.incident.severity != "page":
         # The ticket may have been about one small client that failed alone, which is no outage. The alert then starts
         # with the failure that pages, and so must the incident.
         group.incident = replace(group.incident, first_failure_at=alerts[0].started_at)
-        return [book.update(group, alerts, alerts[0].reason, at, "paged")]
+        return [registry.update(group, alerts, alerts[0].reason, at, "paged")]
     # A service that has fired (``was_due``) has now recovered, or fails in another scope or at other checks.
     if any(each.was_due and _has_moved_or_ended(each, after.get(service)) for service, each in before.items()):
-        return [book.update(group, alerts, "changed", at)]
+        return [registry.update(group, alerts, "changed", at)]
     # Triage and delivery must learn of any other change too, but it is not worth an entry in the timeline.
     if _outline(before.values()) != _outline(after.values()):
-        group.incident = book.described(group, alerts)
+        group.incident = registry.described(group, alerts)
         return [IncidentEvent(incident=group.incident, event="updated", at=at, reason="changed")]
     return []
 
 
-def _end_reason(book: GroupBook, group: Group) -> str:
+def _end_reason(registry: GroupRegistry, group: Group) -> str:
     """Return why an incident closes. It counts as recovered only if all of its services have."""
     for alert in reversed(group.ended):
         if alert.end_reason not in RECOVERY_REASONS:
             return alert.end_reason
-    awaited = book.state.closed.get(group.follows)
+    awaited = registry.state.closed.get(group.follows)
     if awaited and awaited.closed_reason:
         return awaited.closed_reason
     return RECOVERED

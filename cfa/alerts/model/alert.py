@@ -34,7 +34,7 @@ AlertKind = Literal["outage", "chronic", "location", "standing", "silent"]
 
 
 MAX_EXAMPLES = 5
-MAX_ENDPOINTS = 64
+MAX_ADDRESSES = 64
 
 
 class AlertState(StrEnum):
@@ -90,7 +90,7 @@ class AlertCounts(msgspec.Struct):
     locations: dict[str, int] = {}
     failing_hosts: dict[str, int] = {}
     succeeding_hosts: dict[str, int] = {}
-    endpoints: list[str] = []
+    addresses: list[str] = msgspec.field(name="endpoints", default=[])
     examples: list[FailureExample] = []
 
     def add_failure(self, failure: FailedProbe, count: int = 1) -> None:
@@ -109,10 +109,10 @@ class AlertCounts(msgspec.Struct):
         _add(self.checks, {failure.target.check: count})
         _add(self.locations, {failure.location: count})
         _add(self.failing_hosts, {example.host: count})
-        if example.address and example.address not in self.endpoints:
-            self.endpoints = [*self.endpoints, example.address][-MAX_ENDPOINTS:]
+        if example.address and example.address not in self.addresses:
+            self.addresses = [*self.addresses, example.address][-MAX_ADDRESSES:]
         # The new example replaces an older one of the same check and reason. An example's ``endpoint`` is its check.
-        others = [old for old in self.examples if (old.endpoint, old.reason) != (example.endpoint, example.reason)]
+        others = [old for old in self.examples if (old.check, old.reason) != (example.check, example.reason)]
         self._keep_examples([example, *others])
 
     def add_failures_of(self, other: "AlertCounts") -> None:
@@ -127,9 +127,9 @@ class AlertCounts(msgspec.Struct):
         _add(self.checks, other.checks)
         _add(self.locations, other.locations)
         _add(self.failing_hosts, other.failing_hosts)
-        distinct_endpoints = list(dict.fromkeys([*self.endpoints, *other.endpoints]))
-        self.endpoints = distinct_endpoints[-MAX_ENDPOINTS:]
-        examples = {(example.endpoint, example.reason): example for example in (*self.examples, *other.examples)}
+        distinct_addresses = list(dict.fromkeys([*self.addresses, *other.addresses]))
+        self.addresses = distinct_addresses[-MAX_ADDRESSES:]
+        examples = {(example.check, example.reason): example for example in (*self.examples, *other.examples)}
         self._keep_examples(list(examples.values()))
 
     def _keep_examples(self, examples: list[FailureExample]) -> None:
@@ -339,12 +339,14 @@ class Alert(msgspec.Struct, kw_only=True):
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
         self.earlier_faults = previous.faults
         self.counts.planned_failures += previous.counts.planned_failures
-        subjects = previous.earlier_cost | previous.cost
-        self.earlier_cost = {subject: previous.cost_in_incident(subject) for subject in subjects}
+        parts_or_whole = previous.earlier_cost | previous.cost
+        self.earlier_cost = {
+            part_or_whole: previous.cost_in_incident(part_or_whole) for part_or_whole in parts_or_whole
+        }
 
-    def cost_in_incident(self, subject: str) -> list[Stretch]:
+    def cost_in_incident(self, part_or_whole: str) -> list[Stretch]:
         """Return a subject's downtime by real requests, in this alert and the earlier ones together."""
-        return added_up([*self.earlier_cost.get(subject, ()), *self.cost.get(subject, ())])
+        return added_up([*self.earlier_cost.get(part_or_whole, ()), *self.cost.get(part_or_whole, ())])
 
     # --- States ---
 

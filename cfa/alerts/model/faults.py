@@ -40,7 +40,7 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
     since: Timestamp
     until: Timestamp
     found_at: Timestamp
-    subjects: set[str] = set()
+    parts_or_whole: set[str] = msgspec.field(name="subjects", default=set())
     summary: str = ""
     worst_share: float = 0.0
     involves_checks: bool = msgspec.field(default=False, name="have_checks_failed")  # the name in snapshots
@@ -52,15 +52,15 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
     def is_failing(self) -> bool:
         return self.do_checks_fail or self.does_traffic_fail
 
-    def takes_in(self, subject: str, failing_since: float, worked_at: float) -> bool:
+    def takes_in(self, part_or_whole: str, failing_since: float, worked_at: float) -> bool:
         """Return whether a subject's failure belongs to this fault. ``worked_at`` matters only for a part."""
         was_over_by_then = not self.is_failing and failing_since > self.until
         if was_over_by_then:
             return False
         began_together = abs(failing_since - self.since) <= TOGETHER_SECONDS
-        if subject in self.subjects or began_together:
+        if part_or_whole in self.parts_or_whole or began_together:
             return True
-        if subject == WHOLE:
+        if part_or_whole == WHOLE:
             return False
         showed_later = failing_since > self.since
         has_worked_meanwhile = worked_at > self.found_at
@@ -107,19 +107,19 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
                 entry.summary = how_requests_fail(_narrowed(description, failing))
                 entry.worst_share = share_of_service
 
-    def _entry_for(self, subject: str, since: float, worked_at: float, now: float) -> _FaultSoFar:
+    def _entry_for(self, part_or_whole: str, since: float, worked_at: float, now: float) -> _FaultSoFar:
         """Add a subject to the newest fault that fits, preferring one that has it already, and return that fault.
 
         If none fits, a new fault begins. Once the log is full, the last fault takes in everything else.
         """
-        fitting = [each for each in reversed(self.entries) if each.takes_in(subject, since, worked_at)]
+        fitting = [each for each in reversed(self.entries) if each.takes_in(part_or_whole, since, worked_at)]
         if fitting:
-            entry = next((each for each in fitting if subject in each.subjects), fitting[0])
+            entry = next((each for each in fitting if part_or_whole in each.parts_or_whole), fitting[0])
         else:
             if len(self.entries) < MAX_FAULTS:
                 self.entries.append(_FaultSoFar(since=since, until=since, found_at=now))
             entry = self.entries[-1]
-        entry.subjects.add(subject)
+        entry.parts_or_whole.add(part_or_whole)
         return entry
 
     def faults(self, service: str, started_at: float, ended_at: float | None) -> list[Fault]:
@@ -145,7 +145,7 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
                 until=until,
                 found_at=entry.found_at,
                 summary=entry.summary,
-                parts=() if WHOLE in entry.subjects else tuple(sorted(entry.subjects)[:MAX_WORST_PARTS]),
+                parts=() if WHOLE in entry.parts_or_whole else tuple(sorted(entry.parts_or_whole)[:MAX_WORST_PARTS]),
             )
             faults.append(fault)
         return faults

@@ -64,7 +64,7 @@ def typical_failure(alerts: Sequence[Alert]) -> FailureExample | None:
     """Return the latest failure with the most frequent reason, from a check that still fails if there is one."""
     examples = examples_of(alerts)
     failing_checks = _failing_checks(alerts)
-    of_failing_checks = [example for example in examples if example.endpoint in failing_checks]
+    of_failing_checks = [example for example in examples if example.check in failing_checks]
     most_frequent_first = total_counts(alert.counts.reasons for alert in alerts)
     for reason in most_frequent_first:
         if example := example_of(reason, of_failing_checks or examples):
@@ -85,10 +85,10 @@ def how_it_fails(alerts: Sequence[Alert]) -> str:
     on_which_request = on_request([typical])  # such as " on POST /orders"
     examples = examples_of(alerts)
     failing_checks = _failing_checks(alerts)
-    fail_alike = {example.endpoint for example in examples if failure_phrase(example.reason, [example]) == response}
+    fail_alike = {example.check for example in examples if failure_phrase(example.reason, [example]) == response}
     fail_otherwise = failing_checks - fail_alike
     # Only a few examples are kept. A check without one is not known to fail differently.
-    if any(example.endpoint in fail_otherwise for example in examples):
+    if any(example.check in fail_otherwise for example in examples):
         return f"{response}{on_which_request}, among other failures"
     if len(failing_checks) > 1:
         return f"{response} on {len(failing_checks)} checks"
@@ -110,8 +110,8 @@ def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
     checks = {key.check for alert in alerts for key in alert.targets}
     # A flapping service's checks stay among the targets after they have recovered. Such a check has examples, but none
     # from the latest return.
-    with_example = {example.endpoint for alert in alerts for example in alert.counts.examples}
-    with_current_example = {example.endpoint for example in examples_of(alerts)}
+    with_example = {example.check for alert in alerts for example in alert.counts.examples}
+    with_current_example = {example.check for example in examples_of(alerts)}
     recovered = with_example - with_current_example
     return checks - recovered
 
@@ -139,11 +139,11 @@ def _place(alerts: Sequence[Alert], scope: dict[str, str]) -> str:
     """Return the zone and the address to add to the services' names, where all failures have the same."""
     addresses = set()
     for alert in alerts:
-        for endpoint in alert.counts.endpoints:
+        for address in alert.counts.addresses:
             # Here an endpoint is an ``IP:port``. The port is shown only if the scope names this very address (under
             # the key "router"), because the service may still work on another port of the same host.
-            host = endpoint.rpartition(":")[0].strip("[]")
-            addresses.add(endpoint if endpoint == scope.get("router") else host)
+            host = address.rpartition(":")[0].strip("[]")
+            addresses.add(address if address == scope.get("router") else host)
     place = ""
     if "zone" in scope:
         place += f", {scope['zone']}"
@@ -163,25 +163,25 @@ def _failing_since(alert: Alert) -> float:
 
 
 def summary(
-    lead: str, subjects: Sequence[Alert], recovered: Sequence[Alert], evidence: IncidentEvidence, ended_at: float
+    lead: str, headlined: Sequence[Alert], recovered: Sequence[Alert], evidence: IncidentEvidence, ended_at: float
 ) -> str:
     """Return the headline ``lead`` with the failure ratio or the duration, and then clauses with the remaining facts.
 
     While the incident is open, ``subjects`` are its open alerts and ``recovered`` are its alerts that have ended. Once
     all alerts have ended, they are the ``subjects``, and the duration up to ``ended_at`` replaces the failure ratio.
     """
-    everything = [*subjects, *recovered]
+    everything = [*headlined, *recovered]
     started_at = min(alert.started_at for alert in everything)
-    is_open = subjects[0].ended_at is None  # the subjects are either all open or all ended
-    if is_open and subjects[0].only_traffic:
-        failing_since = min(_failing_since(alert) for alert in subjects)
+    is_open = headlined[0].ended_at is None  # the subjects are either all open or all ended
+    if is_open and headlined[0].only_traffic:
+        failing_since = min(_failing_since(alert) for alert in headlined)
         clauses = [f"{lead} since {time_of_day(failing_since)}"]
     elif is_open:
         # The ratio includes the probes of the services that have recovered.
         failing_since = min(_failing_since(alert) for alert in everything)
         clauses = [f"{lead}, {percent(evidence.share)} since {time_of_day(failing_since)}"]
     else:
-        outcome = "back" if subjects[0].end_reason in RECOVERY_REASONS else "closed"
+        outcome = "back" if headlined[0].end_reason in RECOVERY_REASONS else "closed"
         # The duration leaves out the time between separate faults, in which the services worked.
         healthy = healthy_seconds([fault for fault in faults_of(everything) if fault.since >= started_at])
         clauses = [f"{lead}, {outcome} after {duration(ended_at - started_at - healthy)}"]
@@ -193,14 +193,14 @@ def summary(
         clauses.append(f"{evidence.failures:,} of {evidence.attempts:,} requests")
     else:
         clauses.append(f"{evidence.failures:,} of {evidence.attempts:,} attempts by canaries in {locations}")
-    if len(subjects) > MAX_NAMES:
-        listed = ", ".join(alert.service for alert in subjects[:MAX_LISTED_SERVICES])
-        ellipsis = " …" if len(subjects) > MAX_LISTED_SERVICES else ""
+    if len(headlined) > MAX_NAMES:
+        listed = ", ".join(alert.service for alert in headlined[:MAX_LISTED_SERVICES])
+        ellipsis = " …" if len(headlined) > MAX_LISTED_SERVICES else ""
         clauses.append(f"services {listed}{ellipsis}")
     if recovered:
         clauses.append(f"no longer failing: {_names(recovered)}")
     # An alert's note is a remark for the message. A remark that several alerts share is added only once.
-    clauses += dict.fromkeys(alert.note for alert in subjects if alert.note)
+    clauses += dict.fromkeys(alert.note for alert in headlined if alert.note)
     return "; ".join(clauses)
 
 

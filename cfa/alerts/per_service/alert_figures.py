@@ -78,7 +78,7 @@ def _traffic(alert: Alert, monitor: ServiceMonitor | None, healthy: StillHealthy
 
 
 def _downtime_seconds(
-    subject: str, alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float
+    part_or_whole: str, alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float
 ) -> float:
     """Return what the incident has cost the service, or a part. An outage of the checks counts for every part."""
     stretches = recorder.watched.while_checked(alert.service, _open_stretches(alert, monitor, now))
@@ -86,12 +86,12 @@ def _downtime_seconds(
         if outage.source == "checks":
             stretches += recorder.watched.while_checked(alert.service, outage.stretches)
         else:  # the incident was open at the upgrade from 0.4.0 or earlier, which recorded outages of traffic
-            stretches += outage.stretches if subject == WHOLE else outage.parts.get(subject, ())
+            stretches += outage.stretches if part_or_whole == WHOLE else outage.parts.get(part_or_whole, ())
     recorded = [piece for _, piece in worst_of(stretches)]  # where stretches overlap, only the worst counts
     # In each five minutes the worst source counts, so requests add only what they have beyond the record. If the checks
     # show 60 s and the requests 80 s, the requests add 20 s.
     added_by_requests = sum(
-        max(0.0, each.seconds - seconds_between(recorded, *each.span)) for each in alert.cost_in_incident(subject)
+        max(0.0, each.seconds - seconds_between(recorded, *each.span)) for each in alert.cost_in_incident(part_or_whole)
     )
     return sum(each.seconds for each in recorded) + round(added_by_requests, 6)
 

@@ -37,7 +37,7 @@ from cfa.detectors.checks.votes import ServiceVotes, VotesState
 from cfa.detectors.traffic.model.report import StandingReport, StopReport, TrafficFailure, TrafficReport
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_LONGER_WATCHED
-from fivenines_core.model.subject import Subject
+from fivenines_core.model.resources import ProbedTarget
 from fivenines_core.wire.series import CutOff
 
 SAME_FAULT_SECONDS = 300.0
@@ -162,33 +162,33 @@ class ServiceMonitor:
     # --- Results ---
 
     def record_successes(
-        self, subject: Subject, host: str, second: float, count: int, *, is_planned: bool, now: float
+        self, probed: ProbedTarget, host: str, second: float, count: int, *, is_planned: bool, now: float
     ) -> None:
         """Apply successes whose probes started in this whole second, and that arrived at ``now``.
 
         Here and in :meth:`record_failure`, ``subject`` names the check, the address and the location of the probes.
         """
-        self.results.record_successes(subject, host, second, count)
+        self.results.record_successes(probed, host, second, count)
         if is_planned:
             self._chronic.record_planned_successes(count)
         if self.is_quiet:
             return
 
         # After a failure, the outage rule tallies the location's results, to notice when only some probes fail.
-        if tally := self._outage.recent_results.get(subject.location):
+        if tally := self._outage.recent_results.get(probed.location):
             tally.add(second, successes=count)
-        key = TargetKey.of(subject)
+        key = TargetKey.of(probed)
         for alert in self.check_alerts:
             # A chronic alert is about the whole service. The others are not diluted by its healthy checks.
             concerns_target = key in self.votes.suspects or alert.kind == "chronic"
-            concerns_location = alert.kind != "location" or alert.location == subject.location
+            concerns_location = alert.kind != "location" or alert.location == probed.location
             if concerns_target and concerns_location:
                 alert.counts.add_successes(count, host)
 
-        self._follow_success(key, subject.location, host, second, now)
+        self._follow_success(key, probed.location, host, second, now)
         # A result at an address also shows that the DNS lookup works, which is the target with ``NO_ADDRESS``.
         if key.address != NO_ADDRESS:
-            self._follow_success(TargetKey(key.check, NO_ADDRESS), subject.location, host, second, now)
+            self._follow_success(TargetKey(key.check, NO_ADDRESS), probed.location, host, second, now)
 
     def _follow_success(self, key: TargetKey, location: str, host: str, second: float, now: float) -> None:
         """Count a suspect's votes again after a success, and pass the success on to any late results being held."""
@@ -199,20 +199,20 @@ class ServiceMonitor:
         if late_results := self._outage.late:
             late_results.add_success(key, location, host, second, self.results.timing(key.check))
 
-    def record_failure(self, subject: Subject, failure: FailedProbe, now: float) -> None:
+    def record_failure(self, probed: ProbedTarget, failure: FailedProbe, now: float) -> None:
         """Apply a failure that arrived at ``now``."""
         votes = self.votes
         outage = self._outage
         at = failure.example.at
-        if votes.environment.is_removed(subject.check, at):
+        if votes.environment.is_removed(probed.check, at):
             return
-        effect = votes.record_failure(subject, failure)
+        effect = votes.record_failure(probed, failure)
 
         # A failure that another host of its location contradicts says nothing about the service.
         is_outvoted = effect == "outvoted"
         for alert in self.check_alerts:
             is_about_service = alert.kind != "location"
-            if alert.location == subject.location or (is_about_service and not is_outvoted):
+            if alert.location == probed.location or (is_about_service and not is_outvoted):
                 alert.counts.add_failure(failure)
         if is_outvoted:
             self._count_votes(failure.target, now)
@@ -220,7 +220,7 @@ class ServiceMonitor:
 
         # A failure is late if it waited in a canary's queue of unsent results. From the first late one on, results are
         # also collected in ``outage.late``, from which past outages are worked out once all locations have caught up.
-        is_late = votes.was_spooled(subject.check, at, now)
+        is_late = votes.was_spooled(probed.check, at, now)
         if is_late and outage.late is None:
             outage.late = LateResults()
         if outage.late:
@@ -229,7 +229,7 @@ class ServiceMonitor:
         # Canaries that were cut off send their stored results one after the other. To the rules that count failures
         # between successes, one outage would then look like many separate failures, so they get only live results.
         reports_resumed_at = votes.environment.attendance.watched_since
-        is_live = votes.is_current(subject.check, at, now) and at >= reports_resumed_at
+        is_live = votes.is_current(probed.check, at, now) and at >= reports_resumed_at
         follows_success = effect == "starts_run"
         if is_live and follows_success and failure.is_planned and outage.alert is None:
             self._chronic.record_first_failure(votes, failure)

@@ -21,7 +21,7 @@ import msgspec
 
 from cfa.alerts.traffic.further_routes import NamedRoutes
 from cfa.alerts.traffic.known_share import KnownShare
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, TrafficFailure, TrafficReport, TrafficSubject
+from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, TrafficFailure, TrafficReport, TrafficSeries
 from cfa.detectors.traffic.model.thresholds import MANY_PARTS, SAME_START_SECONDS, SMALL_FRACTION
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.worsening import CATCHING_UP_SECONDS, has_lasted_as_return, is_late_to_show
@@ -48,9 +48,9 @@ class Coverage(msgspec.Struct):
 
     told_at: Timestamp | None = NEVER
     """The time of the latest page or news. None makes the next tick treat its own time as that of the latest page."""
-    covered: dict[TrafficSubject, _Covered] = {}
-    recovered_at: dict[TrafficSubject, Timestamp] = {}
-    passed_over_at: dict[TrafficSubject, Timestamp] = {}
+    covered: dict[TrafficSeries, _Covered] = {}
+    recovered_at: dict[TrafficSeries, Timestamp] = {}
+    passed_over_at: dict[TrafficSeries, Timestamp] = {}
     """The latest tick at which each subject's failure was muted."""
     news_of_checks: int | None = None
     """While people know that the service's checks fail, the number of the news that covers them. Otherwise None."""
@@ -88,14 +88,14 @@ class Coverage(msgspec.Struct):
             for covered in self.covered.values():
                 covered.told_at = now
         failures = [each for each in report.failures if not each.end_reason and not self._passes_over(each, now)]
-        known = [failure for failure in failures if failure.subject in self.covered]
+        known = [failure for failure in failures if failure.series in self.covered]
         news = [failure for failure in known if self._has_grown(failure, report, told_at)]
         news += self._moved_to_another_zone(known, report)
 
         # A part that the page covers without having named it is still worth an update, unless very many fail.
         is_worth_update = bool(known) and len(failures) < MANY_PARTS
         for failure in failures:
-            if failure.subject in self.covered or not failure.is_due:
+            if failure.series in self.covered or not failure.is_due:
                 continue
             if is_page_to_come or self._is_covered(failure, known, told_at, report.dark_at):
                 self._cover(failure, told_at, is_further=is_worth_update)
@@ -137,12 +137,12 @@ class Coverage(msgspec.Struct):
         if checks is None and self._covers_checks:
             self.news_of_checks = None
             self.checks_recovered_at = now
-        ended = {failure.subject for failure in report.failures if failure.end_reason}
-        for subject in self.covered.keys() & ended:
-            self.recovered_at[subject] = now
+        ended = {failure.series for failure in report.failures if failure.end_reason}
+        for series in self.covered.keys() & ended:
+            self.recovered_at[series] = now
         # A failure of the whole also vanishes if it turns out to be that of some parts.
-        still_open = {each.subject for each in report.failures if each.is_due and not each.echo_of} - ended
-        self.covered = {subject: each for subject, each in self.covered.items() if subject in still_open}
+        still_open = {each.series for each in report.failures if each.is_due and not each.echo_of} - ended
+        self.covered = {series: each for series, each in self.covered.items() if series in still_open}
 
     def _passes_over(self, failure: TrafficFailure, now: float) -> bool:
         """Return whether a failure cannot be news, and note the time if it is muted.
@@ -150,8 +150,8 @@ class Coverage(msgspec.Struct):
         It cannot be if it is muted, deserves only a ticket, or is an *echo* of the other source's failing parts.
         """
         if failure.is_muted:
-            self.passed_over_at[failure.subject] = now
-            if covered := self.covered.get(failure.subject):
+            self.passed_over_at[failure.series] = now
+            if covered := self.covered.get(failure.series):
                 covered.is_failing = False
             return True
         return failure.is_ticket or bool(failure.echo_of)
@@ -160,7 +160,7 @@ class Coverage(msgspec.Struct):
 
     def _has_grown(self, failure: TrafficFailure, report: TrafficReport, told_at: float) -> bool:
         """Bring a covered failure's record up to date, and return whether it is clearly worse than its page said."""
-        covered = self.covered[failure.subject]
+        covered = self.covered[failure.series]
         covered.is_failing = failure.is_failing
         return covered.known.is_exceeded(failure, report, self._known_until(failure, told_at))
 
@@ -200,7 +200,7 @@ class Coverage(msgspec.Struct):
         """
         if failure.is_stop:
             return self._explains_stop(failure, known, told_at, dark_at)
-        worked_at = max(failure.worked_at, self.passed_over_at.get(failure.subject, NEVER))
+        worked_at = max(failure.worked_at, self.passed_over_at.get(failure.series, NEVER))
         if worked_at > told_at:
             return False
         # While nothing works, the servers may get no requests that could fail.
@@ -237,7 +237,7 @@ class Coverage(msgspec.Struct):
             # ``traced_to`` is the earliest start that a failure's counts suggest. ``down_by`` and ``began_by`` are
             # times by which it had certainly begun. The former is earlier, and is set if a quiet part was found late.
             certainly_began_by = failure.down_by or failure.began_by
-            its_page_at = self.covered[paged.subject].told_at or inf
+            its_page_at = self.covered[paged.series].told_at or inf
             is_older = certainly_began_by < paged.traced_to - SAME_START_SECONDS
             is_newer = failure.traced_to > its_page_at + CATCHING_UP_SECONDS
             if not is_older and not is_newer:
@@ -246,10 +246,10 @@ class Coverage(msgspec.Struct):
 
     def _has_lasted(self, failure: TrafficFailure) -> bool:
         """Return whether a failure that no page covers has gone on for long enough to be news."""
-        may_have_ended_while_muted = failure.failed_after < self.passed_over_at.get(failure.subject, NEVER)
+        may_have_ended_while_muted = failure.failed_after < self.passed_over_at.get(failure.series, NEVER)
         if not failure.has_failed_in_tick or may_have_ended_while_muted:
             return False
-        recovered_at = self.recovered_at.get(failure.subject, NEVER)
+        recovered_at = self.recovered_at.get(failure.series, NEVER)
         return has_lasted_as_return(failure.since, failure.until - failure.since, recovered_at)
 
     def _cover(self, failure: TrafficFailure, told_at: float, *, is_further: bool) -> None:
@@ -258,12 +258,12 @@ class Coverage(msgspec.Struct):
         ``is_further`` means that it is worth an update. Its part then joins ``further_parts``, unless a failure of that
         part is covered already.
         """
-        is_named = any(TrafficSubject(source, failure.part) in self.covered for source in ("servers", "clients"))
+        is_named = any(TrafficSeries(source, failure.part) in self.covered for source in ("servers", "clients"))
         if is_further and failure.part != WHOLE and not is_named:
             others = [part for part in self.further_parts if part != failure.part]
             self.further_parts = [*others, failure.part][-MAX_WORST_PARTS:]
         share = KnownShare(share=failure.share, requests=failure.level.requests, shown=failure.shown_time)
-        self.covered[failure.subject] = _Covered(news=self._latest_news, known=share, told_at=told_at)
+        self.covered[failure.series] = _Covered(news=self._latest_news, known=share, told_at=told_at)
 
     def _follow_checks(self, checks: TotalFailure, known: Sequence[TrafficFailure], told_at: float, now: float) -> None:
         """Decide whether checks that have begun to fail are news, and record them as covered.

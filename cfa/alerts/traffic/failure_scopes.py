@@ -60,11 +60,11 @@ def muted_parts(service: str, parts: Collection[str], mutes: Sequence[Mute], reg
         if pattern is None or matches("table", pattern, service):
             continue
         # Of 10,000 tenants, only those with a matching name are looked at closely.
-        parts_by_table = {str(Part(service, part)): part for part in parts}
+        parts_by_resource = {str(Part(service, part)): part for part in parts}
         patterns = {pattern, *patterns_in("table", pattern)}
-        matching = {table for each in patterns for table in fnmatch.filter(parts_by_table, each)}
-        for table in matching:
+        matching = {resource for each in patterns for resource in fnmatch.filter(parts_by_resource, each)}
+        for resource in matching:
             # The incidents of services always have the operation "read".
-            if mute.applies_to("page", ("read",), {"region": region, "service": service, "table": table}):
-                muted.add(parts_by_table[table])
+            if mute.applies_to("page", ("read",), {"region": region, "service": service, "table": resource}):
+                muted.add(parts_by_resource[resource])
     return muted

@@ -198,7 +198,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
             # noticed once the servers explain all of its latest requests (its ``level``). So its own failure is taken
             # to have ended in the first count of those requests.
             # The coverage is updated after this, and drops echoes. One that it still has was no echo a tick ago.
-            has_become_echo = failure.echo_of and failure.subject in self.coverage.covered
+            has_become_echo = failure.echo_of and failure.series in self.coverage.covered
             if has_become_echo:
                 self.last_count = (failure.level.since, failure.level.since + failure.sample_seconds)
         for failure in failed_in_tick:
@@ -271,33 +271,41 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         alert = self.alert
         if alert is None or alert.traffic is None:
             return {}
-        subjects = [WHOLE]
+        parts_or_whole = [WHOLE]
         for traffic in (alert.traffic, self.retrospect.describe(alert.traffic)):
             if traffic.part_count:
-                subjects += [part.name for part in traffic.worst_parts]
-        new = {subject: self._cost_since(alert, subject) for subject in subjects if subject not in self.meters}
-        self.meters = {subject: meter for subject, meter in self.meters.items() if subject in subjects}
-        self.meters |= {subject: CostMeter(origin=float(interval_of(since))) for subject, since in new.items()}
+                parts_or_whole += [part.name for part in traffic.worst_parts]
+        new = {
+            part_or_whole: self._cost_since(alert, part_or_whole)
+            for part_or_whole in parts_or_whole
+            if part_or_whole not in self.meters
+        }
+        self.meters = {
+            part_or_whole: meter for part_or_whole, meter in self.meters.items() if part_or_whole in parts_or_whole
+        }
+        self.meters |= {
+            part_or_whole: CostMeter(origin=float(interval_of(since))) for part_or_whole, since in new.items()
+        }
         return new
 
-    def _cost_since(self, alert: Alert, subject: str) -> float:
+    def _cost_since(self, alert: Alert, part_or_whole: str) -> float:
         """Return from when a subject's failed requests count towards the alert's cost.
 
         That is from the alert's start, or from the earlier time to which the subject's failure was traced back. The
         time of the previous outage is left out, unless the alert itself starts within it, as that of a silenced tenant
         may.
         """
-        of_subject = [failure for failure in self._failing(alert) if subject in (WHOLE, failure.part)]
-        traced_to = min((failure.traced_to for failure in of_subject), default=alert.started_at)
+        of_part = [failure for failure in self._failing(alert) if part_or_whole in (WHOLE, failure.part)]
+        traced_to = min((failure.traced_to for failure in of_part), default=alert.started_at)
         _, last_outage_ended_at = self.last_outage or (NEVER, NEVER)
         return min(alert.started_at, max(traced_to, last_outage_ended_at))
 
-    def measure(self, subject: str, counts: Mapping[TrafficSource, Samples], readable: Sequence[Span]) -> None:
+    def measure(self, part_or_whole: str, counts: Mapping[TrafficSource, Samples], readable: Sequence[Span]) -> None:
         """Add some of a subject's counts to the alert's cost. Only ``readable`` time can be downtime."""
-        self.meters[subject].add(counts, readable)
+        self.meters[part_or_whole].add(counts, readable)
         if self.alert:
             others = {name: cost for name, cost in self.alert.cost.items() if name in self.meters}
-            self.alert.cost = others | {subject: self.meters[subject].stretches()}
+            self.alert.cost = others | {part_or_whole: self.meters[part_or_whole].stretches()}
 
     # --- The members ---
 

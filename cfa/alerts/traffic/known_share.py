@@ -52,7 +52,7 @@ class KnownShare(msgspec.Struct):
         _, shown_until = self.shown
         # For a while after the page, slow writers may still deliver counts of the time that it described.
         if level.until - shown_until < thresholds.BETTER_SECONDS:
-            self._add_late_counts(report.review_page_time(failure.subject, self.shown, self.delivered))
+            self._add_late_counts(report.review_page_time(failure.series, self.shown, self.delivered))
         if level.since <= known_until:  # this is still what the page was about
             self.share = max(self.share, level.at_least)
             self.requests = max(self.requests, level.requests)

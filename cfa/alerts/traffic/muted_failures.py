@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 
 import msgspec
 
-from cfa.detectors.traffic.model.report import TrafficFailure, TrafficSubject
+from cfa.detectors.traffic.model.report import TrafficFailure, TrafficSeries
 
 
 class MutedFailures(msgspec.Struct, omit_defaults=True):
@@ -19,24 +19,24 @@ class MutedFailures(msgspec.Struct, omit_defaults=True):
 
     are_alone: bool = False
     """True while all that has failed since the alert opened is muted."""
-    left_out: set[TrafficSubject] = set()
+    left_out: set[TrafficSeries] = set()
 
     def leave_out(self, failures: Iterable[TrafficFailure]) -> None:
         """Note that something pages beside the muted ones among these failures."""
         self.are_alone = False
-        self.left_out |= {failure.subject for failure in failures if failure.is_muted}
+        self.left_out |= {failure.series for failure in failures if failure.is_muted}
 
     def follow(self, failures: Iterable[TrafficFailure]) -> None:
         """Take in the failures of a tick. One whose mute has ended counts again."""
         muted = [failure for failure in failures if failure.is_muted]
-        self.left_out &= {failure.subject for failure in muted}
+        self.left_out &= {failure.series for failure in muted}
         if self.left_out:
             # An echo is muted only once its last unmuted part has recovered, which may be after ``leave_out``.
-            self.left_out |= {failure.subject for failure in muted if failure.echo_of}
+            self.left_out |= {failure.series for failure in muted if failure.echo_of}
 
     def remaining(self, failures: Iterable[TrafficFailure]) -> list[TrafficFailure]:
         """Return the failures that are not left out."""
-        return [failure for failure in failures if failure.subject not in self.left_out]
+        return [failure for failure in failures if failure.series not in self.left_out]
 
 
 def first_unmuted_start(failures: Sequence[TrafficFailure]) -> float | None:

@@ -151,7 +151,7 @@ class PeopleApi:
             by = user.name if user else config.inventory.destination_title(sent.destination)[:MAX_AUTHOR_CHARACTERS]
             # An alert that stands for the whole incident has "" as its service.
             services = tuple(filter(None, waiting))
-            await self._submit(OperatorAction(kind="acknowledge", by=by, subject=sent.incident.id, services=services))
+            await self._submit(OperatorAction(kind="acknowledge", by=by, object_id=sent.incident.id, services=services))
         facts = [(row.service, row.text) for row in message.services]
         facts += [(fact.label, fact.text) for fact in message.facts]
         is_acknowledged = body.confirm or not waiting

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from cfa.config import CfaConfig
 from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import Readers, is_about_parts, readers_of
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.status_page import MAIN_PAGE
 from fivenines_core.wire.api_status_pages import Addressee
@@ -21,10 +21,12 @@ MAX_EXAMPLES = 8
 class UpdateAddressees:
     """The possible readers of the updates of an incident of these ``services``."""
 
-    def __init__(self, incident: Incident, services: Sequence[str], config: CfaConfig, book: UptimeBook) -> None:
+    def __init__(
+        self, incident: Incident, services: Sequence[str], config: CfaConfig, calculator: UptimeCalculator
+    ) -> None:
         self._services = services
         self._pages = config.status_pages
-        self._failed = _failed_parts(incident, services, book)
+        self._failed = _failed_parts(incident, services, calculator)
         self._is_about_parts = is_about_parts(incident)
         published = {name for name in config.published_parts if parse_name(name).service in services}
         self._names = [*sorted(published & self._failed), *services, MAIN_PAGE, *sorted(published - self._failed)]
@@ -75,10 +77,10 @@ class UpdateAddressees:
         return self._services
 
 
-def _failed_parts(incident: Incident, services: Sequence[str], book: UptimeBook) -> set[str]:
+def _failed_parts(incident: Incident, services: Sequence[str], calculator: UptimeCalculator) -> set[str]:
     failed = set()
     for service in services:
-        for time in book.failing_times(service):
+        for time in calculator.failing_times(service):
             if time.incident == incident.id:
                 failed |= {str(Part(service, part)) for part in time.parts}
     return failed

@@ -15,7 +15,7 @@ from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import MaintenanceWindow
 from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
-from cfa.uptime.book import DOWN_SHARE
+from cfa.uptime.calculator import DOWN_SHARE
 from cfa.uptime.pauses import Pauses
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import Timeline

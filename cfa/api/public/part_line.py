@@ -50,23 +50,25 @@ class PartLineBuilder:
         self._part = part
         self._service = part.service
         name = part.name
-        book = situation.parts_of(self._service)
+        calculator = situation.parts_of(self._service)
         facts = situation.board.facts_of(situation.numbers[self._service])
         detector = situation.evaluator.traffic
         self._has_stopped = facts.stopped_since is not None
         self._has_own_failure = detector is not None and detector.has_own_failure(self._service, name)
         # The book's counts come from the collector's ledger. The detector knows of a new part before they are read.
-        self._has_requests = book.has_requests(name) or bool(detector and detector.has_counted(self._service, name))
+        self._has_requests = calculator.has_requests(name) or bool(
+            detector and detector.has_counted(self._service, name)
+        )
         self._measured = part_state(situation.evaluator, facts, name, has_requests=self._has_requests)
         """The part's current state by its requests and its service's checks, such as "ok" or "failing"."""
         page_after_seconds, _ = page_after(situation.config.inventory.services[self._service], had_short_outage=False)
         self._page_after_seconds = max(TRAFFIC_WAIT_SECONDS, page_after_seconds)
-        self._timeline = book.timeline(name)
+        self._timeline = calculator.timeline(name)
         self._outages = [
-            row for row in self._timeline.outage_rows(*book.period) if row.kind == "outage" and row.incident
+            row for row in self._timeline.outage_rows(*calculator.period) if row.kind == "outage" and row.incident
         ]
         if self._measured == "failing" or self._has_own_failure:
-            uncounted = uncounted_outages(book.failing_times_of(name), self._outages)
+            uncounted = uncounted_outages(calculator.failing_times_of(name), self._outages)
             # Nothing of them is known but their start, from which they are listed as ongoing.
             self._outages += [replace(row, ended_at=row.began_at) for row in uncounted]
 

@@ -61,8 +61,10 @@ def service_line(
     objective = row.objective if target is None else target
     # The figures come from the ``timeline``. Maintenance or an exclusion for one tenant changes them, but other
     # customers must not learn of it. So what the page says about excuses comes from the timeline ``of_everybody``.
-    timeline = situation.book.timeline(name)
-    common = situation.book.common_timeline(name) if row.has_uptime else None  # None if no tenant has its own excuses
+    timeline = situation.calculator.timeline(name)
+    common = (
+        situation.calculator.common_timeline(name) if row.has_uptime else None
+    )  # None if no tenant has its own excuses
     of_everybody = common or timeline
     impacts = _impacts(situation, windows, timeline)
 
@@ -142,7 +144,7 @@ def _has_stop(situation: StatusSituation, incident: Incident, name: str) -> bool
         return False
     if affected.traffic is not None and affected.traffic.has_stopped:
         return True
-    stops = stopped_times(situation.book, name)
+    stops = stopped_times(situation.calculator, name)
     return bool(clip(stops, incident.episodes[0].first_failure_at, incident.closed_at or inf))
 
 
@@ -150,7 +152,7 @@ def _real_failures(situation: StatusSituation, incident: Incident, timeline: Tim
     """Return when checks or requests really failed in an incident with a stop. That may be never."""
     name = timeline.service
     began_at = incident.episodes[0].first_failure_at
-    evidence = situation.book.evidence(name, ALL_SOURCES)
+    evidence = situation.calculator.evidence(name, ALL_SOURCES)
     failures: list[RecordedOutage | FailingTime] = [*evidence.outages, *evidence.failing_times]
     # Only good requests end a failure, so the record still calls one from before the stop ongoing. Nobody knows that
     # while no requests come, so it is then shown only as far as it was seen.
@@ -197,7 +199,7 @@ def _limited_to(situation: StatusSituation, name: str, impacts: Mapping[str, Imp
 
 def _incidents_of_parts(situation: StatusSituation, name: str) -> set[str | None]:
     """Return the incidents in which every failure of a service was limited to parts."""
-    evidence = situation.book.evidence(name, ALL_SOURCES)
+    evidence = situation.calculator.evidence(name, ALL_SOURCES)
     general = {outage.incident for outage in evidence.outages}
     general |= {time.incident for time in evidence.failing_times if not time.parts}
     return {time.incident for time in evidence.failing_times} - general

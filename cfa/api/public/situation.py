@@ -11,9 +11,9 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.ledger.part_counts import PartCounts
-from cfa.uptime.part_book import PartBook
+from cfa.uptime.part_calculator import PartCalculator
 from fivenines_core.wire.part import SUM_OF_PARTS, Part
 
 
@@ -35,18 +35,18 @@ class StatusSituation:
         evaluator: Evaluator,
         catalogue: ServiceCatalogue,
         incidents: Collection[Incident],
-        book: UptimeBook,
+        calculator: UptimeCalculator,
         *,
         maintenance: MaintenanceLog,
         part_counts: PartCounts | None,
         counted_at: float | None = None,
         parts_counted_at: float | None = None,
     ) -> None:
-        self.at = book.at
+        self.at = calculator.at
         self.evaluator = evaluator
         self.config = evaluator.config
         self.store_name = catalogue.store
-        self.book = book
+        self.calculator = calculator
         self.part_counts = part_counts
         self.counted_at = counted_at
         self.parts_counted_at = parts_counted_at
@@ -63,11 +63,11 @@ class StatusSituation:
                 self.incidents_of[service].append(incident)
 
         harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
-        self.board = ServiceBoard(evaluator, catalogue, harmful, self.at, book)
+        self.board = ServiceBoard(evaluator, catalogue, harmful, self.at, calculator)
         self.numbers = {self.board.names[number]: number for number in self.board.order}
         """The number of each service on the board, the worst first."""
         self._slow_names = evaluator.slow.slow_names() if evaluator.slow else set()
-        self._part_books: dict[str, PartBook] = {}
+        self._part_calculators: dict[str, PartCalculator] = {}
 
     def configured_services(self) -> list[str]:
         """Return the services that an operator has named, the worst first."""
@@ -78,10 +78,10 @@ class StatusSituation:
         of_checks = Part(part.service, SUM_OF_PARTS)
         return str(part) in self._slow_names or str(of_checks) in self._slow_names
 
-    def parts_of(self, service: str) -> PartBook:
+    def parts_of(self, service: str) -> PartCalculator:
         """Return the parts of a configured service, for all days of the calendar."""
-        if service not in self._part_books:
+        if service not in self._part_calculators:
             counts = self.part_counts or PartCounts([service], self.config.inventory.renames)
             period = (self.calendar.midnights[0], ceil(self.at))
-            self._part_books[service] = PartBook(self.book, counts, service, period)
-        return self._part_books[service]
+            self._part_calculators[service] = PartCalculator(self.calculator, counts, service, period)
+        return self._part_calculators[service]

@@ -86,7 +86,7 @@ class PageWindows:
             if not window.has_started(end) or window.end <= start:
                 continue
             needs = self._needs_under(window.mute, service)
-            down = self._situation.book.down_spans(needs, window.start, window.end)
+            down = self._situation.calculator.down_spans(needs, window.start, window.end)
             if needs and (spans := followed_spans(incident, service, window, down)):
                 self._followers[window.number, window.start].add(name)
                 followed += spans

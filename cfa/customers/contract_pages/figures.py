@@ -46,7 +46,7 @@ class PeriodFigures(msgspec.Struct, frozen=True):
 def period_figures(contract: ContractPeriod, shown: Sequence[ServiceOrPart], lines: Lines) -> PeriodFigures:
     """Return the figures of the services and parts that a page has ``shown``, and that of a combined contract."""
     period = contract.period
-    now = lines.book.at
+    now = lines.calculator.at
     days = public.ContractDays(period.local(contract.start).date(), period.local(contract.end - 1).date())
     by_name = {}
     combined = None

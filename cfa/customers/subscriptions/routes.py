@@ -6,7 +6,7 @@ from aiohttp import web
 
 from cfa.api.operators import parse_body
 from cfa.config import CfaConfig
-from cfa.customers.subscriptions.book import MailingList, SubscriptionBook
+from cfa.customers.subscriptions.registry import MailingList, SubscriptionRegistry
 from cfa.customers.subscriptions.subscription import Subscription, is_address, is_token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.wire.api_subscriptions import (
@@ -22,9 +22,9 @@ from fivenines_core.wire.api_subscriptions import (
 class SubscriptionsApi:
     """The handlers. Stored addresses can leave, and be listed and removed, even while subscriptions are off."""
 
-    def __init__(self, config: CfaConfig, book: SubscriptionBook, clock: Callable[[], float]) -> None:
+    def __init__(self, config: CfaConfig, subscribers: SubscriptionRegistry, clock: Callable[[], float]) -> None:
         self._is_on = config.has_subscriptions
-        self._book = book
+        self._subscribers = subscribers
         self._clock = clock
 
     async def subscribe(self, request: web.Request) -> web.Response:
@@ -34,22 +34,22 @@ class SubscriptionsApi:
         address = body.address.strip()
         if not is_address(address):
             raise RequestRejected(422, "bad_address", "write one mail address, like name@example.org")
-        if not self._book.takes_requests(self._clock()):
+        if not self._subscribers.takes_requests(self._clock()):
             raise RequestRejected(429, "too_many", "too many people have subscribed; try again later")
-        await self._book.request(mailing_list, address, self._clock())
+        await self._subscribers.request(mailing_list, address, self._clock())
         return json_response(Accepted())
 
     async def confirm(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/subscriptions/confirm``."""
         body = await parse_body(request, TokenBody)
         page = self._open_list(body.page).page
-        subscription = self._book.by_confirm_token.get(body.token)
+        subscription = self._subscribers.by_confirm_token.get(body.token)
         if subscription is None or subscription.page != page.name or not subscription.may_confirm(self._clock()):
             raise RequestRejected(404, "unknown_token", "this link is not valid, or has expired; subscribe again")
         if subscription.confirmed_at is None:
-            if self._book.is_full:
+            if self._subscribers.is_full:
                 raise RequestRejected(429, "too_many", "there is no room for more subscribers")
-            await self._book.confirm(subscription, self._clock())
+            await self._subscribers.confirm(subscription, self._clock())
         return json_response(Accepted())
 
     async def unsubscribe(self, request: web.Request) -> web.Response:
@@ -57,9 +57,9 @@ class SubscriptionsApi:
         body = await parse_body(request, TokenBody)
         if not is_token(body.token):
             raise RequestRejected(404, "unknown_token", "this link is not complete; open it from the mail again")
-        subscription = self._book.by_token.get(body.token)
+        subscription = self._subscribers.by_token.get(body.token)
         if subscription is not None and not subscription.is_cancelled:
-            await self._book.cancel(subscription)
+            await self._subscribers.cancel(subscription)
         return json_response(Accepted())
 
     async def list_subscribers(self, request: web.Request) -> web.Response:
@@ -75,11 +75,11 @@ class SubscriptionsApi:
             raise RequestRejected(404, "unknown_subscriber", "there is no such subscriber; see: fivenines subscribers")
         removed = _listed(found)
         for subscription in found:
-            await self._book.cancel(subscription)
+            await self._subscribers.cancel(subscription)
         return json_response(removed)
 
     def _open_list(self, page: str) -> MailingList:
-        mailing_list = self._book.lists.get(page)
+        mailing_list = self._subscribers.lists.get(page)
         if not self._is_on or mailing_list is None or not mailing_list.page.is_open:
             raise RequestRejected(404, "unknown_page", "no status page of that name takes subscribers")
         if mailing_list.page.has_ended_by(self._clock()):
@@ -88,10 +88,10 @@ class SubscriptionsApi:
 
     def _subscribers_of(self, page: str | None) -> Iterable[Subscription]:
         if page is None:
-            return self._book.subscribers()
-        if page not in self._book.lists:
+            return self._subscribers.subscribers()
+        if page not in self._subscribers.lists:
             raise RequestRejected(404, "unknown_page", f"there is no status page {page!r}")
-        return self._book.lists[page].subscribers.values()
+        return self._subscribers.lists[page].subscribers.values()
 
 
 def _listed(subscriptions: Iterable[Subscription]) -> SubscriberList:

@@ -11,8 +11,8 @@ from collections.abc import Callable
 from functools import partial
 
 from cfa.config import CfaConfig
-from cfa.customers.subscriptions.book import MailingList, SubscriptionBook
 from cfa.customers.subscriptions.letters import Letters
+from cfa.customers.subscriptions.registry import MailingList, SubscriptionRegistry
 from cfa.customers.subscriptions.subscription import Subscription
 from cfa.delivery.customer_mail.account import CONNECTIONS, MailAccount
 from cfa.delivery.customer_mail.connection import MailConnection
@@ -33,7 +33,7 @@ class SubscriptionSender:
     def __init__(
         self,
         config: CfaConfig,
-        book: SubscriptionBook,
+        subscribers: SubscriptionRegistry,
         account: MailAccount,
         *,
         clock: Callable[[], float],
@@ -44,7 +44,7 @@ class SubscriptionSender:
             page.name: Letters(page.title, config.status_page_url(page), account.server.sender)
             for page in config.status_pages
         }
-        self._book = book
+        self._subscribers = subscribers
         self._clock = clock
         self._is_current = is_current
         self._under_way: set[str] = set()
@@ -76,8 +76,10 @@ class SubscriptionSender:
         if not self._account.may_send():
             return []
         now = self._clock()
-        due = [each for each in self._book.to_confirm.values() if self._is_ready(each, now)]
-        lists = [each for name, each in self._book.lists.items() if each.mailings.queue and self._is_current(name)]
+        due = [each for each in self._subscribers.to_confirm.values() if self._is_ready(each, now)]
+        lists = [
+            each for name, each in self._subscribers.lists.items() if each.mailings.queue and self._is_current(name)
+        ]
         for mailing_list in lists:
             due += self._furthest_behind(mailing_list, math.ceil(MAILS_PER_TURN / len(lists)), now)
         return due
@@ -96,7 +98,7 @@ class SubscriptionSender:
         if not self._account.may_send():
             return
         letters = self._letters[subscription.page]
-        queue = self._book.lists[subscription.page].mailings.queue
+        queue = self._subscribers.lists[subscription.page].mailings.queue
         finish: Callable[[str], None]
         if subscription.is_confirmation_due:
             mail = letters.confirmation(subscription, self._clock())
@@ -117,5 +119,5 @@ class SubscriptionSender:
         else:
             self.results["deferred"] += 1
             subscription.defer(failure.problem, self._clock())
-        await self._book.save(subscription)
+        await self._subscribers.save(subscription)
         await asyncio.sleep(PAUSE_SECONDS)  # a fast server must not let a mailing take the whole processor

@@ -5,7 +5,7 @@ import time
 from typing import NamedTuple
 
 from cfa.api.status_page import StatusPageApi
-from cfa.customers.subscriptions.book import MailingList, SubscriptionBook
+from cfa.customers.subscriptions.registry import MailingList, SubscriptionRegistry
 from cfa.customers.subscriptions.topics import series_of, topics_of
 from cfa.engine.engine import Engine
 
@@ -26,10 +26,10 @@ class _Look(NamedTuple):
 class PageWatcher:
     """Every post comes from an operator's action, so a page is computed after each of those, and otherwise seldom."""
 
-    def __init__(self, engine: Engine, pages: StatusPageApi, book: SubscriptionBook) -> None:
+    def __init__(self, engine: Engine, pages: StatusPageApi, subscribers: SubscriptionRegistry) -> None:
         self._engine = engine
         self._pages = pages
-        self._book = book
+        self._subscribers = subscribers
         self._looks: dict[str, _Look] = {}
 
     def is_current(self, page: str) -> bool:
@@ -39,7 +39,7 @@ class PageWatcher:
     async def run(self) -> None:
         """Watch until cancelled."""
         while True:
-            for mailing_list in self._book.lists.values():
+            for mailing_list in self._subscribers.lists.values():
                 if self._is_due(mailing_list):
                     await self._look_at(mailing_list)
                     await asyncio.sleep(PAUSE_SECONDS)
@@ -66,7 +66,7 @@ class PageWatcher:
         mailings.compare(topics_of(content, series), now)
         done_numbers = (each.done_number for each in mailing_list.subscribers.values())
         mailings.drop_finished(min(done_numbers, default=mailings.last_number), now)
-        await self._book.save_mailings(mailing_list)
+        await self._subscribers.save_mailings(mailing_list)
 
         # An action counts as applied a moment before it is stored, and only then does the page show all of it.
         is_busy = follows_action or bool(mailings.queue) or mailings.awaits_recovery

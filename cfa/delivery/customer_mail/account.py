@@ -10,15 +10,15 @@ from cfa.config import CfaConfig
 from cfa.delivery.customer_mail.connection import MailConnection, MailFailure
 from cfa.delivery.customer_mail.pace import Pace
 from cfa.delivery.customer_mail.rate_file import RateFile
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 logger = logging.getLogger("cfa.mail")
 
 CONNECTIONS = 2
 """Some providers allow an account only three, and one must stay free for the team's pages."""
 IDLE_SESSION_SECONDS = 2.0
-TROUBLE_AFTER_SECONDS = 300.0
+PROBLEM_AFTER_SECONDS = 300.0
 COMPONENT = "mail server"
 
 
@@ -71,7 +71,7 @@ class MailAccount:
         if failure is None:
             self._pace.record_success(self._clock())
             self._failing_since = None
-            TROUBLES.clear(TroubleKind.SUBSCRIBER_MAIL_FAILED, COMPONENT)
+            INTERNAL_PROBLEMS.clear(InternalProblemKind.SUBSCRIBER_MAIL_FAILED, COMPONENT)
         elif not failure.is_about_mailbox:
             self._record_failure(failure)
         return failure
@@ -86,16 +86,16 @@ class MailAccount:
         elif failure.stops_all:
             self._pace.record_server_failure(self._clock())
 
-    def report_trouble(self) -> None:
+    def report_internal_problem(self) -> None:
         """Open a ticket if the server has failed a while ago, and has accepted no mail since."""
-        if self._failing_since is not None and self._clock() - self._failing_since >= TROUBLE_AFTER_SECONDS:
-            TROUBLES.report(TroubleKind.SUBSCRIBER_MAIL_FAILED, COMPONENT, self._problem)
+        if self._failing_since is not None and self._clock() - self._failing_since >= PROBLEM_AFTER_SECONDS:
+            INTERNAL_PROBLEMS.report(InternalProblemKind.SUBSCRIBER_MAIL_FAILED, COMPONENT, self._problem)
 
     async def run(self) -> None:
         """Report trouble, store the count of mails and end idle sessions, until cancelled."""
         while True:
             await asyncio.sleep(IDLE_SESSION_SECONDS)
-            self.report_trouble()
+            self.report_internal_problem()
             if self._was_used:
                 self._was_used = False
                 await self._rate_file.write(self._pace.attempt_times)

@@ -32,7 +32,7 @@ def what_is_owed(incident: Incident, alert: AlertStatus, routing: Routing | None
     if alert.phase == "ended":
         return Owed.CLOSED_TICKET if _was_missed(incident, routing) else Owed.NOTHING
     if incident.severity == "ticket":
-        is_each_report_news = incident.trouble and incident.trouble.notifies_each_report
+        is_each_report_news = incident.internal_problem and incident.internal_problem.notifies_each_report
         return Owed.TICKET_FOR_EACH_CHANGE if is_each_report_news or incident.is_about_standing_errors else Owed.TICKET
     if alert.has_paged:
         return Owed.PAGE

@@ -187,7 +187,7 @@ class Planner:
         if message.destination in self.routes.pagers:
             return bool(message.events or message.ended)
         # Something that happened once, such as the repair of a database, needs no all-clear.
-        is_single_event = incident.trouble is not None and incident.trouble.is_event
+        is_single_event = incident.internal_problem is not None and incident.internal_problem.is_event
         return not (is_single_event and message.is_end)
 
     def _match_record_to_alerts(self, record: Record, tracked: TrackedIncident) -> None:

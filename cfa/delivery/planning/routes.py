@@ -8,16 +8,16 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from cfa.config.destinations import LOG_NAME, Destination, Escalation, NotifiedSeverity, Route, destinations_by_name
-from cfa.incidents.incident import Incident, with_table_alias
-from fivenines_core.model.subject import owner_of
+from cfa.incidents.incident import Incident, with_service_as_resource
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
-_TROUBLES_THAT_CAN_WAIT = (
-    TroubleKind.DISK_NEARLY_FULL,
-    TroubleKind.BACKUP_FAILED,
-    TroubleKind.ENGINE_NAME_TAKEN,
-    TroubleKind.RELOAD_REJECTED,
+_PROBLEMS_THAT_CAN_WAIT = (
+    InternalProblemKind.DISK_NEARLY_FULL,
+    InternalProblemKind.BACKUP_FAILED,
+    InternalProblemKind.ENGINE_NAME_TAKEN,
+    InternalProblemKind.RELOAD_REJECTED,
 )
 """The problems of fivenines itself whose tickets wait for a route's ``ticket_hours``, such as office hours.
 
@@ -128,7 +128,7 @@ class Routes:
         ``broken`` names the destinations that are known to accept no pages. It matters only for an incident about
         a broken destination.
         """
-        if incident.finding == "monitoring_blind" and _is_trouble_of_one_service(incident):
+        if incident.finding == "monitoring_blind" and _is_internal_problem_of_one_service(incident):
             # Whoever would be paged for this service must know that no page can come.
             for_ticket = self._routed(incident, "ticket", affected)
             for_outage = self._routed(_as_outage(incident), "page", affected)
@@ -146,7 +146,7 @@ class Routes:
         """Return the names that accept the severity and that the routes choose. Several may share an address."""
         names = self._without_idle_teams(self.accepting(severity), severity)
         routed = self._chosen_by_routes(names, incident, severity, affected)
-        if _is_trouble_of_one_service(incident):
+        if _is_internal_problem_of_one_service(incident):
             # Every team has a route for troubles of the monitoring. But this trouble concerns only the team that would
             # get the service's outages, so the other teams are left out. Destinations without a team stay. If those
             # outages would reach nothing but the log, no team is left out.
@@ -160,10 +160,10 @@ class Routes:
         return tuple(dict.fromkeys(self.aliases[name] for name in names))
 
     def _avoiding(
-        self, subject: str, also_broken: Collection[str], destinations: tuple[str, ...], severity: NotifiedSeverity
+        self, failing: str, also_broken: Collection[str], destinations: tuple[str, ...], severity: NotifiedSeverity
     ) -> tuple[str, ...]:
         """Return the destinations for the news that ``subject`` is broken. ``subject`` itself is left out."""
-        broken = {self.aliases.get(name) for name in (subject, *also_broken)}
+        broken = {self.aliases.get(name) for name in (failing, *also_broken)}
         recipients = set(destinations) - {LOG_NAME}
         pages_only_broken = severity == "page" and bool(recipients) and recipients <= broken
         if pages_only_broken:
@@ -171,7 +171,7 @@ class Routes:
             working = [name for name in self.accepting("page") if self.aliases[name] not in broken]
             working = self._without_idle_teams(working, "page")
             destinations += self._without_aliases(self._for_page_without_route(working))
-        return tuple(name for name in dict.fromkeys(destinations) if name != self.aliases.get(subject))
+        return tuple(name for name in dict.fromkeys(destinations) if name != self.aliases.get(failing))
 
     def _without_idle_teams(self, names: list[str], severity: NotifiedSeverity) -> list[str]:
         """Leave out the *idle* team destinations, those that no route names, unless a page would reach only the log."""
@@ -186,13 +186,13 @@ class Routes:
         if not self._routes:
             return names
         routes = [route for route in self._routes if _takes(route, incident, severity)]
-        tables = _further_tables(incident, affected)
+        resources = _further_resources(incident, affected)
         # If api/acme and api/globex fail, the enclosing scope is the service api, and each tenant has a single scope.
         # ``for_all`` are the routes that match the enclosing scope. ``for_each`` has a list of routes for each single
         # one.
         enclosing_scope, *single_scopes = _scopes(incident, affected)
-        for_all = [route for route in routes if _matches(route, enclosing_scope, tables)]
-        for_each = [[route for route in routes if _matches(route, scope, tables)] for scope in single_scopes]
+        for_all = [route for route in routes if _matches(route, enclosing_scope, resources)]
+        for_each = [[route for route in routes if _matches(route, scope, resources)] for scope in single_scopes]
         routed = {name for matching in (for_all, *for_each) for route in matching for name in route.to}
         # If one failing tenant has a route and another has none, the page also goes where a page without a route goes.
         # A ticket without a route goes only to the log.
@@ -221,8 +221,8 @@ class Routes:
         for route in self._routes:
             if own_names.isdisjoint(route.to) or not _takes(route, incident, "ticket"):
                 continue
-            tables = _further_tables(incident, affected)
-            if not any(_matches(route, scope, tables) for scope in _scopes(incident, affected)):
+            resources = _further_resources(incident, affected)
+            if not any(_matches(route, scope, resources) for scope in _scopes(incident, affected)):
                 continue
             if not route.ticket_hours:
                 return []  # this route delivers it at any time
@@ -234,14 +234,14 @@ class Routes:
         return [name for name, settings in self._configured.items() if severity in settings.accepted_severities]
 
 
-def _is_trouble_of_one_service(incident: Incident) -> bool:
+def _is_internal_problem_of_one_service(incident: Incident) -> bool:
     """Return whether fivenines has a problem with watching one service, such as counters that it cannot read."""
-    return incident.trouble is not None and "service" in incident.scope
+    return incident.internal_problem is not None and "service" in incident.scope
 
 
-def _as_outage(trouble: Incident) -> Incident:
+def _as_outage(problem: Incident) -> Incident:
     """Return a trouble with one service's counters in the form in which that service's outages are routed."""
-    return replace(trouble, category="availability", scope={"service": trouble.scope["service"]})
+    return replace(problem, category="availability", scope={"service": problem.scope["service"]})
 
 
 def _can_wait(incident: Incident) -> bool:
@@ -253,7 +253,7 @@ def _can_wait(incident: Incident) -> bool:
     # An outage that was over before its results arrived is closed already. It is announced at once, or never.
     if incident.reason == LEARNED_LATE:
         return False
-    return incident.trouble is None or incident.trouble in _TROUBLES_THAT_CAN_WAIT
+    return incident.internal_problem is None or incident.internal_problem in _PROBLEMS_THAT_CAN_WAIT
 
 
 def _takes(route: Route, incident: Incident, severity: NotifiedSeverity) -> bool:
@@ -265,7 +265,7 @@ def _takes(route: Route, incident: Incident, severity: NotifiedSeverity) -> bool
     return not route.categories or category in route.categories
 
 
-def _matches(route: Route, scope: Mapping[str, str], further_tables: Collection[str]) -> bool:
+def _matches(route: Route, scope: Mapping[str, str], further_resources: Collection[str]) -> bool:
     """Return whether a failure's scope, such as ``{"service": "shop", "zone": "az1"}``, meets a route's conditions."""
     for key, values in route.scope.items():
         if key not in scope:
@@ -275,28 +275,28 @@ def _matches(route: Route, scope: Mapping[str, str], further_tables: Collection[
         if "*" not in values and scope[key] not in values and not names_part:
             return False
     # Despite its name, ``route.tables`` lists services as well as database tables.
-    return _names_any(route.tables, [scope.get("table", ""), *further_tables])
+    return _names_any(route.tables, [scope.get("table", ""), *further_resources])
 
 
 def concerns(names: Sequence[str], incident: Incident, affected: AffectedService | None) -> bool:
     """Return whether ``affected``, or else the whole incident, is about one of the named services or tables."""
-    tables = [scope.get("table", "") for scope in _scopes(incident, affected)]
-    return _names_any(names, [*tables, *_further_tables(incident, affected)])
+    resources = [scope.get("table", "") for scope in _scopes(incident, affected)]
+    return _names_any(names, [*resources, *_further_resources(incident, affected)])
 
 
-def _names_any(names: Sequence[str], tables: Collection[str]) -> bool:
+def _names_any(names: Sequence[str], resources: Collection[str]) -> bool:
     """Return whether one of the tables, or its service, is named. Empty ``names`` match everything."""
     # The table shop/checkout belongs to the service shop.
-    return not names or any(table in names or owner_of(table) in names for table in tables)
+    return not names or any(resource in names or owner_of(resource) in names for resource in resources)
 
 
-def _further_tables(incident: Incident, affected: AffectedService | None) -> Collection[str]:
+def _further_resources(incident: Incident, affected: AffectedService | None) -> Collection[str]:
     """Return the tables and services that a route may match besides the one in the scope.
 
     An incident that is routed as a whole, such as a zone's outage, matches by everything that it affects. A service
     that is routed by itself has no further tables.
     """
-    return () if affected else incident.blast_radius.tables
+    return () if affected else incident.blast_radius.resources
 
 
 def _scopes(incident: Incident, affected: AffectedService | None) -> list[dict[str, str]]:
@@ -306,6 +306,6 @@ def _scopes(incident: Incident, affected: AffectedService | None) -> list[dict[s
     service's name under the key ``table`` too, so that routes can match either key.
     """
     if affected is None:
-        return [with_table_alias(incident.scope)]
+        return [with_service_as_resource(incident.scope)]
     scopes = [affected.scope, *affected.failure_scopes]
-    return [with_table_alias({"service": affected.service, **scope}) for scope in scopes]
+    return [with_service_as_resource({"service": affected.service, **scope}) for scope in scopes]

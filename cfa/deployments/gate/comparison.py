@@ -18,8 +18,8 @@ from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.evidence import BAD, TOTAL, Events, evidence_above, evidence_worse
 from cfa.deployments.gate.rollout import Rollout, other_version_counts
 from cfa.statistics.versions import FAILED, UNNAMED, UNTIMED, Counts, no_counts
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.latency_limit import buckets_within
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 # Evidence is the logarithm of a likelihood ratio. Odds of 20 to 1 hold a version, 200 to 1 call it worse than the
 # baseline, and 1,000 to 1 call it a clear breach of the objective.

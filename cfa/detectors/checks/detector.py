@@ -12,16 +12,16 @@ from cfa.statistics.objective import Objective
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.placement import Placement
-from fivenines_core.model.subject import Subject, subject_of
+from fivenines_core.model.resources import ProbedTarget, probed_target_of
+from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.incident import Severity
-from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
 
 class CheckFinding(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """The results of the probes of one check that one canary host started in one whole ``second``."""
 
-    subject: Subject
+    probed: ProbedTarget
     host: str
     second: float
     is_planned: bool
@@ -70,28 +70,28 @@ class CheckDetector:
             readings = sorted(readings, key=lambda reading: reading.at)
         findings = []
         for reading in readings:
-            subject = subject_of(reading.series)
+            probed = probed_target_of(reading.series)
             # Skip what is not the result of a check, or comes from a location that should not run this check.
-            if subject is None or self._placement.excludes(subject.check, entry.zone):
+            if probed is None or self._placement.excludes(probed.check, entry.zone):
                 continue
             try:
-                findings.append(self._ingest_reading(reading, subject, entry.host, at))
+                findings.append(self._ingest_reading(reading, probed, entry.host, at))
             except Exception as error:  # noqa: BLE001 -- the barrier reports it
-                self._faults.handle(f"service {subject.service}", error)
+                self._faults.handle(f"service {probed.service}", error)
         return findings
 
-    def _ingest_reading(self, reading: Reading, subject: Subject, host: str, at: float) -> CheckFinding:
+    def _ingest_reading(self, reading: Reading, probed: ProbedTarget, host: str, at: float) -> CheckFinding:
         # A journey is a check with several steps. Its step times arrive in reading.failures, even for a success.
         if reading.failures:
-            self.journey_runs.record(subject.check, subject.location, reading.failures, at)
+            self.journey_runs.record(probed.check, probed.location, reading.failures, at)
         successes = reading.counts.get(Outcome.SUCCESS, 0)
         has_only_successes = successes > 0 and len(reading.counts) == 1
         return CheckFinding(
-            subject=subject,
+            probed=probed,
             host=host,
             # The canary's clock may be ahead, so a reading from the future counts for the current second.
             second=float(min(reading.at, int(at))),
             is_planned=reading.series.level is Level.ATTEMPT,
             successes=successes,
-            failures=() if has_only_successes else failures_in(reading, subject, host, at),
+            failures=() if has_only_successes else failures_in(reading, probed, host, at),
         )

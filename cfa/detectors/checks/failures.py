@@ -3,10 +3,11 @@
 import msgspec
 
 from cfa.detectors.checks.target import TargetKey
-from fivenines_core.model.subject import Subject
+from fivenines_core.model.resources import ProbedTarget
 from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, STEPS, response_headers
+from fivenines_core.wire.categories import Connection, Level, Outcome
 from fivenines_core.wire.incident import FailureExample
-from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.steps import decode_steps
 
@@ -23,7 +24,7 @@ class FailedProbe(msgspec.Struct, frozen=True):
     seconds: float = 0.0
 
 
-def failures_in(reading: Reading, subject: Subject, host: str, now: float) -> list[FailedProbe]:
+def failures_in(reading: Reading, probed: ProbedTarget, host: str, now: float) -> list[FailedProbe]:
     """Return the failures in a reading that arrived at ``now``, in the order of their probes.
 
     ``subject`` names the check, address and location that the reading is about, and ``host`` is the canary's host.
@@ -36,7 +37,7 @@ def failures_in(reading: Reading, subject: Subject, host: str, now: float) -> li
     # A planned probe is one on the check's regular schedule, as opposed to a retry after a failure. Only the
     # planned probes are reported at the level ``ATTEMPT``.
     is_planned = reading.series.level is Level.ATTEMPT
-    return [_to_failure(observation, subject, host, now, is_planned=is_planned) for observation in observations]
+    return [_to_failure(observation, probed, host, now, is_planned=is_planned) for observation in observations]
 
 
 def _without_details(reading: Reading) -> list[Observation]:
@@ -48,10 +49,10 @@ def _without_details(reading: Reading) -> list[Observation]:
     return [
         Observation(
             at=float(reading.at),
-            endpoint=series.endpoint or "",
+            check=series.check or "",
             connection=series.connection or Connection.FRESH,
             operation=series.operation,
-            table=series.table,
+            resource=series.resource,
             outcome=outcome,
             reason=outcome.value,
         )
@@ -60,7 +61,9 @@ def _without_details(reading: Reading) -> list[Observation]:
     ]
 
 
-def _to_failure(observation: Observation, subject: Subject, host: str, now: float, *, is_planned: bool) -> FailedProbe:
+def _to_failure(
+    observation: Observation, probed: ProbedTarget, host: str, now: float, *, is_planned: bool
+) -> FailedProbe:
     attributes = observation.attributes or {}
     # The canary's clock may be ahead, but a probe cannot have started or ended after its result arrived.
     started_at = min(float(observation.at), now)
@@ -69,10 +72,10 @@ def _to_failure(observation: Observation, subject: Subject, host: str, now: floa
         at=started_at,
         host=host,
         reason=observation.reason,
-        endpoint=subject.check,  # for checks, this field holds the name of the check
+        check=probed.check,  # for checks, this field holds the name of the check
         operation=str(observation.operation),
         request_id=observation.request_id,
-        address=observation.address,
+        address=observation.peer,
         status=observation.status,
         detail=observation.detail,
         asked=observation.asked,
@@ -82,8 +85,8 @@ def _to_failure(observation: Observation, subject: Subject, host: str, now: floa
         steps=decode_steps(attributes.get(STEPS, "")) or None,
     )
     return FailedProbe(
-        target=TargetKey.of(subject),
-        location=subject.location,
+        target=TargetKey.of(probed),
+        location=probed.location,
         is_planned=is_planned,
         is_wrong_response=observation.outcome is Outcome.WRONG_ANSWER,
         phase=str(observation.phase) if observation.phase else None,

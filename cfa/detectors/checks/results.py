@@ -15,7 +15,7 @@ from cfa.detectors.checks.vote import Timing, Vote
 from fivenines_core.model.inventory import UNLISTED_CHECK, MonitoredCheck, MonitoredService
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.placement import IsGone
-from fivenines_core.model.subject import Subject
+from fivenines_core.model.resources import ProbedTarget
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 ROUNDS_UNTIL_RETIRED = 3
@@ -95,30 +95,30 @@ class ServiceResults:
         """Record how long a check's latest failed probe took. The caller passes 0 once the check is healthy again."""
         self.checks[check].failure_seconds = seconds
 
-    def record_successes(self, subject: Subject, host: str, second: float, count: int) -> None:
+    def record_successes(self, probed: ProbedTarget, host: str, second: float, count: int) -> None:
         """Record successes whose probes started in this whole second."""
-        target = self._visit_target(subject, host, second, successes=count)
-        self._record_success(target, subject, host, second)
+        target = self._visit_target(probed, host, second, successes=count)
+        self._record_success(target, probed, host, second)
 
-    def _record_success(self, target: Target, subject: Subject, host: str, second: float) -> None:
-        vote = target.vote_of(subject.location, host)
+    def _record_success(self, target: Target, probed: ProbedTarget, host: str, second: float) -> None:
+        vote = target.vote_of(probed.location, host)
         # A location with several hosts also keeps each host's own results, to see whether the hosts disagree.
         if vote.is_shared_with_other_hosts(host):
-            host_vote = vote.host_vote(host, second, self.timing(subject.check))
+            host_vote = vote.host_vote(host, second, self.timing(probed.check))
             host_vote.record_success(second)
-        self._note_host_and_gap(vote, subject.check, host, second)
+        self._note_host_and_gap(vote, probed.check, host, second)
         vote.record_success(second)
 
     def record_failure(
-        self, subject: Subject, host: str, at: float, is_living: Callable[[str], bool] = lambda _: True
+        self, probed: ProbedTarget, host: str, at: float, is_living: Callable[[str], bool] = lambda _: True
     ) -> FailureEffect:
         """Record a failure, and return what it did to its location's vote.
 
         ``is_living`` says whether a host still reports. Only such a host can outvote the one that failed.
         """
-        target = self._visit_target(subject, host, at, successes=0)
-        vote = target.vote_of(subject.location, host)
-        timing = self.timing(subject.check)
+        target = self._visit_target(probed, host, at, successes=0)
+        vote = target.vote_of(probed.location, host)
+        timing = self.timing(probed.check)
         if vote.is_shared_with_other_hosts(host):
             host_vote = vote.host_vote(host, at, timing)
             host_vote.record_failure(at, timing)
@@ -126,7 +126,7 @@ class ServiceResults:
             if another_host_succeeds:
                 return "outvoted"
         was_down = vote.is_down
-        self._note_host_and_gap(vote, subject.check, host, at)
+        self._note_host_and_gap(vote, probed.check, host, at)
         vote.record_failure(at, timing)
         return "continues_run" if was_down else "starts_run"
 
@@ -139,24 +139,24 @@ class ServiceResults:
             vote.resumed_at = at
             vote.paused_at = vote.good_at  # the last success before the gap
 
-    def _visit_target(self, subject: Subject, host: str, at: float, successes: int) -> Target:
+    def _visit_target(self, probed: ProbedTarget, host: str, at: float, successes: int) -> Target:
         """Return the target of a result, creating it if it is new, and record that its address is in use."""
-        if subject.check not in self.checks:
-            self.checks[subject.check] = CheckResults(addresses=self._settings(subject.check).addresses)
-        check = self.checks[subject.check]
-        address = subject.address or NO_ADDRESS
+        if probed.check not in self.checks:
+            self.checks[probed.check] = CheckResults(addresses=self._settings(probed.check).addresses)
+        check = self.checks[probed.check]
+        address = probed.address or NO_ADDRESS
         if address not in check.targets:
             check.targets[address] = Target()
         target = check.targets[address]
         check.successes += successes
-        target.zone = subject.zone
+        target.zone = probed.zone
         # _is_passed_over compares the two counts later, to see how often the check has succeeded elsewhere since.
         target.check_successes = check.successes
         # Any result at an address, even a failure, shows that the DNS lookup works.
         if address != NO_ADDRESS and NO_ADDRESS in check.targets:
             lookup = check.targets[NO_ADDRESS]
             whole_second = float(int(at))
-            self._record_success(lookup, subject, host, whole_second)
+            self._record_success(lookup, probed, host, whole_second)
         return target
 
     # --- Addresses that are no longer in use ---

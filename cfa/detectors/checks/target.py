@@ -11,7 +11,7 @@ import msgspec
 
 from cfa.detectors.checks.attendance import Attendance
 from cfa.detectors.checks.vote import Timing, Vote
-from fivenines_core.model.subject import Subject
+from fivenines_core.model.resources import ProbedTarget
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.series import CutOff
 
@@ -29,9 +29,9 @@ class TargetKey(NamedTuple):
     address: str
 
     @classmethod
-    def of(cls, subject: Subject) -> Self:
+    def of(cls, probed: ProbedTarget) -> Self:
         """Return the target that a result is about."""
-        return cls(subject.check, subject.address or NO_ADDRESS)
+        return cls(probed.check, probed.address or NO_ADDRESS)
 
 
 class Target(msgspec.Struct, array_like=True):

@@ -18,7 +18,7 @@ from cfa.detectors.checks.target import Target, TargetKey
 from cfa.incidents.removal import IN_FLIGHT_SECONDS
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.page_after import RECOVERY_SECONDS, page_after
-from fivenines_core.model.subject import Subject
+from fivenines_core.model.resources import ProbedTarget
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import CutOff
@@ -99,11 +99,11 @@ class ServiceVotes:
         interval = min((check.interval_seconds for check in self.service.checks.values()), default=1.0)
         return max(1.0, self.page_after(at), interval)
 
-    def record_failure(self, subject: Subject, failure: FailedProbe) -> FailureEffect:
+    def record_failure(self, probed: ProbedTarget, failure: FailedProbe) -> FailureEffect:
         """Record a failure, and return what it did to its location's vote."""
         probe = failure.example
-        effect = self.results.record_failure(subject, probe.host, probe.at, self.environment.attendance.is_host_living)
-        self.results.record_duration(subject.check, failure.seconds)
+        effect = self.results.record_failure(probed, probe.host, probe.at, self.environment.attendance.is_host_living)
+        self.results.record_duration(probed.check, failure.seconds)
         self.suspects |= self.targets([failure.target])
         self._remember(failure)
         return effect

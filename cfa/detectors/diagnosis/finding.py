@@ -20,8 +20,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from cfa.config.policy import KINDS, WRONG_ANSWERS_PAGE
+from fivenines_core.wire.categories import Phase
 from fivenines_core.wire.incident import Finding, ServerAssessment
-from fivenines_core.wire.observation import Phase
 
 MAJORITY = 0.5
 """The fraction of the failures that must be alike to characterize the whole incident."""

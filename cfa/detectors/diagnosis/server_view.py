@@ -14,15 +14,16 @@ A *phase* is the step at which a request failed, such as DNS or TLS.
 
 from collections import deque
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any, TypedDict
 
 import msgspec
 
+from fivenines_core.wire.categories import Outcome, Phase
 from fivenines_core.wire.incident import ServerAssessment, Side
 from fivenines_core.wire.marks import ServiceName, Timestamp
-from fivenines_core.wire.observation import Outcome, Phase
 from fivenines_core.wire.series import PUSHED_ROLE, FeedEntry, ScrapeState
+from fivenines_core.wire.stored_names import stored_value
 
 REMOVED_SECONDS = 90.0
 """A service's target that is not scraped for this long, while others are, has been taken out of the configuration."""
@@ -44,15 +45,14 @@ BEFORE_RESPONSE = BEFORE_SERVERS | {str(Phase.TCP), str(Phase.SEND), str(Phase.W
 NEARLY_ALL = 0.9
 
 
-@dataclass(frozen=True, slots=True)
-class ScrapedCounts:
+class ScrapedCounts(msgspec.Struct, frozen=True):
     """The good and bad requests that one server counted in one series since its previous scrape."""
 
     at: Timestamp
     target: str
     zone: str
-    endpoint: str | None
-    table: ServiceName
+    check: str | None = msgspec.field(name="endpoint")
+    resource: ServiceName = msgspec.field(name="table")
     partition: str | None
     by_router: bool
     good: int
@@ -88,7 +88,7 @@ class ServersView:
         for reading in entry.readings_with_totals():
             series, counts = reading.series, reading.counts
             bad = sum(n for outcome, n in counts.items() if outcome.is_bad)
-            target = series.router or series.node or series.host
+            target = series.address or series.node or series.host
             self.last_seen_at[target] = entry.received_at
             good = counts.get(Outcome.SUCCESS, 0)
             by_router = series.node is None
@@ -97,8 +97,8 @@ class ServersView:
                     at=entry.received_at,
                     target=target,
                     zone=series.zone,
-                    endpoint=series.endpoint,
-                    table=series.table,
+                    check=series.check,
+                    resource=series.resource,
                     partition=series.partition,
                     by_router=by_router,
                     good=good,
@@ -241,7 +241,7 @@ def _matches(counted: ScrapedCounts, scope: Mapping[str, str]) -> bool:
     name = scope.get("router") or scope.get("node")
     if name is not None and counted.target != name:
         return False
-    if any(key in scope and getattr(counted, key) != scope[key] for key in ("version", "endpoint", "table")):
+    if any(key in scope and stored_value(counted, key) != scope[key] for key in ("version", "endpoint", "table")):
         return False
     return scope.get("partition") in (None, counted.partition) or counted.partition is None
 

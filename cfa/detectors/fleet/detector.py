@@ -146,7 +146,7 @@ class FleetDetector:
         incident = events[-1].incident
         self._state.open[incident.id] = Ticket(incident)
         for member in members:
-            member.ticket, member.named = incident.id, incident.blast_radius.tables
+            member.ticket, member.named = incident.id, incident.blast_radius.resources
         return events
 
     def _details(self, members: list[TrackedProblem], at: float) -> IncidentDetails:
@@ -186,8 +186,8 @@ class FleetDetector:
             # A problem that ended because its location or check was removed gives the ticket its reason for closing.
             reasons = (each.end_reason for each in reversed(ticket.ended))
             reason = next((each for each in reasons if each != LOCATION_RECOVERED), None) or LOCATION_RECOVERED
-            subjects = [each for each in ticket.ended if each.end_reason == reason]
-            detection = Detection(AlarmSignal.CLEAR, reason, at, self._details(subjects, at))
+            headlined = [each for each in ticket.ended if each.end_reason == reason]
+            detection = Detection(AlarmSignal.CLEAR, reason, at, self._details(headlined, at))
         _, events = apply_detection(incident, AlarmState.ALARM, detection)
         return self._record(events[-1])
 

@@ -49,7 +49,7 @@ class CanaryHost(msgspec.Struct):
             return
         self.apparent_offset = health.at - at
         # ``recused`` means that the host has failed its self-check.
-        self.faults = (health.reasons or ("unknown",)) if health.recused else ()
+        self.faults = (health.reasons or ("unknown",)) if health.untrusted else ()
         if health.report is not None:
             self.report, self.reported_at, self.written_at = health.report, at, health.at
         elif age > REPORT_LIFETIME_SECONDS:

@@ -45,7 +45,7 @@ def ticket_details(problems: Sequence[Problem], region: str, assessment: FleetAs
         summary=f"{headline(reason, locations, checks)}, since {time_of_day(since)} UTC",
         examples=tuple(map(_example, shown)),
         checks=tuple(checks),
-        blast_radius=BlastRadius(tables=tuple(sorted(services))),
+        blast_radius=BlastRadius(resources=tuple(sorted(services))),
     )
 
 
@@ -54,7 +54,7 @@ def _example(problem: Problem) -> FailureExample:
         at=problem.since,
         host=problem.location,
         reason=problem.reason.value,
-        endpoint=problem.check,
+        check=problem.check,
         operation="",
         detail=problem.detail or None,
     )

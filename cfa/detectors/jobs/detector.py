@@ -184,7 +184,7 @@ class JobDetector:
     def _details(self, service: str, failure: JobFailure, returns: Returns | None = None) -> IncidentDetails:
         job = self.jobs[service]
         example = FailureExample(
-            at=failure.at, host="", reason=failure.reason, endpoint=service, operation="", body=failure.output or None
+            at=failure.at, host="", reason=failure.reason, check=service, operation="", body=failure.output or None
         )
         return IncidentDetails(
             source=DetectorKind.JOB,
@@ -194,7 +194,7 @@ class JobDetector:
             first_failure_at=failure.since,
             summary=f"{service}: {_SUMMARIES.get(failure.reason, 'the job has not pinged in time')}",
             examples=(example,),
-            blast_radius=BlastRadius(tables=(service,)),
+            blast_radius=BlastRadius(resources=(service,)),
             services=(service,),
             cause=min(self._failing_needs(service), default=None),
             job=JobRuns(

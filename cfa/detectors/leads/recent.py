@@ -12,9 +12,9 @@ from typing import NamedTuple
 
 from cfa.detectors.leads.comparison import compare
 from fivenines_core.model.spans import Span
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.leads import FieldTally, Lead, Leads
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
 
 KEPT_SECONDS = 1_800
@@ -53,7 +53,7 @@ class RecentTallies:
     """The tallies of all services, by the time of their arrival. Their writers' clocks may be wrong."""
 
     def __init__(self) -> None:
-        self._sources: defaultdict[tuple[str, Vantage], _OfSource] = defaultdict(_OfSource)
+        self._sources: defaultdict[tuple[str, Source], _OfSource] = defaultdict(_OfSource)
 
     def ingest(self, entry: FeedEntry, at: float) -> None:
         """Take in the tallies of an entry, whose counts are all of one source."""
@@ -62,21 +62,21 @@ class RecentTallies:
         series = entry.by_part[0].series
         covered_seconds = max(parts.covered_seconds for parts in entry.by_part)
         for tally in entry.tallies:
-            self._sources[series.table, series.vantage].add(_Received(at, covered_seconds, tally))
+            self._sources[series.resource, series.source].add(_Received(at, covered_seconds, tally))
 
-    def covered_seconds(self, service: str, vantage: Vantage) -> float:
+    def covered_seconds(self, service: str, source: Source) -> float:
         """Return how much time a source's latest tally covers."""
-        received = self._sources[service, vantage].received
+        received = self._sources[service, source].received
         return received[-1].covered_seconds if received else 0.0
 
     def leads(
-        self, service: str, vantage: Vantage, time: Span, is_wanted: Callable[[str], bool], began_by: float = NEVER
+        self, service: str, source: Source, time: Span, is_wanted: Callable[[str], bool], began_by: float = NEVER
     ) -> Leads | None:
         """Compare the requests of the wanted parts that arrived in a time. Return None if too few have failed.
 
         Tallies from before ``began_by`` may include healthy time, so leads that this could explain are left out.
         """
-        chosen = list(_latest(self._sources[service, vantage].received, time, is_wanted))
+        chosen = list(_latest(self._sources[service, source].received, time, is_wanted))
         if sum(map(_failures, chosen)) < LEAST_FAILURES:
             return None
         since = min(each.at - each.covered_seconds for each in chosen)

@@ -28,14 +28,14 @@ class CertificateDates:
 
     def record(self, reading: Reading, now: float) -> None:
         """Keep a reading's dates, and forget those that are no longer repeated. A spool's old ones replace nothing."""
-        service = self._services.get(reading.series.table)
-        if not service or not (check := service.checks.get(reading.series.endpoint or "")):
+        service = self._services.get(reading.series.resource)
+        if not service or not (check := service.checks.get(reading.series.check or "")):
             return
         for result in reading.failures:
             text = (result.attributes or {}).get(CERTIFICATE_EXPIRES_AT, "")
             if re.fullmatch("[0-9]{1,12}", text):
                 seen = self._seen.get(check.id, {})
-                key, at = (reading.series.zone, result.address), min(result.at, now)
+                key, at = (reading.series.zone, result.peer), min(result.at, now)
                 if key not in seen or at >= seen[key].seen_at:
                     seen[key] = _Sighting(min(int(text), LATEST_DATE), at)
                 kept_seconds = 2 * (CERTIFICATE_REPEAT_SECONDS + check.interval_seconds)

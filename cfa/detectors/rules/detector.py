@@ -4,19 +4,19 @@ from typing import Any, TypedDict
 
 from cfa.config import CfaConfig
 from cfa.detectors.rules.archive import ArchiveReport, StalledArchiveDetector
-from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector, CertificateWarning
 from cfa.detectors.rules.refused_canaries import RejectedCanariesDetector
 from cfa.detectors.rules.stale_replicas import StaleReplicaDetector
+from cfa.detectors.rules.warning_ticket import ProbeWarning, WarningTicketDetector
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection
 from cfa.incidents.open_incidents import OpenIncidents, StoredIncidents
 from fivenines_core.model.fault_barrier import FaultBarrier
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.marks import Timestamp
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
 
-Rule = StalledArchiveDetector | EndpointTicketDetector[Any]
+Rule = StalledArchiveDetector | WarningTicketDetector[Any]
 
 
 class _StoredArchive(TypedDict):
@@ -27,7 +27,7 @@ class _StoredArchive(TypedDict):
 
 
 class _StoredWarnings(TypedDict):
-    by_location: dict[str, dict[str, EndpointWarning]]
+    by_location: dict[str, dict[str, ProbeWarning]]
 
 
 class _StoredCertificates(TypedDict):
@@ -57,7 +57,7 @@ class RuleDetector:
         self._refused = RejectedCanariesDetector(config.region, config.inventory)
         self.certificates = CertificateExpiryDetector(config.region, config.inventory)
         self._stale = StaleReplicaDetector(config.region, config.inventory)
-        self.endpoint_rules = (self._refused, self.certificates, self._stale)
+        self.warning_rules = (self._refused, self.certificates, self._stale)
         self._rules: dict[str, Rule] = {
             "durability": self._archive,
             "refused": self._refused,
@@ -71,11 +71,11 @@ class RuleDetector:
 
         ``is_trusted`` is false if the canary host that sent it seems to be broken (:mod:`cfa.statistics.observers`).
         """
-        if entry.vantage is Vantage.SERVER:
+        if entry.source is Source.SERVER:
             self._faults.run(self._archive.key, self._archive.ingest, entry)
-        elif entry.vantage is Vantage.CANARY:
+        elif entry.source is Source.CANARY:
             # A refusal or a certificate is the server's own answer, so it counts even from an untrusted host.
-            rules = self.endpoint_rules if is_trusted else (self._refused, self.certificates)
+            rules = self.warning_rules if is_trusted else (self._refused, self.certificates)
             for rule in rules:
                 self._faults.run(rule.key, rule.ingest, entry)
 
@@ -87,7 +87,7 @@ class RuleDetector:
         return events
 
     def _evaluate(self, rule: Rule, at: float) -> list[IncidentEvent]:
-        if isinstance(rule, EndpointTicketDetector):
+        if isinstance(rule, WarningTicketDetector):
             detections = rule.evaluate(at, self.tickets.open)
             return [event for key, each in detections.items() for event in self.tickets.record(each, key)]
         detection = rule.evaluate(at, self.tickets.open.get(rule.key))

@@ -3,11 +3,11 @@
 That is not an outage, but the service is unmonitored and a green console would mislead. The ticket names the reason.
 """
 
-from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
+from cfa.detectors.rules.warning_ticket import ProbeWarning, WarningTicketDetector
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import join_names, time_of_day
-from fivenines_core.wire.observation import Level, OperationClass
+from fivenines_core.wire.categories import Level, OperationClass
 from fivenines_core.wire.own_faults import OUT_OF_FILES, OWN_FAULTS
 from fivenines_core.wire.series import FeedEntry
 
@@ -15,13 +15,13 @@ SPOOLED_SECONDS = 3.0
 """A report of a missing network that took longer than this was spooled, and its arrival shows that the network is back."""
 
 
-class RejectionWarning(EndpointWarning):
+class RejectionWarning(ProbeWarning):
     """A warning that an endpoint rejects all requests from a location, with the reason."""
 
     reason: str
 
 
-class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
+class RejectedCanariesDetector(WarningTicketDetector[RejectionWarning]):
     """Keeps one ticket for all endpoints that reject canaries, ignoring brief rejections during a key rotation."""
 
     key, reason, over = "refused_canaries", "canaries_refused", "canaries_accepted_again"
@@ -34,7 +34,7 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
         table is missing.
         """
         responding = {
-            reading.series.endpoint
+            reading.series.check
             for reading in entry.readings
             if reading.series.level is Level.ATTEMPT and reading.series.operation is not OperationClass.CONTROL
         }
@@ -42,12 +42,10 @@ class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
             if unobserved.reason == OUT_OF_FILES:  # announced as a trouble; the checks that it affects keep changing
                 continue
             is_back = unobserved.reason == "no_network" and entry.received_at - unobserved.at > SPOOLED_SECONDS
-            if unobserved.reason in OWN_FAULTS and unobserved.endpoint not in responding and not is_back:
-                previous = self._warning(unobserved.endpoint, entry.zone)
+            if unobserved.reason in OWN_FAULTS and unobserved.check not in responding and not is_back:
+                previous = self._warning(unobserved.check, entry.zone)
                 since = previous.since if previous else entry.received_at
-                self._warn(
-                    unobserved.endpoint, entry.zone, RejectionWarning(since, entry.received_at, unobserved.reason)
-                )
+                self._warn(unobserved.check, entry.zone, RejectionWarning(since, entry.received_at, unobserved.reason))
         for endpoint in responding & self.warnings.keys():
             if endpoint is not None and self._warning(endpoint, entry.zone):
                 self._drop_warning(endpoint, entry.zone)

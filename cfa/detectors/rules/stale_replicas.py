@@ -4,12 +4,12 @@ Canaries in each region write heartbeats to the table, and warn when another reg
 page, because the local region still serves its customers.
 """
 
-from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
+from cfa.detectors.rules.warning_ticket import ProbeWarning, WarningTicketDetector
 from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from cfa.incidents.source import DetectorKind
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
+from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.incident import BlastRadius
-from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import FeedEntry
 
 FRESH_SECONDS = 6.0
@@ -19,13 +19,13 @@ Canaries repeat the warning every 2 s while it applies. A lack of results does n
 """
 
 
-class StaleReplicaWarning(EndpointWarning):
+class StaleReplicaWarning(ProbeWarning):
     """A warning that a table's replica is stale; ``sources`` names the regions whose heartbeats are old."""
 
     sources: str
 
 
-class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
+class StaleReplicaDetector(WarningTicketDetector[StaleReplicaWarning]):
     """Keeps one ticket for all tables whose probes succeed but warn of a stale replica."""
 
     key, reason, over = "stale_replicas", "replica_stale", "replica_fresh_again"
@@ -39,17 +39,17 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
         for reading in entry.readings:
             for result in reading.failures:
                 if result.reason == self.reason:
-                    previous = self._warning(result.table, entry.zone)
+                    previous = self._warning(result.resource, entry.zone)
                     since = previous.since if previous else at
                     sources = result.detail or "another region"
-                    self._warn(result.table, entry.zone, StaleReplicaWarning(since, at, sources))
+                    self._warn(result.resource, entry.zone, StaleReplicaWarning(since, at, sources))
         if not self.warnings:
             return
         for reading in entry.readings:
-            previous = self._warning(reading.series.table, entry.zone)
+            previous = self._warning(reading.series.resource, entry.zone)
             is_good = reading.series.level is Level.ATTEMPT and reading.counts.get(Outcome.SUCCESS)
             if previous and is_good and at - previous.at > FRESH_SECONDS:
-                self._drop_warning(reading.series.table, entry.zone)
+                self._drop_warning(reading.series.resource, entry.zone)
 
     def _details(self, warnings: dict[str, dict[str, StaleReplicaWarning]]) -> IncidentDetails:
         active = {table: min(own.values(), key=lambda warning: warning.since) for table, own in warnings.items()}
@@ -64,5 +64,5 @@ class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
             summary=f"no recent writes {descriptions}; replication lags, or that region or its canaries are down",
             reasons={self.reason: len(active)},
             examples=tuple(warning_example(w.since, self.reason, name, w.sources) for name, w in active.items()),
-            blast_radius=BlastRadius(tables=tuple(active)),
+            blast_radius=BlastRadius(resources=tuple(active)),
         )

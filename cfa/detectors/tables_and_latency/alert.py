@@ -26,7 +26,7 @@ from cfa.statistics.count_recovery import QUIET_SECONDS, last_run_start
 from cfa.statistics.impact import FailureTrend, budget_burned, projected_budget_burn
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 from fivenines_core.wire.marks import NEVER, Scope, Timestamp
 
 MANY_ROWS = 50_000

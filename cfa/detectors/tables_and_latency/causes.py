@@ -68,5 +68,5 @@ def _to_cause(incident: Incident, table: str | None) -> PossibleCause:
         began_at=incident.first_failure_at,
         operations=incident.operations,
         share=float(f"{failure_ratio:.2g}"),  # rounded so that it does not change at every tick
-        table=table,
+        resource=table,
     )

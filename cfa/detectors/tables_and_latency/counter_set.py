@@ -29,7 +29,7 @@ from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.windows import KIND_OF
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments
 
 

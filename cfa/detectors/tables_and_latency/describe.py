@@ -27,7 +27,8 @@ from cfa.statistics.count_evidence import Rows
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.model.formatting import percent, time_of_day
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.incident import (
     BlastRadius,
     FailureExample,
@@ -39,9 +40,8 @@ from fivenines_core.wire.incident import (
     Side,
 )
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.observation import Vantage
 
-VANTAGE_LABELS = {Vantage.CUSTOMER: "customers", Vantage.SERVER: "servers"}
+VANTAGE_LABELS = {Source.CUSTOMER: "customers", Source.SERVER: "servers"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -113,7 +113,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
 def _who_sees_it(alert: CounterAlert, counter_set: CounterSet) -> Side:
     if alert.is_seen_by_both(counter_set):
         return "both"
-    return "server" if VANTAGES[alert.vantage] is Vantage.SERVER else "client"
+    return "server" if VANTAGES[alert.vantage] is Source.SERVER else "client"
 
 
 def _operations(alert: CounterAlert) -> tuple[str, ...]:
@@ -148,7 +148,7 @@ def _evidence(alert: CounterAlert, counter_set: CounterSet, context: AlertContex
 def _server_assessment(alert: CounterAlert, side: Side) -> ServerAssessment:
     if side == "client":
         return ServerAssessment()
-    if VANTAGES[alert.vantage] is Vantage.SERVER:
+    if VANTAGES[alert.vantage] is Source.SERVER:
         counts = f"{alert.bad:,} of {alert.attempts:,} requests failed"
     else:
         counts = "requests failed too"  # the alert's counts are those of the clients
@@ -159,7 +159,7 @@ def _blast_radius(alert: CounterAlert, counter_set: CounterSet) -> BlastRadius:
     return BlastRadius(
         # The operation "check" tells readers of the incident that the names in ``tables`` belong to services.
         operations=("check",) if _is_of_services(alert, counter_set) else (),
-        tables=_worst_tables(alert, counter_set),
+        resources=_worst_tables(alert, counter_set),
         share_of_region=_traffic_fraction(alert, counter_set, BOTH_SIDES),
         share_of_operations=_traffic_fraction(alert, counter_set, sides(alert.rows)),
     )

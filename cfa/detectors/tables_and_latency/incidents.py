@@ -34,7 +34,7 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Verdict, verdict
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 from fivenines_core.wire.part import SUM_OF_PARTS, parse_part
 
 SCOPE_KINDS = ("table", "group", "tables", "service")

@@ -14,6 +14,7 @@ from typing import Any
 
 import msgspec
 import numpy as np
+from msgspec import structs
 
 from cfa.config.policy import PAGE_FAILURE_RATIO
 from cfa.detectors.tables_and_latency.alert import CounterAlert, first_failing_slot, recent_ratio_low
@@ -27,7 +28,7 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.triage import Triage
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import TICK_SECONDS
-from fivenines_core.model.subject import STORE, service_of
+from fivenines_core.model.resources import STORE, service_of
 from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 from fivenines_core.wire.marks import NEVER, ServiceName
 
@@ -153,7 +154,7 @@ def _services_named(incident: Incident) -> set[str]:
         return {_owner(incident.scope["table"])}
     if "group" in incident.scope:
         return {STORE}
-    return {_owner(table) for table in incident.blast_radius.tables}
+    return {_owner(table) for table in incident.blast_radius.resources}
 
 
 def _services_reached(incident: Incident) -> set[str]:
@@ -165,7 +166,7 @@ def _services_reached(incident: Incident) -> set[str]:
     is_held_back = bool(incident.muted_by) and incident.paged_at is None
     if is_held_back:
         return _services_named(incident)
-    return _services_named(incident) | {_owner(table) for table in incident.blast_radius.tables}
+    return _services_named(incident) | {_owner(table) for table in incident.blast_radius.resources}
 
 
 def _rows_of_services(alert: CounterAlert, services: set[str], counter_set: CounterSet) -> Rows:
@@ -182,8 +183,8 @@ def _narrow(alert: CounterAlert, services: set[str], counter_set: CounterSet) ->
         return
     alert.rows = rows
     radius = alert.incident.blast_radius
-    tables = tuple(table for table in radius.tables if _owner(table) in services)
-    alert.incident = replace(alert.incident, blast_radius=replace(radius, tables=tables))
+    tables = tuple(table for table in radius.resources if _owner(table) in services)
+    alert.incident = replace(alert.incident, blast_radius=structs.replace(radius, resources=tables))
     alert.last_event_at = NEVER  # the next tick passes the change on
 
 

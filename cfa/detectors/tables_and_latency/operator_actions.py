@@ -118,7 +118,7 @@ class CounterTriage:
         self.triage.applied = recorded.number
         closed = []
         if action.kind == "resolve":
-            closed = self._incidents.resolve(action.subject, self._counter_set)
+            closed = self._incidents.resolve(action.object_id, self._counter_set)
             self.triage.record_manual_close(action, closed)
         return [*self.triage.apply_action(action, at), *self.process_events(closed, at)]
 

@@ -46,9 +46,9 @@ from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
 from cfa.statistics.windows import KIND_OF, sum_by_kind
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import counted_name, service_of
+from fivenines_core.model.resources import counted_name, service_of
+from fivenines_core.wire.categories import Level, Source
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
-from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 
@@ -137,7 +137,7 @@ class RequestFailureDetector:
         self._triage, self._probed_tables = triage, probed_tables
         self._inventory = inventory
         self._part_subjects = 0
-        self._subjects_by_part: dict[tuple[Vantage, str], dict[str, int]] = {}
+        self._subjects_by_part: dict[tuple[Source, str], dict[str, int]] = {}
         """The subject numbers of each service's parts, since building a part's full name costs more than counting it."""
         self.dropped_requests = 0
         """The number of requests ignored because the limits left no room for their table or part."""
@@ -151,7 +151,7 @@ class RequestFailureDetector:
 
     def ingest(self, entry: FeedEntry) -> None:
         """Count a feed entry from a client or server."""
-        if entry.vantage is Vantage.CANARY:
+        if entry.source is Source.CANARY:
             return
         # ``past`` has the hourly sums of older requests, read from a log or from the history in Prometheus.
         past = entry.traffic_times.past if entry.traffic_times else ()
@@ -159,7 +159,7 @@ class RequestFailureDetector:
             self._count_parts(parts, entry.received_at)
         for reading in entry.readings:
             series = reading.series
-            if series.node is not None or series.table in self._probed_tables:
+            if series.node is not None or series.resource in self._probed_tables:
                 continue
             good, bad, excluded = sum_by_kind(reading.counts)
             if self._should_count(series):
@@ -175,8 +175,8 @@ class RequestFailureDetector:
 
         A client that reports attempts is remembered here, so that its calls are left out from then on.
         """
-        reporter = (series.host, series.table)
-        if series.level is Level.ATTEMPT and series.vantage is Vantage.CUSTOMER:
+        reporter = (series.host, series.resource)
+        if series.level is Level.ATTEMPT and series.source is Source.CUSTOMER:
             self._attempt_reporters.add(reporter)
         return series.level is Level.ATTEMPT or (series.level is Level.CALL and reporter not in self._attempt_reporters)
 
@@ -184,7 +184,7 @@ class RequestFailureDetector:
         """Add a reading's (good, bad, excluded) ``counts`` to its table, and record which host reported failures."""
         series = reading.series
         table = counted_name(series)
-        subject = self._admit(Vantage.SERVER if series.vantage is Vantage.SERVER else Vantage.CUSTOMER, table)
+        subject = self._admit(Source.SERVER if series.source is Source.SERVER else Source.CUSTOMER, table)
         if subject is None:
             self.dropped_requests += sum(counts)
             return
@@ -199,7 +199,7 @@ class RequestFailureDetector:
     def _count_parts(self, parts: PartReadings, at: float) -> None:
         """Add the counts of all parts of a service at once."""
         series = parts.series
-        subjects = self._subjects_by_part.setdefault((series.vantage, series.table), {})
+        subjects = self._subjects_by_part.setdefault((series.source, series.resource), {})
         for outcome, by_part in parts.counts.items():
             are_all_known = by_part.keys() <= subjects.keys()
             counts = by_part if are_all_known else self._admit_parts(series, by_part, subjects)
@@ -210,13 +210,15 @@ class RequestFailureDetector:
             # This detector has incidents about parts only if an older release has left them open.
             if outcome.is_bad and self.inherited.open:
                 for part, count in counts.items():
-                    self._record_failures(series, str(Part(series.table, part)), count, at)
+                    self._record_failures(series, str(Part(series.resource, part)), count, at)
 
     def _admit_parts(self, series: Series, counts: dict[str, int], subjects: dict[str, int]) -> dict[str, int]:
         """Add new parts to a service's ``subjects``, and return the counts of those for which there is room."""
         admitted = {}
         for part, count in counts.items():
-            subject = subjects[part] if part in subjects else self._admit(series.vantage, str(Part(series.table, part)))
+            subject = (
+                subjects[part] if part in subjects else self._admit(series.source, str(Part(series.resource, part)))
+            )
             if subject is None:
                 self.dropped_requests += count
             else:
@@ -224,7 +226,7 @@ class RequestFailureDetector:
                 admitted[part] = count
         return admitted
 
-    def _admit(self, vantage: Vantage, table: str) -> int | None:
+    def _admit(self, vantage: Source, table: str) -> int | None:
         """Return the subject number of a table or part, or None if it is new and there is no room for it."""
         table_index = self.counter_set.table_index
         if (subject := table_index.find_subject(vantage, table)) is not None:
@@ -244,7 +246,7 @@ class RequestFailureDetector:
         if reports is None or at - reports.at > EPISODE_GAP_SECONDS:
             reports = self._failure_reports[key] = FailureReports()
         reports.at = at
-        by_host = reports.customers if series.vantage is Vantage.CUSTOMER else reports.trusted
+        by_host = reports.customers if series.source is Source.CUSTOMER else reports.trusted
         by_host[series.host] = by_host.get(series.host, 0) + count
 
     def evaluate(self, at: float) -> list[IncidentEvent]:
@@ -279,7 +281,7 @@ class RequestFailureDetector:
     def _alert_context(self, alert: CounterAlert) -> AlertContext:
         """Return which hosts report the alert, and whether retries or a single reporter limit it to a ticket."""
         reports = self._combined_reports(alert)
-        hosts = reports.trusted if VANTAGES[alert.vantage] is Vantage.SERVER else reports.customers
+        hosts = reports.trusted if VANTAGES[alert.vantage] is Source.SERVER else reports.customers
         # "not_covered" says that real requests show a failure that no probe has seen.
         context = AlertContext(hosts=tuple(sorted(hosts)), finding="not_covered")
         _, call_ratio_high = jeffreys_interval(reports.calls_failed, reports.calls)
@@ -370,10 +372,10 @@ class RequestFailureDetector:
         causes = [cause for cause in causes_of(others, at) if cause.explains(incident)]
         if self.counter_set.is_part[alert.rows].any():
             # A failing zone or region of the store may explain any table, but says nothing about a service.
-            causes = [cause for cause in causes if cause.table is not None]
+            causes = [cause for cause in causes if cause.resource is not None]
         return causes
 
-    def adopt(self, incident: Incident, vantage: Vantage, tables: Iterable[str]) -> None:
+    def adopt(self, incident: Incident, vantage: Source, tables: Iterable[str]) -> None:
         """Take over an open incident that another detector opened, when an older snapshot is loaded.
 
         If the incident's scope names no table, it becomes a service-wide alert about all ``tables``.

@@ -34,11 +34,11 @@ from cfa.incidents.lifecycle import warning_example
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import counted_name, is_check, owner_of
+from fivenines_core.model.resources import counted_name, is_check, owner_of
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.incident import FailureExample
 from fivenines_core.wire.latency_limit import buckets_within, latency_bounds
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Reading
 
 MAX_EXAMPLES = 10
@@ -124,7 +124,7 @@ class SlowResponseDetector(RequestFailureDetector):
         if any(parts.latency for parts in entry.by_part):
             entry = entry.expanded()
         for reading in entry.readings:
-            limit = self._limit(reading.series.table)
+            limit = self._limit(reading.series.resource)
             if limit is not None and reading.latency and self._should_count(reading.series):
                 within = sum(reading.latency[: buckets_within(limit)])
                 slow = sum(reading.latency) - within
@@ -136,7 +136,7 @@ class SlowResponseDetector(RequestFailureDetector):
         """Start, prolong or end a spell. The first ``fast_buckets`` of the reading's histogram are within the limit."""
         series, at = reading.series, float(reading.at)
         slow = reading.latency[fast_buckets:]
-        check = series.endpoint if series.vantage is Vantage.CANARY and is_check(series.operation) else None
+        check = series.check if series.source is Source.CANARY and is_check(series.operation) else None
         key = (counted_name(series), check or "")
         spell = self._spells.get(key)
         has_room = spell is not None or len(self._spells) < MAX_SUBJECTS

@@ -4,9 +4,9 @@ from typing import Any
 
 import msgspec
 
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.marks import ServiceName
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
 
 FADE_FACTOR = 0.85
@@ -35,11 +35,11 @@ class SlowPlaces:
 
     def count(self, series: Series, fast: int, slow: int) -> None:
         """Add the responses of one reading."""
-        service = service_of(series.table, series.operation)
+        service = service_of(series.resource, series.operation)
         if service is None:
             return
         # The ``zone`` of a canary or a client is where it asks from.
-        zone = series.zone if series.vantage is Vantage.SERVER else series.router_zone
+        zone = series.zone if series.source is Source.SERVER else series.address_zone
         for key, name in (("zone", zone), ("version", series.software_version)):
             if name:
                 counts = self._counts.setdefault((service, key, name), PlaceCounts(service, key, name))

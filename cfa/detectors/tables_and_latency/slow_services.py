@@ -21,7 +21,7 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_recovery import QUIET_SECONDS
-from fivenines_core.model.subject import owner_of, without_owner
+from fivenines_core.model.resources import owner_of, without_owner
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.part import SUM_OF_PARTS
 

@@ -15,7 +15,7 @@ from cfa.detectors.tables_and_latency.rings import BAD, GOOD
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, TICKET_SECONDS
 from cfa.statistics.objective import jeffreys_interval
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 
 MIN_SUSPECT_RATIO = 0.01
 """A table that fails less than this does not bring down a service that retries."""

@@ -17,11 +17,11 @@ from numpy.typing import NDArray
 from cfa.detectors.tables_and_latency.layout import row_of, subject_of
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
+from fivenines_core.wire.categories import Level, OperationClass, Source
 from fivenines_core.wire.column_batch import Frame, FrameError, Names, Texts
-from fivenines_core.wire.observation import Level, OperationClass, Vantage
 
-VANTAGES: tuple[Vantage, ...] = (Vantage.CUSTOMER, Vantage.SERVER)
+VANTAGES: tuple[Source, ...] = (Source.CUSTOMER, Source.SERVER)
 NO_ROW = -1
 UNGROUPED = ""
 
@@ -76,16 +76,16 @@ class TableIndex:
             self._vantages = np.array(self.vantage, np.int64)
         return self._vantages
 
-    def counted_by(self, subject: int) -> Vantage:
+    def counted_by(self, subject: int) -> Source:
         """Return who counts a subject's requests."""
         return VANTAGES[self.vantage[subject]]
 
     @property
     def is_server(self) -> NDArray[np.bool_]:
         """For each subject, whether servers count it."""
-        return np.asarray(self.vantages == VANTAGES.index(Vantage.SERVER))
+        return np.asarray(self.vantages == VANTAGES.index(Source.SERVER))
 
-    def find_subject(self, vantage: Vantage, table: str) -> int | None:
+    def find_subject(self, vantage: Source, table: str) -> int | None:
         """Return the subject number of a table for a vantage, or None if it is unknown."""
         return self.number_of[VANTAGES.index(vantage)].get(table)
 

@@ -16,7 +16,7 @@ from cfa.detectors.traffic.model.thresholds import MAX_LATE_SECONDS
 from cfa.detectors.traffic.service import ServiceTraffic
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import Span
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import PartReadings
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -82,7 +82,7 @@ def count_batch(
             source.add_late(counts, origin)
             continue
         for piece in _with_timeouts_apart(counts, writer, own_time, parts.timeout_seconds):
-            source.subjects.history.add(piece, origin)
+            source.tracked.history.add(piece, origin)
             writer.record_count(piece.covered)
             if piece.failures:
                 _, until = piece.covered

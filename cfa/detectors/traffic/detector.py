@@ -9,11 +9,11 @@ service, ``mark_reported`` once its alert has the report, and finally ``tidy_up`
 
 from collections import defaultdict
 from collections.abc import Callable
-from dataclasses import replace
 from http import HTTPStatus
 from typing import Any
 
 import msgspec
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.detectors.traffic.counting import CountingWriter, ReadTime, count_batch, count_missed, covered_by
@@ -36,9 +36,9 @@ from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.late_counts import GAP_SECONDS
-from fivenines_core.model.subject import service_of, subject_of
+from fivenines_core.model.resources import probed_target_of, service_of
+from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
-from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.part import SUM_OF_PARTS
 from fivenines_core.wire.series import COLLECTOR, FeedEntry, PartReadings, Reading, ScrapeState, TrafficTimes
 from fivenines_core.wire.traffic import NUMBER_SIGN, TrafficSource
@@ -91,16 +91,16 @@ class TrafficDetector:
             self._record_past(entry.traffic_times, at)
         by_part = list(entry.by_part)
         for reading in entry.readings:
-            if reading.series.vantage is Vantage.CANARY:
+            if reading.series.source is Source.CANARY:
                 self._record_probes(reading)
-            elif service := service_of(reading.series.table, reading.series.operation):
+            elif service := service_of(reading.series.resource, reading.series.operation):
                 by_part.append(_as_single_part(service, reading))
         batches: dict[CountingWriter, list[PartReadings]] = defaultdict(list)
         for parts in entry.only_for_alerts:  # the ledger lacks these counts, so they add nothing to ``read_times`` here
-            if self._inventory.has_traffic_alert(parts.series.table):
+            if self._inventory.has_traffic_alert(parts.series.resource):
                 batches[self._sender_of(parts, entry)].append(parts)
         for parts in by_part:
-            service = parts.series.table
+            service = parts.series.resource
             if self._inventory.has_traffic_alert(service) and not self._repeats_attempts(service, parts, at):
                 is_late = self._has_late_failures(service, parts)
                 read_times.append(ReadTime(service, *covered_by(parts, at), is_late, counted_by=_source_of(parts)))
@@ -120,7 +120,7 @@ class TrafficDetector:
 
     def _sender_of(self, parts: PartReadings, entry: FeedEntry) -> CountingWriter:
         """Return the writer of some counts, which were pushed, read from a log, or scraped."""
-        service = parts.series.table
+        service = parts.series.resource
         source = _source_of(parts)
         name = self._host_name(parts.series.host, service)
         if entry.host != COLLECTOR:
@@ -166,12 +166,12 @@ class TrafficDetector:
     def has_counted(self, service: str, part: str) -> bool:
         """Return whether a source has counted requests of a part."""
         traffic = self._state.services.get(service, ServiceTraffic())
-        return any(part in source.subjects.history.columns for source in traffic.sources.values())
+        return any(part in source.tracked.history.columns for source in traffic.sources.values())
 
     def has_own_failure(self, service: str, part: str) -> bool:
         """Return whether a part has a failure of its own, from which it has not recovered for long enough."""
         traffic = self._state.services.get(service, ServiceTraffic())
-        return any(part in source.subjects.failures for source in traffic.sources.values())
+        return any(part in source.tracked.failures for source in traffic.sources.values())
 
     def judged_counts(self, service: str, part: str, since: float, until: float) -> dict[TrafficSource, Samples]:
         """Return a part's counts of a time, by each source whose failed requests are downtime."""
@@ -186,10 +186,10 @@ class TrafficDetector:
     ) -> dict[TrafficSource, Samples]:
         by_source = {}
         for name, source in self._state.services[service].sources.items():
-            history = source.subjects.history
+            history = source.tracked.history
             has_part = part == WHOLE or part in history.columns
             is_downtime = name in self._inventory.services[service].uptime_from
-            if has_part and is_downtime and (samples := source.subjects.samples_of(part, counts_in(history))):
+            if has_part and is_downtime and (samples := source.tracked.samples_of(part, counts_in(history))):
                 by_source[name] = samples
         return by_source
 
@@ -237,18 +237,18 @@ class TrafficDetector:
 
     def _record_probes(self, reading: Reading) -> None:
         """Note the canaries' probes as a server would count them, so that they can be subtracted from its counts."""
-        traffic = self._state.services.get(reading.series.table)
+        traffic = self._state.services.get(reading.series.resource)
         if traffic is None:
             return
-        subject = subject_of(reading.series)
-        service = self._inventory.services.get(reading.series.table)
-        if subject is None or service is None or subject.check not in service.probed_parts:
+        probed = probed_target_of(reading.series)
+        service = self._inventory.services.get(reading.series.resource)
+        if probed is None or service is None or probed.check not in service.probed_parts:
             return
         # A probe without a response may never have reached a server, and a wrong body is a success there.
         statuses = [each.status for each in reading.failures if each.status and each.outcome is not Outcome.SUCCESS]
         bad = sum(status >= HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses)
         good = reading.counts.get(Outcome.SUCCESS, 0) + len(statuses) - bad
-        traffic.record_probes(service.probed_parts[subject.check], reading.at, good, bad)
+        traffic.record_probes(service.probed_parts[probed.check], reading.at, good, bad)
 
     def _host_name(self, target: str, service: str) -> str:
         """Return a scraped host's name without that of its service, so that it stays the same after a rename."""
@@ -265,7 +265,7 @@ class TrafficDetector:
         traffic = self._traffic(name)
         for source, usual in shares.items():
             if source in traffic.sources or source in self._inventory.services[name].part_labels:
-                traffic.source(source).subjects.usual.adopt(usual)
+                traffic.source(source).tracked.usual.adopt(usual)
         traffic.has_read_ledger = is_complete
 
     # --- Ticks ---
@@ -328,7 +328,7 @@ class TrafficDetector:
 
 
 def _source_of(parts: PartReadings) -> TrafficSource:
-    return "servers" if parts.series.vantage is Vantage.SERVER else "clients"
+    return "servers" if parts.series.source is Source.SERVER else "clients"
 
 
 def _as_single_part(service: str, reading: Reading) -> PartReadings:
@@ -336,7 +336,7 @@ def _as_single_part(service: str, reading: Reading) -> PartReadings:
     part = reading.series.part
     name = part.name if part else SUM_OF_PARTS
     return PartReadings(
-        series=replace(reading.series, table=service),
+        series=structs.replace(reading.series, resource=service),
         at=reading.at,
         counts={outcome: {name: count} for outcome, count in reading.counts.items() if count},
         refusals=reading.refusals or {},

@@ -67,19 +67,19 @@ def as_version_15(service: Stored, main: Collection[tuple[str, str]], allowed: f
     limit = float(serious_share(allowed, WINDOWS[SHORTEST].seconds))
     for name, source in service["sources"].items():
         columns = {part: column for column, part in enumerate(sorted(source["parts"].keys() - {WHOLE}))}
-        subjects: Stored = {"history": {"columns": columns}, "failures": {}, "standing": {}}
-        for subject, row in source["parts"].items():
-            if (name, subject) not in main or row[_FAILURE] is None:
+        tracked: Stored = {"history": {"columns": columns}, "failures": {}, "standing": {}}
+        for part_or_whole, row in source["parts"].items():
+            if (name, part_or_whole) not in main or row[_FAILURE] is None:
                 continue
             # The whole may have paged in place of a part, so the severities of both count.
             rows = filter(None, (row, source["parts"].get(WHOLE)))
             severities = {each[_FAILURE]["severity"] for each in rows if each[_FAILURE]} - {"watch"}
             # A single failing client only ever gets a ticket, so that ticket is not about standing errors.
             if severities == {"ticket"} and service["lone_client"]["name"] is None:
-                subjects["standing"][subject] = _failure(row, min(limit, 2 * allowed), is_due=True)
+                tracked["standing"][part_or_whole] = _failure(row, min(limit, 2 * allowed), is_due=True)
             else:
-                subjects["failures"][subject] = _failure(row, limit, is_due=bool(severities))
-        source["subjects"] = subjects
+                tracked["failures"][part_or_whole] = _failure(row, limit, is_due=bool(severities))
+        source["subjects"] = tracked
         source["requested_at"] = max((row[_REQUESTED_AT] for row in source["parts"].values()), default=0.0)
     return {key: service[key] for key in ("sources", "probes", "lone_client")}
 

@@ -18,7 +18,7 @@ DEAD_SECONDS = 900.0
 
 def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None:
     """Return the worst fault of a part by any source, or None if it has none."""
-    counting = [source for source in traffic.sources.values() if part in source.subjects.history.columns]
+    counting = [source for source in traffic.sources.values() if part in source.tracked.history.columns]
     faults = {_own_fault(source, part, now) for source in counting}
     if "failing" in faults:
         return "failing"
@@ -33,14 +33,14 @@ def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None
 
 def _own_fault(source: SourceTraffic, part: str, now: float) -> PartFault | None:
     """Judge a part by one source: by its open or suspected failure, its standing errors, or its latest requests."""
-    subjects = source.subjects
-    whole = subjects.failures.get(WHOLE)
-    failure = subjects.failures.get(part) or subjects.suspects.get(part)
+    tracked = source.tracked
+    whole = tracked.failures.get(WHOLE)
+    failure = tracked.failures.get(part) or tracked.suspects.get(part)
     if whole and part in whole.parts:  # a part that only fails like the others shares the whole's failure
         failure = whole
     if failure and failure.is_failing:
         return "failing" if failure.is_due else "degraded"
-    standing = subjects.standing.get(part)
+    standing = tracked.standing.get(part)
     if standing and standing.is_failing and now - standing.failed_at <= DEAD_SECONDS:
         return "failing" if standing.recent_share >= DOWN_SHARE else "degraded"
     has_unread = any(writer.unread_since for writer in source.writers.by_name.values())
@@ -51,13 +51,13 @@ def _own_fault(source: SourceTraffic, part: str, now: float) -> PartFault | None
 def _fault_by_latest_requests(source: SourceTraffic, part: str, now: float) -> PartFault | None:
     """Judge a part that has had only failures of late. With few requests, it takes minutes to meet the paging rule."""
     # A run is the part's failed requests in a row. ``in_outages`` counts those of failures that have ended.
-    run = source.subjects.runs.by_part.get(part)
+    run = source.tracked.runs.by_part.get(part)
     if run is None:
         return None
     # While the whole is only suspected, the run may be a blip, unless the part is muted or always fails.
-    subjects = source.subjects
-    outside_whole = subjects.muted | subjects.set_aside()
-    has_just_begun = WHOLE in subjects.suspects and part not in outside_whole
+    tracked = source.tracked
+    outside_whole = tracked.muted | tracked.set_aside()
+    has_just_begun = WHOLE in tracked.suspects and part not in outside_whole
     if run.is_dead and now - run.at <= DEAD_SECONDS and not has_just_begun:
         return "failing"
     if run.count - run.in_outages >= MIN_FAILURES_IN_A_ROW and now - run.at <= VANISHED_SECONDS:
@@ -72,7 +72,7 @@ def _may_share_general_failure(traffic: ServiceTraffic, part: str) -> bool:
     The part may be idle, or the source may be a balancer that knows no tenants.
     """
     for name, source in traffic.sources.items():
-        whole = source.subjects.failures.get(WHOLE)
+        whole = source.tracked.failures.get(WHOLE)
         # An echo looks general to this source, but the other source has traced it to a few parts.
         if whole is None or name in traffic.echoes:
             continue

@@ -62,23 +62,23 @@ class ServiceTraffic(msgspec.Struct):
     def record_probes(self, route: str, at: float, good: int, bad: int) -> None:
         """Note the canaries' probes of a route. If the servers do not count that route, they belong to ``OTHER``."""
         servers = self.sources.get("servers")
-        is_a_part = route == UNSPLIT or (servers is not None and route in servers.subjects.history.columns)
+        is_a_part = route == UNSPLIT or (servers is not None and route in servers.tracked.history.columns)
         self.probes.setdefault(route if is_a_part else OTHER, OwnProbes()).add(at, good, bad)
 
     def policy(self, service: MonitoredService, false_pages_per_year: float) -> Policy:
         """Return the settings for its subjects, which share the service's allowance of false pages."""
-        subject_count = sum(1 + len(source.subjects.history.columns) for source in self.sources.values())
+        series_count = sum(1 + len(source.tracked.history.columns) for source in self.sources.values())
         page_after_seconds, _ = page_after(service, had_short_outage=False)
         return Policy(
             allowed=max(MIN_ALLOWED, 1.0 - service.objective),
             wait_seconds=max(TRAFFIC_WAIT_SECONDS, page_after_seconds),
-            false_pages_per_year=false_pages_per_year / max(1, subject_count),
+            false_pages_per_year=false_pages_per_year / max(1, series_count),
         )
 
     def parts_counted_until(self, now: float) -> float:
         """Return the time after which counts by part are still on their way, or infinity if none are expected."""
         delivering = (source for source in self.sources.values() if source.knows_parts and not source.is_stale(now))
-        return min((source.subjects.history.until for source in delivering), default=inf)
+        return min((source.tracked.history.until for source in delivering), default=inf)
 
     # --- A tick ---
 
@@ -108,10 +108,10 @@ class ServiceTraffic(msgspec.Struct):
     ) -> Tick | None:
         """Take in a source's new counts, and return its tick, or None if it is plainly healthy."""
         source = self.sources[name]
-        subjects = source.subjects
+        tracked = source.tracked
         if name in service.part_labels:
             source.follow_label(service.part_labels[name], service.part_patterns.get(name, ""), policy, now)
-        subjects.muted = known.muted_among(subjects.history.columns)
+        tracked.muted = known.muted_among(tracked.history.columns)
         arrived = source.take_counts(now)
         has_lone_client = name == "clients" and bool(self.lone_client.failures)
         if has_lone_client:
@@ -121,7 +121,7 @@ class ServiceTraffic(msgspec.Struct):
         return Tick(
             at=now,
             policy=policy,
-            table=subjects.unsettled(),
+            table=tracked.unsettled(),
             writers=source.writers,
             sample_seconds=source.sample_seconds,
             new_since=float(arrived.since.min()) if arrived else inf,
@@ -131,16 +131,16 @@ class ServiceTraffic(msgspec.Struct):
 
     def _late_outages(self, name: TrafficSource, tick: Tick) -> list[TrafficReport]:
         source = self.sources[name]
-        late_since = source.subjects.late_since
-        outages = late_outages(source.subjects, late_since, tick) if late_since else []
+        late_since = source.tracked.late_since
+        outages = late_outages(source.tracked, late_since, tick) if late_since else []
         return [report_late_outage(Judged(name, source, tick, failures), self.sources) for failures in outages]
 
     def tidy_up(self, name: TrafficSource, now: float) -> None:
         """Learn a source's usual shares, and condense its counts."""
-        subjects = self.sources[name].subjects
+        tracked = self.sources[name].tracked
         if self.sources[name].requested_at == now:
-            subjects.learn_usual_shares()
-        subjects.condense(self.lone_client.failures.values())
+            tracked.learn_usual_shares()
+        tracked.condense(self.lone_client.failures.values())
 
     # --- Ends ---
 
@@ -151,7 +151,7 @@ class ServiceTraffic(msgspec.Struct):
             if failure.is_ticket:
                 del self.lone_client.failures[failure.part]
         for name, source in self.sources.items():
-            own = (each for each in ended if each.source == name and each.subject.kind == "requests")
+            own = (each for each in ended if each.source == name and each.series.kind == "requests")
             source.end_failures({each.part: each.end_reason for each in own})
 
     def _end_failures_found_by(self, at: float) -> None:
@@ -163,18 +163,18 @@ class ServiceTraffic(msgspec.Struct):
 
 
 def _judge_source(source: SourceTraffic, tick: Tick, known: KnownOfService) -> None:
-    subjects = source.subjects
-    suspect = subjects.suspects.get(WHOLE)
+    tracked = source.tracked
+    suspect = tracked.suspects.get(WHOLE)
     source.judge(tick)
 
     # The whole was suspected while the checks were down, but recovered before it met the paging rule. That outage is
     # theirs, and must not open a ticket for standing errors later.
     if suspect and WHOLE not in source.failures and clip(known.totally_down, suspect.traced_to, suspect.failed_by):
         suspect.traced_to = min(suspect.traced_to, *(since for since, _ in known.totally_down))
-        subjects.settle({WHOLE: suspect})
+        tracked.settle({WHOLE: suspect})
     everything = tick.table.together()
-    for part, failure in subjects.failures.items():
+    for part, failure in tracked.failures.items():
         keep_open_without_successes(failure, everything, tick)
         # The alert has not heard of a failure that was found in this tick, so its acknowledgement cannot cover that.
-        if failure.is_due and failure.found_at < tick.at and part not in subjects.muted:
+        if failure.is_due and failure.found_at < tick.at and part not in tracked.muted:
             failure.follow_acknowledgement(tick.at, is_acknowledged=known.is_acknowledged)

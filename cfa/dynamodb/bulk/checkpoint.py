@@ -172,8 +172,8 @@ class CheckpointFolder:
         return msgspec.convert(values, _Manifest)
 
     def _restore_names(self, counter_set: CounterSet, file: str) -> None:
-        (tables, vantages), (row_of_series,) = read_arrays(self._folder / file)
-        counter_set.table_index.restore(tables, vantages, row_of_series)
+        (tables, sources), (row_of_series,) = read_arrays(self._folder / file)
+        counter_set.table_index.restore(tables, sources, row_of_series)
         counter_set.reserve()
 
     def _restore_block(self, name: str, block: RowBlock, saved: _SavedBlock, evidence: Iterator[NDArray[Any]]) -> None:

@@ -19,7 +19,7 @@ from cfa.incidents.counter_inputs import MAX_RATIO_FACTOR
 from cfa.incidents.incident import Incident
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import SIDES, Cube
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 
 TABLES_AFFECTED = "evidence_and_tables_affected"
 """The reason of such a page."""
@@ -36,7 +36,7 @@ def may_be_located(tables: Incident, cube: Cube, rows: Rows) -> bool:
     owners = _owners(tables)
     since_start = rows.compress((rows["at"] >= tables.first_failure_at) & ~rows["confirm"])
     is_comparable = np.array(
-        [service_of(path.table) in owners and SIDES[path.side] in tables.operations for path in cube.paths], np.bool_
+        [service_of(path.resource) in owners and SIDES[path.side] in tables.operations for path in cube.paths], np.bool_
     )
     comparable = since_start.compress(is_comparable.take(since_start["place"]))
     share = _share(comparable, among=comparable)
@@ -85,4 +85,4 @@ def _share(rows: Rows, *, among: Rows) -> ProbeShare:
 
 def _owners(incident: Incident) -> set[str | None]:
     """Return the ``dynamodb:`` services whose tables fail in an incident, and None for the store's."""
-    return {service_of(table) for table in incident.blast_radius.tables}
+    return {service_of(table) for table in incident.blast_radius.resources}

@@ -31,7 +31,7 @@ from cfa.statistics.impact import (
 )
 from cfa.statistics.objective import failure_ratio_upper_bound, jeffreys_interval
 from fivenines_core.model.formatting import join_names, percent, time_of_day
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 from fivenines_core.wire.incident import (
     BlastRadius,
     FailureExample,
@@ -87,7 +87,7 @@ def _shown_cost(alert: ProbeAlert, context: EvaluationContext) -> float:
     """
     inventory = context.inventory
     planned_rate = 0.0
-    for service in {service_of(context.cube.paths[place].table) for place in alert.tally.failed_places}:
+    for service in {service_of(context.cube.paths[place].resource) for place in alert.tally.failed_places}:
         if service is None:
             planned_rate += inventory.store_probes_per_second
         elif service in inventory.services:
@@ -146,7 +146,7 @@ def details_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentDetails
     seen_by = IncidentObservers(
         bad=evidence.hosts,
         good=tuple(sorted(set(counts.good_hosts) - set(counts.bad_hosts))),
-        recused=context.untrusted_hosts,
+        untrusted=context.untrusted_hosts,
     )
     outcomes = context.request_outcomes.count_for(_failures_of(alert, context))
     return IncidentDetails(
@@ -249,10 +249,10 @@ def blast_radius(alert: ProbeAlert, context: EvaluationContext) -> BlastRadius:
     failing_sides = [SIDES.index(side) for side in operations_of(alert, context)]
     of_operations = int(weight[np.isin(context.cube.side.take(rows["place"]), failing_sides)].sum())
     return BlastRadius(
-        endpoints=_sorted_names(p.endpoint for p in paths),
+        checks=_sorted_names(p.check for p in paths),
         operations=_sorted_names(p.operation for p in paths),
-        tables=_sorted_names(p.table for p in paths),
-        partitions=len({(p.table, p.partition) for p in paths if p.partition}),
+        resources=_sorted_names(p.resource for p in paths),
+        partitions=len({(p.resource, p.partition) for p in paths if p.partition}),
         share_of_region=round(in_scope / total, 4) if total else 0.0,
         share_of_operations=round(min(1.0, in_scope / of_operations), 4) if of_operations else 0.0,
     )

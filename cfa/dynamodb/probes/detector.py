@@ -57,7 +57,7 @@ from cfa.incidents.lifecycle import AlarmSignal, Detection, apply_detection, reo
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import SIDES, scope_of
 from cfa.statistics.impact import SeverityDecision, SeverityInputs, decide_severity, time_failing
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 
 RESCOPE_NATS = 5.0
 RESCOPE_NATS_LATER = 15.0
@@ -463,5 +463,5 @@ def _recount(alert: ProbeAlert, context: EvaluationContext) -> None:
 
 def _services_in(incident: Incident) -> set[str]:
     """Return the ``dynamodb:`` services that fail in an incident; none if the bundled store's own tables fail too."""
-    services = [service_of(table) for table in incident.blast_radius.tables]
+    services = [service_of(table) for table in incident.blast_radius.resources]
     return {service for service in services if service} if all(services) else set()

@@ -32,8 +32,8 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import KINDS
 from cfa.statistics.cube import NO_NODE, SIDES, Cube
-from fivenines_core.model.subject import service_of
-from fivenines_core.wire.observation import Connection
+from fivenines_core.model.resources import service_of
+from fivenines_core.wire.categories import Connection
 
 Floats = NDArray[np.float64]
 Ints = NDArray[np.int64]

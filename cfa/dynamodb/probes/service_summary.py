@@ -7,13 +7,13 @@ from collections.abc import Collection, Iterable, Mapping
 
 from cfa.phrases.failures import failure_and_request
 from cfa.statistics.cube import AttemptPath
-from fivenines_core.model.subject import service_of
+from fivenines_core.model.resources import service_of
 from fivenines_core.wire.incident import FailureExample
 
 
 def services_of(paths: Iterable[AttemptPath]) -> frozenset[str]:
     """Return the services of these paths, or an empty set if any path belongs to the bundled store."""
-    services = {service_of(path.table, path.operation) for path in paths}
+    services = {service_of(path.resource, path.operation) for path in paths}
     return frozenset() if None in services else frozenset(name for name in services if name)
 
 
@@ -36,7 +36,7 @@ def _describe_location(
     name = " and ".join(services) if len(services) < 3 else f"{len(services)} services"
     if "region" in scope and len(services) > 1:
         return f"{name} in region {scope['region']}"
-    zones, routers = {path.router_zone for path in paths}, {path.router for path in paths}
+    zones, routers = {path.address_zone for path in paths}, {path.address for path in paths}
     addresses = {f.address.rpartition(":")[0].strip("[]") for f in failures if f.address}
     zone = scope.get("zone") or (next(iter(zones)) if len(zones) == 1 else None)
     address = next(iter(addresses)) if len(addresses) == len(routers) == 1 else None

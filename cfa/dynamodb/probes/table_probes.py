@@ -37,7 +37,7 @@ from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.evidence import shared_threshold
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.series import FeedEntry
 
@@ -119,7 +119,7 @@ class TableProbeDetector:
         blamed = {node: each.alert for node, each in self.alerts.candidates.items()}
         blamed |= {alert.node: alert for alert in self.alerts.open}
         return {
-            self.statistics.cube.paths[place].table
+            self.statistics.cube.paths[place].resource
             for alert in blamed.values()
             if not alert.paged and at - alert.tally.last_failure_received < SUSPECT_SECONDS
             for place in alert.tally.failed_places

@@ -36,7 +36,7 @@ def with_doubts(line: ServiceUptime, figure: Figure, contract: ContractPeriod, l
     line = _with_unknown_times(line, gaps, unread, figure, contract)
 
     if isinstance(figure, OwnFigure):
-        now = lines.book.at
+        now = lines.calculator.at
         has_ended = contract.period.end < now
         return replace(line, has_open_run=has_ended and _could_change(line, figure.open_run_seconds(now), contract))
 
@@ -57,7 +57,7 @@ def with_combined_doubts(
     line = _with_unknown_times(line, Gaps.united(gaps.values()), unread, figure, contract)
     members = {each.about: _with_own_gaps(each, gaps[each.about], line) for each in line.members}
 
-    runs = {name: _doubtful_runs(own, lines.book.at) for name, own in figure.members.items()}
+    runs = {name: _doubtful_runs(own, lines.calculator.at) for name, own in figure.members.items()}
     if _could_change(line, figure.seconds_up_in(union(run for own in runs.values() for run in own)), contract):
         for name, own in figure.members.items():
             if figure.seconds_up_in(runs[name]) > 0:

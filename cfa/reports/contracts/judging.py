@@ -65,17 +65,17 @@ def judged_by_contract(
 ) -> Report:
     """Return the report with a line for each of ``names``, and with the contract's target in place of every objective."""
     customer = contract.customer
-    inventory = lines.book.inventory
+    inventory = lines.calculator.inventory
     counted_period = replace(contract.period, start=contract.start, end=contract.end)
     judged = _judged_lines(names, contract, lines)
     uptime = [each.line for each in judged]
     titles = report.titles | {str(name): line_title(name, report, inventory) for name in names}
     titles |= {line.service: _title_of_members(line, titles) for line in uptime if line.members}
-    downtime = [row for each in judged for row in _downtime_rows(each, contract, incidents, lines.book.at)]
+    downtime = [row for each in judged for row in _downtime_rows(each, contract, incidents, lines.calculator.at)]
     exclusions = [replace(row, service=each.line.service) for each in judged for row in each.figure.exclusions()]
 
     missing = (
-        *missing_records(lines.book, {name.service for name in names}, counted_period),
+        *missing_records(lines.calculator, {name.service for name in names}, counted_period),
         *late_parts(lines.counts, parts_among(names), counted_period),
         *unread_notes(uptime, inventory, contract.period.zone),
     )
@@ -103,7 +103,7 @@ def judged_by_contract(
         totals=tuple(_against(terms.target, total) for total in report.totals),
         missing=missing,
         sample_until=inventory.sample_until,
-        provisional=lines.book.at < report.end + SEALED_SECONDS,
+        provisional=lines.calculator.at < report.end + SEALED_SECONDS,
     )
 
 

@@ -11,12 +11,12 @@ from cfa.contracts.limits import Limits, limits_of
 from cfa.contracts.volumes import Volumes
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.period import Period
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.gap_edges import Gaps
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts
-from cfa.uptime.part_book import PartBook
+from cfa.uptime.part_calculator import PartCalculator
 from cfa.uptime.service_gaps import gaps_of, idle_times
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.contracts import Counting
@@ -52,17 +52,17 @@ class Lines:
     those that count for the service's own uptime.
     """
 
-    def __init__(self, book: UptimeBook, counts: PartCounts, volumes: Volumes, period: Period) -> None:
-        self.book = book
+    def __init__(self, calculator: UptimeCalculator, counts: PartCounts, volumes: Volumes, period: Period) -> None:
+        self.calculator = calculator
         self.counts = counts
         self._volumes = volumes
         self._span = (period.start, period.end)
         # These are cached, because a thousand customers may share a service.
-        self._parts = cache(self._part_book)
-        self._service_evidence = cache(book.evidence)
+        self._parts = cache(self._part_calculator)
+        self._service_evidence = cache(calculator.evidence)
         self._of_service = cache(self._service_figures)
         self._silence = cache(self._longest_silence)
-        self._gaps = cache(partial(gaps_of, book, period=self._span, zone=period.zone))
+        self._gaps = cache(partial(gaps_of, calculator, period=self._span, zone=period.zone))
 
     def parts(self) -> list[Part]:
         """Return the parts that had requests."""
@@ -88,7 +88,7 @@ class Lines:
 
     def sources(self, line: ServiceOrPart, counting: Counting) -> Sequence[EvidenceSource]:
         """Return the sources that a contract counts for a service or part."""
-        return counting.uptime_from or self.book.sources_of(line.service)
+        return counting.uptime_from or self.calculator.sources_of(line.service)
 
     def has_requests(self, line: ServiceOrPart) -> bool | None:
         """Return whether a part had requests, or None for a whole service."""
@@ -114,26 +114,26 @@ class Lines:
 
     def _longest_silence(self, service: str, counting: Counting, time: CountedTime) -> Span | None:
         sources = self.sources(WholeService(service), counting)
-        counted = self.book.counts_of_requests(service, sources)
+        counted = self.calculator.counts_of_requests(service, sources)
         if not counted:
             return None
         with_requests = union(span for counts in counted for span in counts.watched)
-        evidence = self.book.evidence(service, sources)
+        evidence = self.calculator.evidence(service, sources)
         watched = intersect(time.spans, union([*evidence.watched_time, *evidence.read_time]))
         # A silence that is a gap has the same times here as in the list of gaps.
         with_requests = subtract(with_requests, self._gaps(service, sources=tuple(sources)).likely)
-        silences = subtract(clip(watched, time.start, self.book.at), with_requests)
+        silences = subtract(clip(watched, time.start, self.calculator.at), with_requests)
         # An operator has explained a silence that has idle time. If its rest is unusual, that is a gap.
-        idle = idle_times(self.book, service)
+        idle = idle_times(self.calculator, service)
         silences = subtract((each for each in silences if not clip(idle, *each)), evidence.recorded_downtime)
         return max(silences, key=lambda span: length([span]), default=None)
 
-    def _part_book(self, service: str, sources: tuple[EvidenceSource, ...] | None) -> PartBook:
-        return PartBook(self.book, self.counts, service, self._span, sources)
+    def _part_calculator(self, service: str, sources: tuple[EvidenceSource, ...] | None) -> PartCalculator:
+        return PartCalculator(self.calculator, self.counts, service, self._span, sources)
 
     def _evidence(self, line: ServiceOrPart, sources: tuple[EvidenceSource, ...] | None) -> UptimeEvidence:
         if isinstance(line, WholeService):
-            return self._service_evidence(line.service, sources or tuple(self.book.sources_of(line.service)))
+            return self._service_evidence(line.service, sources or tuple(self.calculator.sources_of(line.service)))
         if line.service not in self.counts.services:  # its service has left the configuration
             return UptimeEvidence(service=str(line))
         return self._parts(line.service, sources).evidence(line.name)
@@ -166,4 +166,4 @@ class Lines:
         self, line: ServiceOrPart, evidence: UptimeEvidence, counting: Counting, time: CountedTime, limits: Limits
     ) -> Figure:
         volumes = self._volumes.of(line) if counting.needs_healthy_counts else {}
-        return figure_of(evidence, counting, time, limits=limits, volumes=volumes, now=self.book.at)
+        return figure_of(evidence, counting, time, limits=limits, volumes=volumes, now=self.calculator.at)

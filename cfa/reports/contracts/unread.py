@@ -32,14 +32,14 @@ def unread_sources(contract: ContractPeriod, progress: ProgressByService, invent
 
 def unread_of_line(name: ServiceOrPart, figure: Figure, contract: ContractPeriod, lines: Lines) -> list[UnreadTime]:
     """Return the unread times of a line that its contract counts, and that are neither downtime, excused nor idle."""
-    book = lines.book
+    calculator = lines.calculator
     period = contract.period
-    if book.at < period.end:  # the latest seconds of a running period are always unread
+    if calculator.at < period.end:  # the latest seconds of a running period are always unread
         return []
-    sources = counted_sources(book.inventory, [name.service], contract.customer.sla.counting.uptime_from)
-    unread = unread_times(book.record.watched.progress, book.inventory, sources, (period.start, period.end))
-    unread += skipped_at_the_end(book.record.watched, book.inventory, sources, (period.start, period.end))
-    idle = union((each.start, each.end) for each in book.recorded_times(WholeService(name.service), "idle"))
+    sources = counted_sources(calculator.inventory, [name.service], contract.customer.sla.counting.uptime_from)
+    unread = unread_times(calculator.record.watched.progress, calculator.inventory, sources, (period.start, period.end))
+    unread += skipped_at_the_end(calculator.record.watched, calculator.inventory, sources, (period.start, period.end))
+    idle = union((each.start, each.end) for each in calculator.recorded_times(WholeService(name.service), "idle"))
     counted = intersect(subtract(union(unread), idle), contract.time.spans)
     return [UnreadTime(name.service, start, end) for start, end in figure.unexplained(counted)]
 

@@ -21,7 +21,7 @@ def judge_line(name: ServiceOrPart, figures: Figures[Figure], contract: Contract
     # a verdict, but no credit.
     if name not in contract.customer.covered or contract.customer.is_combined:
         return line
-    return _with_credit(line, contract, lines.book.at)
+    return _with_credit(line, contract, lines.calculator.at)
 
 
 def judge_together(figures: Figures[CombinedFigure], contract: ContractPeriod, lines: Lines) -> ServiceUptime:
@@ -44,7 +44,7 @@ def judge_together(figures: Figures[CombinedFigure], contract: ContractPeriod, l
         unwatched=tuple(union(span for member in members for span in member.unwatched or ())),
         members=tuple(members),
     )
-    return _with_credit(replace(line, failed_requests=None), contract, lines.book.at)
+    return _with_credit(replace(line, failed_requests=None), contract, lines.calculator.at)
 
 
 def _measured(name: ServiceOrPart, figures: Figures[Figure], contract: ContractPeriod, lines: Lines) -> ServiceUptime:

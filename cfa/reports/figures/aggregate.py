@@ -25,10 +25,10 @@ from numpy.typing import NDArray
 from cfa.reports.figures.interval_counts import Mask, ScopeCounts
 from cfa.reports.model.report import source_name
 from fivenines_core.model.part_detail import small_parts_of
-from fivenines_core.model.subject import WHOLE_STORE, is_check, service_of_key
+from fivenines_core.model.resources import WHOLE_STORE, is_check, service_of_key
+from fivenines_core.wire.categories import BAD, Level, Outcome, Source
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.totals import Ints, TotalKey, Totals, sort_order, sum_groups
 
 
@@ -40,7 +40,7 @@ class ScopeKey(NamedTuple):
     Services add ``service``, ``check`` and ``part`` (all counts under one name, such as ``shop/orders``).
     """
 
-    vantage: str
+    source: str
     kind: str
     scope: str
     level: str
@@ -74,7 +74,7 @@ class IntervalAggregator:
         self.unobserved: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
         self.rows_by_version: Counter[int] = Counter()
         self.rows = 0
-        self.recused_rows = 0
+        self.untrusted_rows = 0
         self.excluded_attempts: Counter[str] = Counter()
         self.exclusion_starts: dict[ScopeKey, Mask] = defaultdict(no_intervals)
         """The intervals that an exclusion removed entirely or in part, by scope."""
@@ -87,12 +87,12 @@ class IntervalAggregator:
         self._unsealed: dict[str, Mask] = defaultdict(no_intervals)
         self._digest = 0
 
-    def add_totals(self, cells: Totals, tables: Totals) -> None:
+    def add_totals(self, cells: Totals, resources: Totals) -> None:
         """Add two groupings of the same attempts: ``cells`` by zone and endpoint, and ``tables`` by table."""
-        cells, tables = (self._within_period(totals) for totals in (cells, tables))
-        for kind, names in _names_by_kind(tables.keys).items():
-            self._sums[kind].add(tables, names)
-            self._excluded_sums[kind].add(tables, names)
+        cells, resources = (self._within_period(totals) for totals in (cells, resources))
+        for kind, names in _names_by_kind(resources.keys).items():
+            self._sums[kind].add(resources, names)
+            self._excluded_sums[kind].add(resources, names)
         self.rows += len(cells.key)
         self.rows_by_version.update(cells.version.tolist())
         intervals = self._indexes_of(cells.start)
@@ -120,28 +120,28 @@ class IntervalAggregator:
         sums = np.zeros((len(totals.keys), len(totals.counts)), dtype=np.int64)
         np.add.at(sums, totals.key, totals.counts.T)
         for key, buckets in zip(totals.keys, sums, strict=True):
-            if not (key.recused or key.excluded or key.level is Level.CONFIRM) and buckets.any():
+            if not (key.untrusted or key.excluded or key.level is Level.CONFIRM) and buckets.any():
                 self.latency[key] = self.latency.get(key, 0) + buckets
 
     def _add_cell(self, key: TotalKey, intervals: Ints, versions: Ints, counts: Ints) -> list[ScopeKey]:
         """Record one key's rows of the grouping by zone and endpoint, and return the scopes in which they count."""
         if key.level is Level.CONFIRM:
             return []
-        vantage = key.vantage.value
+        source = key.source.value
         if key.excluded:
-            self.excluded_attempts[source_name(vantage, key.level.value)] += int(counts.sum())
-        elif key.recused:
-            self.recused_rows += len(intervals)
-        if key.recused or key.at_node:
+            self.excluded_attempts[source_name(source, key.level.value)] += int(counts.sum())
+        elif key.untrusted:
+            self.untrusted_rows += len(intervals)
+        if key.untrusted or key.at_node:
             return []
         self._record_coverage(key, intervals, counts)
-        scopes = [ScopeKey(vantage, kind, scope, key.level.value) for kind, scope in _scopes_of(key)]
+        scopes = [ScopeKey(source, kind, scope, key.level.value) for kind, scope in _scopes_of(key)]
         if key.excluded:
             for scope in scopes:
                 self.exclusion_starts[scope][intervals] = True
             return []
-        np.maximum.at(self._newest_versions[vantage], intervals, versions)
-        self._unsealed[vantage][intervals[versions == 0]] = True
+        np.maximum.at(self._newest_versions[source], intervals, versions)
+        self._unsealed[source][intervals[versions == 0]] = True
         return scopes
 
     def select_worst_names(self, limit: int) -> None:
@@ -149,15 +149,15 @@ class IntervalAggregator:
         for kind, sums in self._sums.items():
             keys, name_count = sums.worst(limit)
             self.left_out[kind] = max(0, name_count - limit)
-            for (vantage, level, name), starts, counts in sums.rows(keys):
+            for (source, level, name), starts, counts in sums.rows(keys):
                 if level != Level.CONFIRM.value:
-                    self.scopes[ScopeKey(vantage, kind, name, level)].add(self._indexes_of(starts), counts)
-            for (vantage, level, name), starts, _ in self._excluded_sums[kind].rows(keys):
-                self.exclusion_starts[ScopeKey(vantage, kind, name, level)][self._indexes_of(starts)] = True
+                    self.scopes[ScopeKey(source, kind, name, level)].add(self._indexes_of(starts), counts)
+            for (source, level, name), starts, _ in self._excluded_sums[kind].rows(keys):
+                self.exclusion_starts[ScopeKey(source, kind, name, level)][self._indexes_of(starts)] = True
 
-    def versions(self, vantage: str) -> Ints:
+    def versions(self, source: str) -> Ints:
         """Return the ledger's version of each interval, which is 0 until all of the vantage's counts are final."""
-        return np.where(self._unsealed[vantage], 0, self._newest_versions[vantage])
+        return np.where(self._unsealed[source], 0, self._newest_versions[source])
 
     def excluded_intervals(self) -> Mask:
         """Return the intervals in which exclusions removed all of the region's counts."""
@@ -186,7 +186,7 @@ class IntervalAggregator:
         """Add the planned probes that were not sent or whose results were untrusted."""
         for row in rows:
             if row.start in self.starts:
-                self.unobserved[row.zone, row.endpoint][row.reason] += row.count
+                self.unobserved[row.zone, row.check][row.reason] += row.count
 
     @property
     def digest(self) -> str:
@@ -196,12 +196,12 @@ class IntervalAggregator:
     def _record_coverage(self, key: TotalKey, intervals: Ints, counts: Ints) -> None:
         """Record canary attempts for the coverage table, even if an exclusion removed their results."""
         attempts = counts.sum(axis=0)
-        is_attempt = key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT
-        if is_attempt and key.endpoint is not None and attempts.any():
-            zone_and_endpoint = (key.zone or "", key.endpoint)
-            self.operations[key.endpoint].add(key.operation.value)
-            self.cells[zone_and_endpoint][key.operation.value][intervals[attempts > 0]] = True
-            self.attempts[zone_and_endpoint] += int(attempts.sum())
+        is_attempt = key.source is Source.CANARY and key.level is Level.ATTEMPT
+        if is_attempt and key.check is not None and attempts.any():
+            zone_and_check = (key.zone or "", key.check)
+            self.operations[key.check].add(key.operation.value)
+            self.cells[zone_and_check][key.operation.value][intervals[attempts > 0]] = True
+            self.attempts[zone_and_check] += int(attempts.sum())
 
 
 def _rows_by_number(numbers: NDArray[np.integer]) -> Iterator[tuple[int, Ints]]:
@@ -233,8 +233,8 @@ def _scopes_of(key: TotalKey) -> Iterator[tuple[str, str]]:
     yield "side", key.operation.side
     if key.zone:
         yield "zone", key.zone
-    if key.endpoint is not None:
-        yield "check" if is_check(key.operation) else "endpoint", key.endpoint
+    if key.check is not None:
+        yield "check" if is_check(key.operation) else "endpoint", key.check
 
 
 NameKey = tuple[str, str, str]
@@ -243,12 +243,12 @@ NameKey = tuple[str, str, str]
 
 def _names_by_kind(keys: Iterable[TotalKey]) -> dict[str, list[str | None]]:
     """Return, for each scope kind, the name under which each key is counted, or None if it is of another kind."""
-    tables_and_services = [(key.table, service_of_key(key)) for key in keys]
+    resources_and_services = [(key.resource, service_of_key(key)) for key in keys]
     return {
-        "service": [service for _, service in tables_and_services],
-        "part": [table if service else None for table, service in tables_and_services],
-        "store": [WHOLE_STORE if table and not service else None for table, service in tables_and_services],
-        "table": [None if service else table for table, service in tables_and_services],
+        "service": [service for _, service in resources_and_services],
+        "part": [resource if service else None for resource, service in resources_and_services],
+        "store": [WHOLE_STORE if resource and not service else None for resource, service in resources_and_services],
+        "table": [None if service else resource for resource, service in resources_and_services],
     }
 
 
@@ -290,9 +290,9 @@ class NamedSums:
 
     def _index_of(self, key: TotalKey, name: str | None) -> int:
         """Return the number under which a key's counts are summed, or -1 if they are skipped."""
-        if not name or key.recused or key.at_node or key.excluded != self._excluded:
+        if not name or key.untrusted or key.at_node or key.excluded != self._excluded:
             return -1
-        return self._indexes.setdefault((key.vantage.value, key.level.value, name), len(self._indexes))
+        return self._indexes.setdefault((key.source.value, key.level.value, name), len(self._indexes))
 
     def worst(self, limit: int) -> tuple[list[NameKey], int]:
         """Return the keys of the ``limit`` names with the most bad attempts, and the total number of names.
@@ -309,7 +309,7 @@ class NamedSums:
         # in some chunk and so lack intervals. None of that service's parts is therefore shown.
         complete = [name for name in by_name if small_parts_of(name) not in by_name]
         shown = set(sorted(complete, key=lambda name: (-by_name[name], name))[:limit])
-        return [(vantage, level, name) for vantage, level, name in self._indexes if name in shown], len(by_name)
+        return [(source, level, name) for source, level, name in self._indexes if name in shown], len(by_name)
 
     def rows(self, keys: list[NameKey]) -> Iterator[tuple[NameKey, Ints, NDArray[np.integer]]]:
         """Yield those of the keys that have rows, with the rows' interval starts and counts by outcome."""

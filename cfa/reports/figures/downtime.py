@@ -16,7 +16,7 @@ from cfa.reports.figures.named_gaps import with_own_gaps
 from cfa.reports.figures.sources import source_histories
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.service_gaps import unexplained_gaps
 from cfa.uptime.timeline import ExclusionRow, worst_first
@@ -30,12 +30,12 @@ MIN_EXPLAINED = 0.5
 
 
 def add_uptime(
-    report: Report, book: UptimeBook, services: Sequence[str], objective_of: Callable[[str], float]
+    report: Report, calculator: UptimeCalculator, services: Sequence[str], objective_of: Callable[[str], float]
 ) -> Report:
     """Return the report with the uptime of ``services``. Unconfigured ones are listed only if they were watched."""
-    join = _Join(report, book)
+    join = _Join(report, calculator)
     lines = [join.uptime(name, objective_of(name)) for name in services]
-    lines = [line for line in lines if line.watched_seconds or line.service in book.inventory.services]
+    lines = [line for line in lines if line.watched_seconds or line.service in calculator.inventory.services]
     lines.sort(key=least_budget_first)
     rows = [row for line in lines for row in join.rows(line.service)]
     recorded_rows = defaultdict(list)
@@ -53,9 +53,11 @@ def add_uptime(
                 of_service = [_with_budget(outage, charged, objective_of(name)) for outage in charged]
             outages += of_service
         incidents.append(replace(incident, outages=tuple(outages)))
-    causes = {name: book.inventory.title_of(name) for row in rows for name in row.caused_by}
+    causes = {name: calculator.inventory.title_of(name) for row in rows for name in row.caused_by}
     titles = report.titles | {name: title for name, title in causes.items() if title != name}
-    sources = tuple(each for line in lines for each in source_histories(book, line.service, report.start, report.end))
+    sources = tuple(
+        each for line in lines for each in source_histories(calculator, line.service, report.start, report.end)
+    )
     exclusions = tuple(row for line in lines for row in join.exclusions(line.service))
     return replace(
         report,
@@ -110,9 +112,9 @@ def _turns(outages: dict[int, Outage]) -> list[tuple[float, int]]:
 class _Join:
     """Matches the book's downtime with the report's incidents, within the report's period."""
 
-    def __init__(self, report: Report, book: UptimeBook) -> None:
-        self._book = book
-        self._timeline = cache(book.timeline)
+    def __init__(self, report: Report, calculator: UptimeCalculator) -> None:
+        self._calculator = calculator
+        self._timeline = cache(calculator.timeline)
         self._span = (report.start, report.end)
         self._zone = report.time_zone
         self._incidents = {incident.id: incident for incident in report.incidents}
@@ -132,19 +134,21 @@ class _Join:
             removed=self._is_removed(service),
             planned=tuple(clip(timeline.planned, *self._span)),
         )
-        return with_own_gaps(line, unexplained_gaps(self._book, timeline, self._span, self._zone), timeline.watched)
+        return with_own_gaps(
+            line, unexplained_gaps(self._calculator, timeline, self._span, self._zone), timeline.watched
+        )
 
     def exclusions(self, service: str) -> list[ExclusionRow]:
         return self._timeline(service).exclusions(*self._span)
 
     def _is_removed(self, service: str) -> bool:
         """Return whether a service is neither configured here, nor checked by a canary with its own configuration."""
-        book = self._book
-        if not book.inventory.services or service in book.inventory.services:
+        calculator = self._calculator
+        if not calculator.inventory.services or service in calculator.inventory.services:
             return False
-        watched = book.record.watched.services.get(service)
+        watched = calculator.record.watched.services.get(service)
         # ``watched`` lists (start, end) pairs. If the last one has ended, no results arrive any more.
-        return not watched or watched[-1][1] < book.at
+        return not watched or watched[-1][1] < calculator.at
 
     def rows(self, service: str) -> Iterator[ReportedDowntime]:
         """Yield a service's rows of downtime, with their incidents and causes."""
@@ -178,7 +182,7 @@ class _Join:
 
     def _causes(self, row: DowntimeRow) -> tuple[str, ...]:
         """Return the needed services that were down too, except those that one of the others explains."""
-        dependencies_of = self._book.inventory.dependencies_of
+        dependencies_of = self._calculator.inventory.dependencies_of
         down = {name for name in dependencies_of(row.service) if self._explains(name, row)}
         return tuple(sorted(name for name in down if not dependencies_of(name) & down))
 

@@ -10,7 +10,7 @@ import numpy as np
 from cfa.config.slow import SlowObjective
 from cfa.reports.model.report import LatencyLine
 from cfa.reports.model.sla import request_availability, verdict
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.model.resources import service_of_key
 from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.totals import Ints, TotalKey
 
@@ -20,16 +20,16 @@ def latency_lines(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowOb
     for scope, slow_objective in sorted(objectives.items()):
         by_source: dict[tuple[str, str], Ints] = {}
         for key, buckets in sums.items():
-            if scope in (key.table, service_of_key(key)):
-                source = key.vantage.value, key.level.value
+            if scope in (key.resource, service_of_key(key)):
+                source = key.source.value, key.level.value
                 by_source[source] = by_source.get(source, np.int64(0)) + buckets
         if not by_source:  # a scope without any response still gets its line
             by_source["canary", "attempt"] = np.zeros(1, np.int64)
-        for (vantage, level), buckets in sorted(by_source.items()):
+        for (counted_by, level), buckets in sorted(by_source.items()):
             fast = int(buckets[: buckets_within(slow_objective.limit_ms)].sum())
             measured = request_availability(fast, int(buckets.sum()) - fast)
             yield LatencyLine(
-                vantage=vantage,
+                vantage=counted_by,
                 level=level,
                 scope=scope,
                 limit_ms=int(slow_objective.limit_ms),

@@ -14,9 +14,9 @@ from cfa.reports.figures.retention import late_parts, missing_records
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
 from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.ledger.part_counts import PartCounts
-from cfa.uptime.part_book import PartBook
+from cfa.uptime.part_calculator import PartCalculator
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.service_gaps import unexplained_gaps
 from fivenines_core.model.inventory import Inventory
@@ -25,21 +25,21 @@ from fivenines_core.wire.part import ServiceOrPart, WholeService
 
 
 def add_named_parts(
-    report: Report, book: UptimeBook, counts: PartCounts, incidents: Sequence[ReportedIncident]
+    report: Report, calculator: UptimeCalculator, counts: PartCounts, incidents: Sequence[ReportedIncident]
 ) -> Report:
     """Return the report with the uptime and the downtime of each part that it names."""
     span = (report.start, report.end)
-    books = {service: PartBook(book, counts, service, span) for service in counts.services}
+    calculators = {service: PartCalculator(calculator, counts, service, span) for service in counts.services}
     by_id = {incident.id: incident for incident in incidents}
     lines = list(report.uptime)
-    titles = {str(part): line_title(part, report, book.inventory) for part in report.named_parts}
+    titles = {str(part): line_title(part, report, calculator.inventory) for part in report.named_parts}
     # Any rows that the report already has for the named parts are replaced by those from the parts' timelines.
     rows = [row for row in report.downtime if row.service not in titles]
     exclusions = [row for row in report.exclusions if row.service not in titles]
     for part in report.named_parts:
-        parts = books[part.service]
+        parts = calculators[part.service]
         timeline = parts.timeline(part.name)
-        objective = book.inventory.services[part.service].objective
+        objective = calculator.inventory.services[part.service].objective
         figures = timeline.uptime(*span, objective)
         line = ServiceUptime(
             **asdict(figures),
@@ -48,12 +48,14 @@ def add_named_parts(
             planned=tuple(clip(timeline.planned, *span)),
             has_requests=parts.has_requests(part.name),
         )
-        lines.append(with_own_gaps(line, unexplained_gaps(book, timeline, span, report.time_zone), timeline.watched))
+        lines.append(
+            with_own_gaps(line, unexplained_gaps(calculator, timeline, span, report.time_zone), timeline.watched)
+        )
         rows += own_rows(part, timeline.rows(*span), by_id)
         exclusions += [replace(row, service=str(part)) for row in timeline.exclusions(*span)]
     missing = (
         *report.missing,
-        *missing_records(book, counts.services, report.span),
+        *missing_records(calculator, counts.services, report.span),
         *late_parts(counts, report.named_parts, report.span),
     )
     notes = UPTIME_NOTES if report.has_only_parts else (*UPTIME_NOTES, *report.accounting)
@@ -65,7 +67,7 @@ def add_named_parts(
         titles=report.titles | titles,
         accounting=tuple(dict.fromkeys(notes)),
         missing=tuple(dict.fromkeys(missing)),
-        provisional=report.provisional or book.at < report.end + SEALED_SECONDS,
+        provisional=report.provisional or calculator.at < report.end + SEALED_SECONDS,
     )
 
 

@@ -20,7 +20,7 @@ def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayL
     started_days = [day for day in period.days() if day.start < aggregator.starts.stop]
     starts = np.array(aggregator.starts)
     for key in sorted(aggregator.scopes):
-        vantage, kind, scope, level = key
+        source, kind, scope, level = key
         if kind not in ("region", "store", "service"):
             continue
         counts = aggregator.scopes[key].by_interval()
@@ -29,7 +29,7 @@ def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayL
             counted = np.flatnonzero(is_counted & (starts >= day.start) & (starts < day.end))
             good, bad = int(counts.good[counted].sum()), int(counts.bad[counted].sum())
             yield DayLine(
-                vantage=vantage,
+                vantage=source,
                 level=level,
                 scope_kind=kind,
                 scope=scope,
@@ -44,13 +44,13 @@ def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayL
 def interval_lines(aggregator: IntervalAggregator) -> Iterable[IntervalLine]:
     """Yield the region's counts for each interval and source."""
     for key in sorted(key for key in aggregator.scopes if key.kind == "region"):
-        vantage, _, _, level = key
+        source, _, _, level = key
         counts = aggregator.scopes[key].by_interval()
-        versions = aggregator.versions(vantage)
+        versions = aggregator.versions(source)
         for index in np.flatnonzero(counts.has_data).tolist():
             good, bad, excluded = int(counts.good[index]), int(counts.bad[index]), int(counts.excluded[index])
             yield IntervalLine(
-                vantage=vantage,
+                vantage=source,
                 level=level,
                 start=aggregator.starts[index],
                 processed=int(counts.processed[index]),

@@ -7,7 +7,7 @@ from math import inf
 from msgspec import structs
 
 from cfa.reports.model.period import Period
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.record import RETENTION_SECONDS
 from fivenines_core.model.spans import clip, length
@@ -24,15 +24,15 @@ def without_expired(record: UptimeRecord, now: float) -> UptimeRecord:
     return structs.replace(record, watched=watched)
 
 
-def missing_records(book: UptimeBook, services: Iterable[str], period: Period) -> Iterator[str]:
+def missing_records(calculator: UptimeCalculator, services: Iterable[str], period: Period) -> Iterator[str]:
     """Yield a note for each kind of record that does not reach back to the start of the period."""
-    kept_from = book.at - RETENTION_SECONDS
+    kept_from = calculator.at - RETENTION_SECONDS
     if period.start < kept_from:
         yield (
             f"Outages are kept for {RETENTION_SECONDS / 86_400:.0f} days. The time before {_date(kept_from, period)} "
             "is estimated where counts remain, and otherwise counts as not watched."
         )
-    late_starts = [at for service in services if (at := _late_start_of_counts(book, service, period))]
+    late_starts = [at for service in services if (at := _late_start_of_counts(calculator, service, period))]
     if late_starts:
         yield (
             f"Before {_date(max(late_starts), period)}, counts of requests have expired or there were none. "
@@ -51,12 +51,12 @@ def late_parts(counts: PartCounts, parts: Iterable[Part], period: Period) -> Ite
             )
 
 
-def _late_start_of_counts(book: UptimeBook, service: str, period: Period) -> float | None:
+def _late_start_of_counts(calculator: UptimeCalculator, service: str, period: Period) -> float | None:
     """Return when the ledger's counts of a service begin, if its traffic was watched long before that."""
-    by_source = book.shares.services.get(service, {}).values()
+    by_source = calculator.shares.services.get(service, {}).values()
     first_count_at = min((start for counts in by_source for start, _ in counts.watched), default=inf)
-    until = min(first_count_at, period.end, book.at)
-    watched = book.evidence(service, book.sources_of(service)).traffic_time
+    until = min(first_count_at, period.end, calculator.at)
+    watched = calculator.evidence(service, calculator.sources_of(service)).traffic_time
     return until if length(clip(watched, period.start, until)) > MAX_IDLE_SECONDS else None
 
 

@@ -6,7 +6,7 @@ from math import ceil
 from cfa.reports.model.sources import SourceHistory
 from cfa.services.history import uptime_by_step
 from cfa.services.stops import stopped_times
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.sources import sources_of
 from fivenines_core.model.spans import clip
 
@@ -15,9 +15,9 @@ MAX_STEPS = 200
 """A week is drawn by the hour, a month by four hours, and anything longer by the day."""
 
 
-def source_histories(book: UptimeBook, service: str, start: int, end: int) -> Iterator[SourceHistory]:
+def source_histories(calculator: UptimeCalculator, service: str, start: int, end: int) -> Iterator[SourceHistory]:
     """Yield each source's figures for a period. Their steps cover the part of it in which the service was watched."""
-    sources = sources_of(book, service)
+    sources = sources_of(calculator, service)
     edges = [at for source in sources for span in clip(source.timeline.watched, start, end) for at in span]
     if not edges:
         return
@@ -27,7 +27,7 @@ def source_histories(book: UptimeBook, service: str, start: int, end: int) -> It
     starts = range(first - (first - start) % step, last, step)
     for source in sources:
         whole = source.between(start, end)
-        stopped = stopped_times(book, service, source.name)
+        stopped = stopped_times(calculator, service, source.name)
         yield SourceHistory(
             service=service,
             source=source.name,

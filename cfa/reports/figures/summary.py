@@ -20,12 +20,11 @@ from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.budget import full_budget_remaining
 from cfa.statistics.counting import bad_outcomes, is_counted
 from cfa.statistics.objective import budget_remaining
-from fivenines_core.model.subject import WHOLE_STORE, is_check, service_of_key
+from fivenines_core.model.resources import WHOLE_STORE, is_check, service_of_key
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Outcome
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
-from fivenines_core.wire.observation import Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 from fivenines_core.wire.totals import Ints, Totals
 
 BUDGET_SECONDS = 30 * 86400
@@ -93,11 +92,11 @@ class TimeBins:
             names = {"region": "" if is_region else None, "service": service}
             if has_store and not service and not is_check(key.operation):
                 names["store"] = WHOLE_STORE
-            if key.table and key.table != service:
-                names["part" if service else "table"] = key.table
+            if key.resource and key.resource != service:
+                names["part" if service else "table"] = key.resource
             for kind in self._kinds:
                 if (name := names.get(kind)) is not None:
-                    yield number, ScopeKey(key.vantage.value, kind, name, key.level.value)
+                    yield number, ScopeKey(key.source.value, kind, name, key.level.value)
 
     def good_and_bad(self, key: ScopeKey, start: int, end: int) -> tuple[int, int]:
         """Return the good and bad counts between two edges."""
@@ -105,7 +104,7 @@ class TimeBins:
             return 0, 0
         between = self.sums[key][self.edges.index(start) : self.edges.index(end)]
         counts = dict(zip(OUTCOMES, between.sum(axis=0).tolist(), strict=True))
-        return counts[Outcome.SUCCESS], sum(counts[outcome] for outcome in bad_outcomes(key.vantage))
+        return counts[Outcome.SUCCESS], sum(counts[outcome] for outcome in bad_outcomes(key.source))
 
 
 class ReportBins:
@@ -165,7 +164,7 @@ def total_lines(bins: ReportBins, objective_of: ObjectiveOf, services: Iterable[
         objective = objective_of(key.kind, key.scope)
         lines.append(
             TotalLine(
-                vantage=key.vantage,
+                vantage=key.source,
                 level=key.level,
                 scope_kind=key.kind,
                 scope=key.scope,
@@ -192,7 +191,7 @@ def build_summaries(
     """
     keys = [key for key in aggregator.scopes if key.kind in SUMMARISED_KINDS]
     # The preferred source is sorted last, so that it replaces the others in the dictionary below.
-    keys.sort(key=lambda key: -source_rank(source_name(key.vantage, key.level)))
+    keys.sort(key=lambda key: -source_rank(source_name(key.source, key.level)))
     preferred = {(key.kind, key.scope): key for key in keys}
     for (kind, scope), key in sorted(preferred.items()):
         weeks = {week.name: bins.recent.good_and_bad(key, week.start, min(week.end, bins.until)) for week in bins.weeks}
@@ -201,10 +200,10 @@ def build_summaries(
         hours = bins.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         # The slowest hour has the highest mean latency. Each response counts with the upper bound of its bucket.
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
-        budget = budgets.get(scope) if (key.vantage, key.level) == ("canary", "attempt") else None
+        budget = budgets.get(scope) if (key.source, key.level) == ("canary", "attempt") else None
         bounds = latency_bounds(slow[scope].limit_ms if scope in slow else None)
         yield ScopeSummary(
-            vantage=key.vantage,
+            vantage=key.source,
             level=key.level,
             scope_kind=kind,
             scope=scope,

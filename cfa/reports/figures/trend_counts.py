@@ -12,7 +12,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import source_name, source_rank
 from cfa.statistics.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import BUDGET_SECONDS
-from fivenines_core.model.subject import is_check, service_of_key
+from fivenines_core.model.resources import is_check, service_of_key
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
@@ -90,7 +90,7 @@ class TrendCounts:
 
     def merge(self, other: Self) -> None:
         """Add the counts of another part of the same weeks."""
-        rows = [self._rows.setdefault(subject, len(self._rows)) for subject in other._rows]
+        rows = [self._rows.setdefault(series, len(self._rows)) for series in other._rows]
         self._make_room()
         self._sums[rows] += other._sums
         self._good_by_hour[rows] += other._good_by_hour
@@ -105,10 +105,10 @@ class TrendCounts:
             self._has_failed = _with_empty_rows(self._has_failed, missing)
 
     def _row_of(self, key: TotalKey) -> int:
-        if not is_counted(key) or (key.table is None and is_check(key.operation)):
+        if not is_counted(key) or (key.resource is None and is_check(key.operation)):
             return NO_ROW
-        subject = service_of_key(key), source_name(key.vantage.value, key.level.value)
-        return self._rows.setdefault(subject, len(self._rows))
+        series = service_of_key(key), source_name(key.source.value, key.level.value)
+        return self._rows.setdefault(series, len(self._rows))
 
     def _add_by_hour(self, rows: Ints, starts: Ints, good: Ints, bad: Ints) -> None:
         hours = self._hours_of_week(starts)

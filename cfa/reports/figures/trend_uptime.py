@@ -12,7 +12,7 @@ from cfa.reports.figures.budget_forecast import forecast_budget
 from cfa.reports.figures.trend_counts import DAY_SECONDS
 from cfa.reports.model.period import Period
 from cfa.reports.model.trend_model import BlipCost, ServiceTrend
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.interval import interval_of
@@ -29,18 +29,18 @@ _FIELDS = (
 _WEEK_FIELDS = (*_FIELDS, "uptime_verdict", "downtime_allowed_seconds", "downtime_budget_remaining")
 
 
-def with_uptime(trend: ServiceTrend, book: UptimeBook, weeks: Sequence[Period], until: int) -> ServiceTrend:
+def with_uptime(trend: ServiceTrend, calculator: UptimeCalculator, weeks: Sequence[Period], until: int) -> ServiceTrend:
     """Add the figures in time. They run up to now, unless ``until`` is the end of a period that is over."""
-    timeline = book.timeline(trend.service)
+    timeline = calculator.timeline(trend.service)
     objective = trend.objective
     # ``until`` is where the counts end, and ``book.at`` is the present. In a running period, ``until`` is the end or
     # the start of the current five minutes. If it is their start and also a midnight, it is taken as the end of a
     # finished period.
     is_midnight = weeks[0].local(until).time() == dt.time()
-    is_current = until > book.at or (until == interval_of(book.at) and not is_midnight)
+    is_current = until > calculator.at or (until == interval_of(calculator.at) and not is_midnight)
     # The weeks are judged up to ``end``, so a running week is allowed a whole week's downtime. The 30 days end ``now``.
     end = weeks[-1].end if is_current else until
-    now = ceil(book.at) if is_current else until
+    now = ceil(calculator.at) if is_current else until
     month = timeline.uptime(now - BUDGET_SECONDS, now, objective)
     starts = np.arange(now - BUDGET_SECONDS, now, DAY_SECONDS).tolist()
     days = [timeline.uptime(start, start + DAY_SECONDS, objective) for start in starts]

@@ -16,7 +16,7 @@ from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.trend_model import WEEKDAYS, FailingHour, ServiceTrend, Trends, WeekTrend
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.objective import binomial_tail
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.inventory import Inventory, MonitoredService
 
@@ -33,7 +33,7 @@ def build_trends(
     objective_of: ObjectiveOf,
     only: Collection[str | None] | None = None,
     *,
-    book: UptimeBook | None = None,
+    calculator: UptimeCalculator | None = None,
 ) -> Trends:
     """Return the trends of the services with requests, or ``only`` of some. ``incidents`` is None if they are unknown."""
     # Each service has its best source, and that source's row in ``counts``. The service None is the data store.
@@ -43,7 +43,7 @@ def build_trends(
     weeks = counts.weeks[first:]
     store = ServiceCatalogue(inventory.services).store
     outages = None if incidents is None else OutageTrends(incidents, weeks[0].start, counts.until)
-    history = TermsHistory(book.record.terms if book else (), inventory.renames)
+    history = TermsHistory(calculator.record.terms if calculator else (), inventory.renames)
     services = []
     for service, (source, row) in rows.items():
         name = service or store
@@ -74,10 +74,10 @@ def build_trends(
                 removed=should_be_configured and name not in inventory.services,
             )
         )
-    if book is not None:
-        have_uptime = rows.keys() & book.services()
+    if calculator is not None:
+        have_uptime = rows.keys() & calculator.services()
         services = [
-            with_uptime(one, book, weeks, counts.until) if one.service in have_uptime else one for one in services
+            with_uptime(one, calculator, weeks, counts.until) if one.service in have_uptime else one for one in services
         ]
     return Trends(
         start=weeks[0].start,

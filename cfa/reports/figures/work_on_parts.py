@@ -8,17 +8,17 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from cfa.reports.model.report import Report, ReportedDowntime
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.rows import DowntimeRow
 
 
-def without_work_on_parts(report: Report, book: UptimeBook) -> Report:
+def without_work_on_parts(report: Report, calculator: UptimeCalculator) -> Report:
     """Return a report of whole services with only the excused downtime that all their customers may know of."""
     lines = []
     rows: list[ReportedDowntime] = []
     for line in report.uptime:
         own_rows = [row for row in report.downtime if row.service == line.service]
-        common = book.common_timeline(line.service)
+        common = calculator.common_timeline(line.service)
         if common is None:  # none of its parts has an excuse of its own
             lines.append(line)
             rows += own_rows

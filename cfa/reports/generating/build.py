@@ -36,9 +36,9 @@ from cfa.reports.model.sla import (
 )
 from cfa.reports.rendering.layout import counts_requests
 from cfa.services.budget import full_budgets
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 CLIENTS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
@@ -61,7 +61,7 @@ class ReportTerms:
 
     region: str
     objective: float
-    tables: dict[str, float]
+    resources: dict[str, float]
     sla: str | None = None
     slow: Mapping[str, SlowObjective] = field(default_factory=dict)
     services: tuple[str, ...] = ()
@@ -76,7 +76,7 @@ class ReportTerms:
         return cls(
             region=config.region,
             objective=config.objectives.default,
-            tables=config.objectives.tables,
+            resources=config.objectives.tables,
             sla=config.sla,
             slow=config.objectives.slow,
             services=config.report.services if config.report else (),
@@ -99,7 +99,7 @@ class ReportTerms:
         """Return a scope's objective. A part of a service inherits the service's unless it has its own."""
         if kind not in ("table", "service", "part"):
             return self.objective
-        return self.tables.get(scope, self.tables.get(owner_of(scope), self.objective))
+        return self.resources.get(scope, self.resources.get(owner_of(scope), self.objective))
 
 
 def assemble_report(
@@ -107,26 +107,28 @@ def assemble_report(
     aggregator: IntervalAggregator,
     bins: ReportBins,
     incidents: Sequence[ReportedIncident] | None,
-    book: UptimeBook,
+    calculator: UptimeCalculator,
 ) -> Report:
     """Assemble the report from aggregated counts, the incidents, and the ``book`` of the services' downtime.
 
     The incidents and the book must also cover the earlier weeks that the trends show.
     """
     aggregator.select_worst_names(MAX_DETAILED_NAMES)
-    services = [name for name in book.services() if not terms.only or name in terms.only]
-    report = _report_of_counts(terms, aggregator, bins, incidents, book.at)
-    report = add_uptime(report, book, services, lambda name: terms.objective_of("service", name))
-    report = replace(report, names_from_data=tuple(sorted(book.names_from_data())))
-    runs = {job: book.record.runs_between(job, report.start, report.end) for job in report.jobs}
+    services = [name for name in calculator.services() if not terms.only or name in terms.only]
+    report = _report_of_counts(terms, aggregator, bins, incidents, calculator.at)
+    report = add_uptime(report, calculator, services, lambda name: terms.objective_of("service", name))
+    report = replace(report, names_from_data=tuple(sorted(calculator.names_from_data())))
+    runs = {job: calculator.record.runs_between(job, report.start, report.end) for job in report.jobs}
     notes = uptime_notes(report.uptime, terms.inventory) if report.uptime else ()
     trended = _services_of(aggregator).difference(report.names_from_data)
     return replace(
         report,
         runs=tuple(JobRuns(job, *counts) for job, counts in runs.items() if counts),
         accounting=(*notes, *report.accounting) if counts_requests(report) else notes,
-        missing=tuple(missing_records(book, services, bins.period)),
-        trends=build_trends(bins.trends, incidents, terms.inventory, terms.objective_of, trended, book=book),
+        missing=tuple(missing_records(calculator, services, bins.period)),
+        trends=build_trends(
+            bins.trends, incidents, terms.inventory, terms.objective_of, trended, calculator=calculator
+        ),
     )
 
 
@@ -214,7 +216,7 @@ def _availability_figures(terms: ReportTerms, aggregator: IntervalAggregator) ->
             _count_based_figure(key, aggregator, objective, "requests"),
         ]
         # The customer view includes unanswered requests, which servers cannot count.
-        if key.vantage != "server":
+        if key.source != "server":
             figures.append(_count_based_figure(key, aggregator, objective, "customer"))
         is_sla_first = terms.sla and key.kind not in SERVICE_KINDS
         if not is_sla_first:
@@ -224,7 +226,7 @@ def _availability_figures(terms: ReportTerms, aggregator: IntervalAggregator) ->
 
 def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
     kinds = ("service", "region", "store", "side", "part", "table", "check", "endpoint", "zone")
-    return kinds.index(key.kind), key.scope, key.vantage, key.level
+    return kinds.index(key.kind), key.scope, key.source, key.level
 
 
 def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float, sla: str | None) -> AvailabilityFigure:
@@ -238,7 +240,7 @@ def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float,
     if measured.requests:
         sla_verdict = "ok" if measured.ratio >= target else "breach"
     return AvailabilityFigure(
-        vantage=key.vantage,
+        vantage=key.source,
         level=key.level,
         scope_kind=SERVICE_KINDS.get(key.kind, key.kind),
         scope=key.scope,
@@ -280,7 +282,7 @@ def _count_based_figure(
         note = _insufficient_evidence_note(measured.good + measured.bad, objective)
     intervals = int((aggregator.due(counts.has_data) & ~aggregator.excluded_intervals_of(key)).sum())
     return AvailabilityFigure(
-        vantage=key.vantage,
+        vantage=key.source,
         level=key.level,
         scope_kind=SERVICE_KINDS.get(key.kind, key.kind),
         scope=key.scope,
@@ -317,26 +319,26 @@ def _fraction(count: int, total: int) -> float:
 
 def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
     """Yield, for each zone and endpoint, how much of the period canaries probed it."""
-    for zone_and_endpoint in sorted(set(aggregator.cells) | set(aggregator.unobserved)):
-        zone, endpoint = zone_and_endpoint
-        probed = aggregator.cells.get(zone_and_endpoint, {})
+    for zone_and_check in sorted(set(aggregator.cells) | set(aggregator.unobserved)):
+        zone, check = zone_and_check
+        probed = aggregator.cells.get(zone_and_check, {})
         # An interval counts as observed only if this zone probed every one of the endpoint's operations in it.
-        has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[endpoint]
+        has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[check]
         if has_all_operations:
             is_observed = np.logical_and.reduce(list(probed.values()))
         else:
             is_observed = np.zeros(len(aggregator.starts), dtype=np.bool_)
         observed = int(is_observed.sum())
         intervals = int(aggregator.due(is_observed).sum())
-        reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_endpoint, {}))
+        reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_check, {}))
         lacks_only_client_counts = not probed and bool(reasons) and reasons.keys() <= CLIENTS_REASONS
         yield CoverageLine(
             zone=zone,
-            endpoint=endpoint,
+            endpoint=check,
             intervals=intervals,
             observed_intervals=observed,
             unobserved_minutes=0 if lacks_only_client_counts else (intervals - observed) * INTERVAL_SECONDS // 60,
-            attempts=aggregator.attempts[zone_and_endpoint],
+            attempts=aggregator.attempts[zone_and_check],
             unobserved=sum(reasons.values()),
             reasons=reasons,
         )
@@ -352,7 +354,7 @@ def _build_provenance(aggregator: IntervalAggregator) -> Provenance:
     return Provenance(
         rows=aggregator.rows,
         rows_by_version={str(version): count for version, count in sorted(aggregator.rows_by_version.items())},
-        recused_rows=aggregator.recused_rows,
+        recused_rows=aggregator.untrusted_rows,
         excluded_attempts=dict(sorted(aggregator.excluded_attempts.items())),
         digest=aggregator.digest,
     )

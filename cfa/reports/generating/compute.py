@@ -8,7 +8,7 @@ The counts come from the ledger, the collector's database of five-minute sums. I
 * ``locations``: outcomes and histograms by service and zone. Where it is read, ``latency`` is derived from it.
 
 Each chunk goes to three readers. :class:`IntervalAggregator` looks at each five-minute interval of the period.
-:class:`ReportBins` sums longer spans, including earlier weeks. :class:`UptimeBook` computes uptime.
+:class:`ReportBins` sums longer spans, including earlier weeks. :class:`UptimeCalculator` computes uptime.
 
 The argument ``"large"`` lets the ledger add up the small parts of a service that has many. The *audience* says which
 services and parts a report covers, and whether it is public.
@@ -46,7 +46,7 @@ from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import add_totals, read_surroundings
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.counts import OUTCOMES
@@ -84,23 +84,23 @@ async def compute_report(
         period = contract.period  # it may have a time zone of its own
     config = history.config_at(config, period.end)
     exclusions = await ledger.excluded_times()
-    book = UptimeBook(config.inventory, record, now, exclusions)
+    calculator = UptimeCalculator(config.inventory, record, now, exclusions)
     report = await _report_of_services(
-        ReportTerms.of(config), period, ledger, incidents, book, counters=counters, audience=audience
+        ReportTerms.of(config), period, ledger, incidents, calculator, counters=counters, audience=audience
     )
     # A part's uptime needs the counts of its whole service, which the audience may not be meant to see. A second book
     # keeps those counts out of the rest of the report.
-    book_of_parts = UptimeBook(config.inventory, record, now, exclusions)
+    calculator_of_parts = UptimeCalculator(config.inventory, record, now, exclusions)
     if contract:
         with_uptime = {line.service for line in report.uptime}
         judged = [name for name in audience.covered if isinstance(name, Part) or name.service in with_uptime]
         # ``read_lines`` reads what a contract needs only for the names that it covers. The report may name others too.
         covering_all = replace(contract, customer=replace(contract.customer, services=tuple(map(str, judged))))
-        lines = await read_lines(book_of_parts, ledger, contract.period_to_read, judged, [covering_all])
+        lines = await read_lines(calculator_of_parts, ledger, contract.period_to_read, judged, [covering_all])
         report = judged_by_contract(report, judged, contract, lines, {each.id: each for each in incidents or ()})
     elif report.named_parts:
-        lines = await read_lines(book_of_parts, ledger, period, report.named_parts)
-        report = add_named_parts(report, book_of_parts, lines.counts, incidents or ())
+        lines = await read_lines(calculator_of_parts, ledger, period, report.named_parts)
+        report = add_named_parts(report, calculator_of_parts, lines.counts, incidents or ())
 
     if audience.public:
         return public_report(report, config.supplier)
@@ -117,7 +117,7 @@ async def _report_of_services(
     period: Period,
     ledger: LedgerSource,
     incidents: Sequence[ReportedIncident] | None,
-    book: UptimeBook,
+    calculator: UptimeCalculator,
     *,
     counters: Totals | None,
     audience: Audience,
@@ -126,43 +126,43 @@ async def _report_of_services(
     if audience.services:
         services = {name.service for name in audience.covered if isinstance(name, WholeService)}
         terms = terms.limited_to(audience.services)
-        selected = SelectedLedger(ledger, book.inventory, services)
+        selected = SelectedLedger(ledger, calculator.inventory, services)
         ledger = selected
         counters = counters and selected.select(counters)
         incidents = incidents and select_incidents(incidents, services)
-    aggregator, bins = await _read_period(ledger, period, book, with_latency=bool(terms.slow))
+    aggregator, bins = await _read_period(ledger, period, calculator, with_latency=bool(terms.slow))
     known_from = period.start  # the time from which the book has been given the ledger's counts
     if aggregator.rows and not audience.public:
-        await _read_earlier_weeks(ledger, bins, book)
-        await separate_small_parts(ledger, bins, book.inventory)
+        await _read_earlier_weeks(ledger, bins, calculator)
+        await separate_small_parts(ledger, bins, calculator.inventory)
         if bins.has_services:
             known_from = min(known_from, bins.trends.since)
-    await read_surroundings(book, ledger, period.start, bins.until, known_from=known_from)
+    await read_surroundings(calculator, ledger, period.start, bins.until, known_from=known_from)
     if counters is not None:
         bins.period_totals.add(counters)
-    report = assemble_report(terms, aggregator, bins, incidents, book)
+    report = assemble_report(terms, aggregator, bins, incidents, calculator)
     # Counts of version 0 are not final yet.
     is_provisional = report.provisional or (counters is not None and not counters.version.all())
     report = replace(
         report, title=audience.title, services=audience.services, public=audience.public, provisional=is_provisional
     )
     if audience.public:
-        return without_work_on_parts(report, book)
-    return await with_parts(report, book, ledger)
+        return without_work_on_parts(report, calculator)
+    return await with_parts(report, calculator, ledger)
 
 
 async def _read_period(
-    ledger: LedgerSource, period: Period, book: UptimeBook, *, with_latency: bool
+    ledger: LedgerSource, period: Period, calculator: UptimeCalculator, *, with_latency: bool
 ) -> tuple[IntervalAggregator, ReportBins]:
     """Sum the period's intervals, including the running one, so that the counts reach as far as the outages."""
-    aggregator = IntervalAggregator(period.starts_before(book.at), book.at)
+    aggregator = IntervalAggregator(period.starts_before(calculator.at), calculator.at)
     bins = ReportBins(period, aggregator.starts.stop)
-    for start, end in split(period.start, bins.until, chunk_seconds(book.inventory, "locations")):
-        cells, tables = [await ledger.totals(kind, start, end, "large") for kind in ("cells", "tables")]
-        aggregator.add_totals(cells, tables)
+    for start, end in split(period.start, bins.until, chunk_seconds(calculator.inventory, "locations")):
+        cells, resources = [await ledger.totals(kind, start, end, "large") for kind in ("cells", "tables")]
+        aggregator.add_totals(cells, resources)
         aggregator.add_unobserved(await ledger.unobserved(start, end))
-        bins.add(cells, tables)
-        await add_totals(book, ledger, tables)
+        bins.add(cells, resources)
+        await add_totals(calculator, ledger, resources)
         if with_latency or bins.has_services:
             latency = await _read_latency_and_locations(ledger, bins, start, end)
             aggregator.add_latency(latency)
@@ -201,15 +201,15 @@ def incidents_needed_from(period: Period, now: float) -> int:
     return min(period.start, trends.since)
 
 
-async def _read_earlier_weeks(ledger: LedgerSource, bins: ReportBins, book: UptimeBook) -> None:
+async def _read_earlier_weeks(ledger: LedgerSource, bins: ReportBins, calculator: UptimeCalculator) -> None:
     """Add the time before the period. Without services, the sums by cell suffice, which are far fewer."""
     kind = "tables" if bins.has_services else "cells"
     async for totals in read_days(
-        ledger, kind, bins.trends.since, bins.period.start, chunk_seconds(book.inventory, kind)
+        ledger, kind, bins.trends.since, bins.period.start, chunk_seconds(calculator.inventory, kind)
     ):
         bins.add_earlier(totals)
         if kind == "tables":
-            await add_totals(book, ledger, totals)
+            await add_totals(calculator, ledger, totals)
 
 
 async def read_days(

@@ -20,7 +20,7 @@ from cfa.reports.model.report import Report
 from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import add_part_counts, add_volumes
 from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
@@ -42,7 +42,7 @@ def record_needed_from(config: CfaConfig, period: Period) -> int:
 
 
 async def read_lines(
-    book: UptimeBook,
+    calculator: UptimeCalculator,
     ledger: LedgerSource,
     period: Period,
     names: Collection[ServiceOrPart],
@@ -52,26 +52,26 @@ async def read_lines(
 
     Some ``contracts`` need further counts, which :func:`read_volumes` reads.
     """
-    inventory = book.inventory
+    inventory = calculator.inventory
     selected = SelectedLedger(ledger, inventory, {name.service for name in names})
-    until = min(period.end, ceil(book.at))
-    await read_shares(book, selected, period.start, until)
+    until = min(period.end, ceil(calculator.at))
+    await read_shares(calculator, selected, period.start, until)
     parts = set(parts_among(names))
     divided = {part.service for part in parts}.intersection(inventory.services)
     counts = PartCounts(divided, inventory.renames, only=parts)
     if divided:
-        await add_part_counts(counts, selected, book, period.start, until)
-    return Lines(book, counts, await read_volumes(book, selected, period, contracts), period)
+        await add_part_counts(counts, selected, calculator, period.start, until)
+    return Lines(calculator, counts, await read_volumes(calculator, selected, period, contracts), period)
 
 
 async def read_volumes(
-    book: UptimeBook, ledger: LedgerSource, period: Period, contracts: Iterable[ContractPeriod]
+    calculator: UptimeCalculator, ledger: LedgerSource, period: Period, contracts: Iterable[ContractPeriod]
 ) -> Volumes:
     """Read all requests of the lines whose contracts count by the hour or by the period."""
     customers = [each.customer for each in contracts if each.customer.sla.counting.needs_healthy_counts]
-    volumes = Volumes({name for customer in customers for name in customer.covered}, book.inventory.renames)
-    until = min(period.end + SURROUNDING_SECONDS, book.at)
-    await add_volumes(volumes, ledger, book, period.start - SURROUNDING_SECONDS, until)
+    volumes = Volumes({name for customer in customers for name in customer.covered}, calculator.inventory.renames)
+    until = min(period.end + SURROUNDING_SECONDS, calculator.at)
+    await add_volumes(volumes, ledger, calculator, period.start - SURROUNDING_SECONDS, until)
     return volumes
 
 
@@ -111,9 +111,9 @@ class CustomerFigures:
         record = without_expired(self.record, self.now)
         for period, of_period in by_period.items():
             inventory = self.history.config_at(self.config, period.end).inventory
-            book = UptimeBook(inventory, record, self.now, exclusions)
+            calculator = UptimeCalculator(inventory, record, self.now, exclusions)
             names = {name for contract in of_period for name in contract.customer.covered}
-            lines = await read_lines(book, ledger, period, names, of_period)
+            lines = await read_lines(calculator, ledger, period, names, of_period)
             for contract in of_period:
                 yield contract, lines
 

@@ -10,7 +10,7 @@ from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.public_fields import from_document
 from cfa.reports.model.report import Report
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from fivenines_core.io.http_client import http_session
 
 REPORT_TIMEOUT_SECONDS = 900.0

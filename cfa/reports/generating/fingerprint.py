@@ -13,7 +13,7 @@ from msgspec import structs
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.generating.collectors import fetch_revisions, open_collectors
 from cfa.reports.generating.order import Order
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
 from cfa.uptime.requests.runs import MINUTES, REACH_SECONDS, SURROUNDING_SECONDS
 

@@ -14,7 +14,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.services.ledgers import LedgerSource
 from cfa.state.database import EngineDatabase
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from fivenines_core.wire.totals import Totals
 
 ReadRecord = Callable[[float], Awaitable[UptimeRecord]]

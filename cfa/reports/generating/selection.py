@@ -11,7 +11,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.ledgers import LedgerSource
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import PartDetail
-from fivenines_core.model.subject import owner_of, service_of_key
+from fivenines_core.model.resources import owner_of, service_of_key
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
@@ -24,7 +24,7 @@ class SelectedLedger:
         self._ledger = ledger
         self._services = set(services)
         self._store = ServiceCatalogue(inventory.services).store
-        self._endpoints = {
+        self._checks = {
             check for name in self._services & inventory.services.keys() for check in inventory.services[name].checks
         }
 
@@ -44,14 +44,14 @@ class SelectedLedger:
         own = self.select(await self._ledger.totals("checks" if kind == "cells" else kind, start, end, parts))
         if kind != "cells":
             return own
-        self._endpoints.update(key.endpoint for key in own.keys if key.endpoint)
+        self._checks.update(key.check for key in own.keys if key.check)
         # Without the ``table``, which names the service, a key is that of a cell. Rows with equal keys are added up.
-        cell_keys = tuple(structs.replace(key, table=None) for key in own.keys)
+        cell_keys = tuple(structs.replace(key, resource=None) for key in own.keys)
         return merge_totals([replace(own, kind=kind, keys=cell_keys)])
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
         """Return the missed probes of the services' checks, and of the endpoints that their counts have named."""
-        return [row for row in await self._ledger.unobserved(start, end) if row.endpoint in self._endpoints]
+        return [row for row in await self._ledger.unobserved(start, end) if row.check in self._checks]
 
     async def excluded_times(self) -> list[LedgerExclusion]:
         """Return all exclusions."""

@@ -18,7 +18,7 @@ from cfa.messages.titles import describe, title_of
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.faults import healthy_seconds, page_time
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.incident import AffectedService, Episode, Fault, TimelineEntry
 from fivenines_core.wire.part import ServiceOrPart
 
@@ -188,7 +188,7 @@ class ReportedIncident:
             summary=incident.summary,
             episodes=spans,
             failing_seconds=_seconds_of(failing) - healthy if is_closed else None,
-            tables=tuple(dict.fromkeys((*scope_names, *incident.services, *incident.blast_radius.tables))),
+            tables=tuple(dict.fromkeys((*scope_names, *incident.services, *incident.blast_radius.resources))),
             failures=incident.evidence.failures,
             attempts=incident.evidence.attempts,
             category=incident.category,
@@ -309,8 +309,8 @@ def _earlier_title(incident: Incident, episode: Episode, inventory: Inventory) -
     from a copy of the incident that has those entries in place of the present ones.
     """
     if not episode.affected or not all(each.summary for each in episode.affected):
-        subject = describe(Situation(incident, inventory, incident.opened_at)).subject
-        return f"{subject}: an earlier episode, whose details are not kept"
+        topic = describe(Situation(incident, inventory, incident.opened_at)).topic
+        return f"{topic}: an earlier episode, whose details are not kept"
     scope = episode.affected[0].scope if len(episode.affected) == 1 else incident.scope
     return title_of(replace(incident, affected=episode.affected, scope=scope, cause=None), inventory)
 

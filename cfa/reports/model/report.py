@@ -17,7 +17,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.sla import Verdict
 from cfa.reports.model.sources import SourceHistory
 from cfa.reports.model.trend_model import Trends, WeekTrend
-from cfa.uptime.part_book import PartUptime
+from cfa.uptime.part_calculator import PartUptime
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import ExclusionRow, Uptime
 from fivenines_core.model.contracts import Counting, CreditTier

@@ -30,7 +30,7 @@ from cfa.reports.rendering.gaps import gaps_outcome
 from cfa.reports.rendering.heartbeats import jobs_outcome
 from cfa.reports.rendering.tenants import tenants_outcome
 from fivenines_core.model.formatting import join_names
-from fivenines_core.model.subject import STORE, WHOLE_STORE, service_of
+from fivenines_core.model.resources import STORE, WHOLE_STORE, service_of
 
 SOURCES = tuple(wording.SOURCES)
 """The values of :attr:`cfa.reports.model.report.AvailabilityFigure.source`, in display order."""

@@ -146,7 +146,7 @@ def write_parquet(report: Report, stem: Path) -> Iterator[Path]:
 def write_xlsx(report: Report, stem: Path) -> Iterator[Path]:
     """Write ``STEM.xlsx`` with a sheet per table, and yield its path. Text stays text."""
     file = WorkbookFile()
-    file.book.set_properties({"title": f"Availability {report.span}"})
+    file.workbook.set_properties({"title": f"Availability {report.span}"})
     for name, columns in _build_tables(report):
         for first in range(0, len(columns[0].values) or 1, SHEET_ROWS):
             title = f"{name} {first // SHEET_ROWS + 1}" if first else name
@@ -174,15 +174,17 @@ def _number_format(column: SheetColumn) -> str:
 
 def _write_sheet(file: WorkbookFile, title: str, columns: list[SheetColumn], first: int) -> None:
     """Add a sheet with the rows from the index ``first`` on, as many as fit."""
-    book = file.book
-    sheet = book.add_worksheet(title)
+    workbook = file.workbook
+    sheet = workbook.add_worksheet(title)
     styled = []
     for position, column in enumerate(columns):
-        style = book.add_format({"num_format": _number_format(column)})
+        style = workbook.add_format({"num_format": _number_format(column)})
         width = max([len(column.name) + 2, *(len(str(value)) for value in column.values[:100])])
         sheet.set_column(position, position, 12 if column.name in RATIO_COLUMNS else min(width + 4, 60), style)
         styled.append(StyledColumn(column.name, column.values[first : first + SHEET_ROWS], style, formula_style=style))
-    sheet.write_row(0, 0, [column.name for column in columns], book.add_format({"bold": True, "bg_color": "#e9ecef"}))
+    sheet.write_row(
+        0, 0, [column.name for column in columns], workbook.add_format({"bold": True, "bg_color": "#e9ecef"})
+    )
     sheet.freeze_panes(1, 0)
     sheet.autofilter(0, 0, len(styled[0].cells), len(columns) - 1)
     file.end_with_rows(sheet, 1, styled)

@@ -11,7 +11,7 @@ from cfa.uptime.timeline import MIN_WATCHED, Uptime
 from fivenines_core.model import formatting, uptime_wording
 from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_customers import CustomerLine
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 
 SOURCES = {
     "server": "Servers",

@@ -112,8 +112,8 @@ class _Sheet:
         self._file = file
         self._widths = widths
         self._row = 0
-        self._style = cache(lambda **properties: file.book.add_format(properties))
-        self._sheet = file.book.add_worksheet(name)
+        self._style = cache(lambda **properties: file.workbook.add_format(properties))
+        self._sheet = file.workbook.add_worksheet(name)
         self._sheet.set_paper(A4)
         self._sheet.fit_to_pages(1, 0)
         for position, width in enumerate(widths):
@@ -141,7 +141,7 @@ class _Sheet:
             write_text(self._sheet, self._row, 0, entry.label)
             self._cell(1, entry.cell, num_format=entry.number_format, align="right")
             write_text(self._sheet, self._row, 2, entry.remark, self._style(font_color="#5c646d", indent=1))
-            self._file.book.define_name(entry.name, f"={SUMMARY}!$B${self._row + 1}")
+            self._file.workbook.define_name(entry.name, f"={SUMMARY}!$B${self._row + 1}")
             self._row += 1
 
     def table(self, table: ColumnSheet) -> None:

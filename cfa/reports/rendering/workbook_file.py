@@ -38,7 +38,7 @@ class WorkbookFile:
         self._without_rows = io.BytesIO()
         self._rows: dict[str, _Rows] = {}
         """By the name of their sheet's part in the ZIP archive."""
-        self.book = xlsxwriter.Workbook(self._without_rows, {"in_memory": True})
+        self.workbook = xlsxwriter.Workbook(self._without_rows, {"in_memory": True})
 
     def end_with_rows(self, sheet: Any, first_row: int, columns: Sequence[StyledColumn]) -> None:
         """Fill a sheet from ``first_row`` on, counted from 0. Nothing may be written beside or below these rows."""
@@ -47,12 +47,12 @@ class WorkbookFile:
         for position, column in enumerate(columns):
             sheet.write_blank(first_row, 2 * position, None, column.style)
             sheet.write_blank(first_row, 2 * position + 1, None, column.formula_style)
-        sheet_number = self.book.worksheets().index(sheet) + 1
+        sheet_number = self.workbook.worksheets().index(sheet) + 1
         self._rows[f"xl/worksheets/sheet{sheet_number}.xml"] = _Rows(first_row + 1, columns)
 
     def to_bytes(self) -> bytes:
         """Finish the file and return it."""
-        self.book.close()
+        self.workbook.close()
         data = io.BytesIO()
         with (
             zipfile.ZipFile(self._without_rows) as source,

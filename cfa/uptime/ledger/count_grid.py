@@ -9,8 +9,8 @@ import numpy as np
 
 from cfa.statistics.counting import good_and_bad
 from cfa.uptime.ledger.interval_shares import Floats
+from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.totals import Ints, Totals
 
 _LEFT_OUT = [OUTCOMES.index(Outcome.CUSTOMER_FAULT), OUTCOMES.index(Outcome.THROTTLED)]

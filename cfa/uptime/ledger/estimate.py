@@ -29,10 +29,10 @@ from cfa.uptime.ledger.request_rows import Counted, request_rows, successful_int
 from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import spans_of
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.resources import is_check, service_of_key, without_owner
 from fivenines_core.model.spans import Span, Stretch, clip, insert, union
-from fivenines_core.model.subject import is_check, service_of_key, without_owner
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.part import SUM_OF_PARTS
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.totals import TotalKey, Totals
@@ -44,14 +44,14 @@ SERVERS = 1
 CLIENTS = (2, 3)
 """Clients count single attempts, or whole calls with their retries."""
 TRAFFIC_SOURCES: dict[int, TrafficSource] = {SERVERS: "servers", **dict.fromkeys(CLIENTS, "clients")}
-TABLE_PROBES = -1
+RESOURCE_PROBES = -1
 """An extra source for canaries that probe DynamoDB tables, because ``SOURCES`` does not tell these from checks."""
 
 Unexplained = Callable[[str, Stretch, float], float]
 """A function that returns the failed share of the unrecorded part of a time, after allowing for recorded outages.
 
 Its arguments are the service, the time with its counted share, and the seconds between two probes. See
-:meth:`cfa.uptime.book.UptimeBook.unexplained_share`.
+:meth:`cfa.uptime.calculator.UptimeCalculator.unexplained_share`.
 """
 
 
@@ -171,7 +171,7 @@ class LedgerShares:
 
     # --- Totals by table: when each service was watched ---
 
-    def add_tables(self, totals: Totals, unrecorded: Sequence[Span]) -> list[tuple[str, int]]:
+    def add_resources(self, totals: Totals, unrecorded: Sequence[Span]) -> list[tuple[str, int]]:
         """Add totals by table, and return each service and interval whose failed probes are left for :meth:`add_checks`.
 
         The counts of checks are used only in the ``unrecorded`` times.
@@ -228,13 +228,13 @@ class LedgerShares:
         count of the same requests (``at_node``).
         """
         service = self._service_of(key)
-        source = (key.vantage, key.level)  # who counted, and whether single attempts or whole calls
-        if not service or key.recused or key.at_node or source not in SOURCES:
+        source = (key.source, key.level)  # who counted, and whether single attempts or whole calls
+        if not service or key.untrusted or key.at_node or source not in SOURCES:
             return None
         if _is_of_check(key):
             return _Series(service, CHECKS) if with_checks else None
-        if key.vantage is Vantage.CANARY:
-            return _Series(service, TABLE_PROBES)
+        if key.source is Source.CANARY:
+            return _Series(service, RESOURCE_PROBES)
         return _Series(service, SOURCES.index(source))
 
     def _service_of(self, key: TotalKey) -> str:
@@ -257,7 +257,7 @@ class LedgerShares:
 
     def _traffic_keys(self, counted: Sequence[Totals]) -> dict[TotalKey, _Series]:
         """Return the series of each key that holds real requests which count for uptime."""
-        keys = [key for totals in counted for key in totals.keys if key.vantage is not Vantage.CANARY]
+        keys = [key for totals in counted for key in totals.keys if key.source is not Source.CANARY]
         for key in set(keys).difference(self._series_of_traffic):
             self._series_of_traffic[key] = self._series_of(key, with_checks=False)
         return {key: series for key in keys if (series := self._series_of_traffic[key])}
@@ -295,7 +295,7 @@ class LedgerShares:
         lines: dict[tuple[_Series, PartAtHost], int] = {}  # as in ``add_requests``, but with a line for each place
         line_of = {}
         for key, series in self._traffic_keys([counted.totals, counted.slots]).items():
-            part = without_owner(key.table or "")
+            part = without_owner(key.resource or "")
             if series.service == service and part != SUM_OF_PARTS:
                 place = PartAtHost(part, key.zone or "", key.host) if isinstance(key.host, str) else PartAtHost(part)
                 line_of[key] = lines.setdefault((series, place), len(lines))
@@ -306,7 +306,7 @@ class LedgerShares:
     # --- Totals by check: the estimated failures of checks ---
 
     def add_checks(self, totals: Totals, services: set[str], unexplained: Unexplained) -> None:
-        """Add the failures that :meth:`add_tables` has left of some services, from totals by check.
+        """Add the failures that :meth:`add_resources` has left of some services, from totals by check.
 
         ``unexplained`` takes off the failed probes that recorded outages already account for.
         """
@@ -314,8 +314,8 @@ class LedgerShares:
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
             service = self._service_of(key)
-            if service in services and _is_of_check(key) and not key.recused:
-                keys_by_check[service, key.endpoint or ""].append(number)
+            if service in services and _is_of_check(key) and not key.untrusted:
+                keys_by_check[service, key.check or ""].append(number)
 
         rows_of_key = totals.rows_by_key()
         for (service, check), keys in keys_by_check.items():
@@ -344,7 +344,7 @@ class LedgerShares:
 
 def _is_of_check(key: TotalKey) -> bool:
     """Return whether checks made these counts. The operation alone does not tell, as request counters use it too."""
-    return key.vantage is Vantage.CANARY and is_check(key.operation)
+    return key.source is Source.CANARY and is_check(key.operation)
 
 
 def _runs_of_true(grid: NDArray[np.bool_]) -> list[tuple[int, int, int]]:

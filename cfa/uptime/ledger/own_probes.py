@@ -12,11 +12,11 @@ import numpy as np
 
 from cfa.uptime.ledger.interval_shares import are_inside
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.resources import service_of_key
 from fivenines_core.model.spans import Span
-from fivenines_core.model.subject import service_of_key
+from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.traffic import OTHER
@@ -30,14 +30,14 @@ _BAD = OUTCOMES.index(Outcome.SERVER_FAULT)
 
 def has_own_probes(totals: Totals, inventory: Inventory) -> bool:
     """Return whether any of these are a server's counts that may include our probes."""
-    probed_tables = {
-        table
+    probed_resources = {
+        resource
         for service in inventory.services.values()
         if service.probed_parts
         for part in (OTHER, *service.probed_parts.values())
-        for table in inventory.renames.all_names(str(Part(service.name, part)))
+        for resource in inventory.renames.all_names(str(Part(service.name, part)))
     }
-    return any(key.table in probed_tables and key.vantage is Vantage.SERVER for key in totals.keys)
+    return any(key.resource in probed_resources and key.source is Source.SERVER for key in totals.keys)
 
 
 def without_own_probes(by_check: Totals, inventory: Inventory, refused_times: RefusedTimes) -> Totals:
@@ -51,9 +51,9 @@ def without_own_probes(by_check: Totals, inventory: Inventory, refused_times: Re
         service = inventory.services.get(inventory.renames.name(service_of_key(key) or ""))
         if service is None:
             continue
-        if _is_of_probes(key) and key.endpoint and key.endpoint in service.probed_parts:
-            probe_keys[service.name, service.probed_parts[key.endpoint]].append(number)
-        elif key.vantage is Vantage.SERVER and key.part:
+        if _is_of_probes(key) and key.check and key.check in service.probed_parts:
+            probe_keys[service.name, service.probed_parts[key.check]].append(number)
+        elif key.source is Source.SERVER and key.part:
             server_keys[service.name, key.part.name].append(number)
     if not probe_keys or not len(by_check.start):
         return by_check
@@ -83,4 +83,4 @@ def without_own_probes(by_check: Totals, inventory: Inventory, refused_times: Re
 
 def _is_of_probes(key: TotalKey) -> bool:
     """Return whether these are a canary's requests, including the retries with which it confirms a failure."""
-    return key.vantage is Vantage.CANARY and key.level is not Level.CALL
+    return key.source is Source.CANARY and key.level is not Level.CALL

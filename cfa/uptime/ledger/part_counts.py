@@ -222,8 +222,8 @@ class PartCounts:
     def _line_of(self, key: TotalKey) -> int:
         """Return a key's line, which is added if it is new, or ``UNUSED`` if its counts are not wanted."""
         stored = key.part
-        source = _TRAFFIC_SOURCE_OF.get((key.vantage, key.level))
-        if stored is None or source is None or key.recused or key.at_node:
+        source = _TRAFFIC_SOURCE_OF.get((key.source, key.level))
+        if stored is None or source is None or key.untrusted or key.at_node:
             return UNUSED
         part = self._renames.of(stored)
         # These are no real parts: all requests of an undivided service, and a sum of parts.

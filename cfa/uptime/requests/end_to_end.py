@@ -29,23 +29,23 @@ class DowntimeInputs(NamedTuple):
     shared: Shared
 
 
-def downtimes_of(subjects: Sequence[DowntimeInputs]) -> list[Downtime]:
+def downtimes_of(lines: Sequence[DowntimeInputs]) -> list[Downtime]:
     """Return the downtime of each subject."""
-    readable = [span for each in subjects for span in each.readable]
-    if len(subjects) == 1 or not readable:
-        return [downtime_of(*each) for each in subjects]
-    layout = _EndToEnd(len(subjects), min(start for start, _ in readable), max(end for _, end in readable))
+    readable = [span for each in lines for span in each.readable]
+    if len(lines) == 1 or not readable:
+        return [downtime_of(*each) for each in lines]
+    layout = _EndToEnd(len(lines), min(start for start, _ in readable), max(end for _, end in readable))
     requests = Requests(
-        sums=layout.table([each.requests.sums for each in subjects]),
-        slots=layout.table([each.requests.slots for each in subjects]),
-        worked=layout.spans(each.requests.worked for each in subjects),
+        sums=layout.table([each.requests.sums for each in lines]),
+        slots=layout.table([each.requests.slots for each in lines]),
+        worked=layout.spans(each.requests.worked for each in lines),
     )
     shared = Shared(
-        total_outages=layout.spans(each.shared.total_outages for each in subjects),
-        lost=layout.downtime([each.shared.lost for each in subjects]),
+        total_outages=layout.spans(each.shared.total_outages for each in lines),
+        lost=layout.downtime([each.shared.lost for each in lines]),
     )
-    readable = layout.spans(each.readable for each in subjects)
-    masked = layout.spans(each.masked for each in subjects)
+    readable = layout.spans(each.readable for each in lines)
+    masked = layout.spans(each.masked for each in lines)
     return layout.split(downtime_of(requests, readable, masked, shared))
 
 
@@ -62,23 +62,23 @@ class _EndToEnd:
         # They move into the past: a smaller float keeps every fraction of a second, and a larger one might lose some.
         self._shifts = np.arange(1 - count, 1) * (self._until - self._since + DAY_SECONDS)
 
-    def spans(self, by_subject: Iterable[Sequence[Span]]) -> list[Span]:
+    def spans(self, by_line: Iterable[Sequence[Span]]) -> list[Span]:
         return [
             (start + shift, end + shift)
-            for own, shift in zip(by_subject, self._shifts.tolist(), strict=True)
+            for own, shift in zip(by_line, self._shifts.tolist(), strict=True)
             for start, end in clip(own, self._since, self._until)
         ]
 
-    def table(self, by_subject: Sequence[_Table]) -> _Table:
-        starts, *counts = map(np.concatenate, zip(*by_subject, strict=True))
-        columns = [starts + self._shift_of_rows([each.starts for each in by_subject]), *counts]
+    def table(self, by_line: Sequence[_Table]) -> _Table:
+        starts, *counts = map(np.concatenate, zip(*by_line, strict=True))
+        columns = [starts + self._shift_of_rows([each.starts for each in by_line]), *counts]
         is_inside = (self._since <= starts) & (starts < self._until)
         if not is_inside.all():
             columns = [column[is_inside] for column in columns]
-        return type(by_subject[0])(*columns)
+        return type(by_line[0])(*columns)
 
-    def downtime(self, by_subject: Sequence[Downtime]) -> Downtime:
-        inside = [each.between(self._since, self._until) for each in by_subject]
+    def downtime(self, by_line: Sequence[Downtime]) -> Downtime:
+        inside = [each.between(self._since, self._until) for each in by_line]
         shifts = self._shift_of_rows([each.start for each in inside])
         columns = zip(*((each.start, each.end, each.seconds, each.estimated) for each in inside), strict=True)
         start, end, seconds, estimated = map(np.concatenate, columns)
@@ -87,11 +87,11 @@ class _EndToEnd:
     def split(self, together: Downtime) -> list[Downtime]:
         """Return each subject's downtime, at its real time."""
         firsts = together.start.searchsorted(self._since + self._shifts).tolist()
-        by_subject = []
+        by_line = []
         for first, stop, shift in zip(firsts, [*firsts[1:], None], self._shifts.tolist(), strict=True):
             own = together.take(slice(first, stop))
-            by_subject.append(Downtime(own.start - shift, own.end - shift, own.seconds, own.estimated))
-        return by_subject
+            by_line.append(Downtime(own.start - shift, own.end - shift, own.seconds, own.estimated))
+        return by_line
 
-    def _shift_of_rows(self, by_subject: Sequence[Array]) -> Array:
-        return np.repeat(self._shifts, [len(rows) for rows in by_subject])
+    def _shift_of_rows(self, by_line: Sequence[Array]) -> Array:
+        return np.repeat(self._shifts, [len(rows) for rows in by_line])

@@ -14,10 +14,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Vantage
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Source
 from fivenines_core.wire.series import Series
 
 DIMENSIONS: tuple[str, ...] = (
@@ -30,7 +31,7 @@ Shape = tuple[str | None, ...]
 Ids = NDArray[np.uint32]
 Keys = NDArray[np.uint64]
 
-_ENUM_BY_DIMENSION = {"vantage": Vantage, "operation": OperationClass, "connection": Connection, "level": Level}
+_ENUM_BY_DIMENSION = {"vantage": Source, "operation": OperationClass, "connection": Connection, "level": Level}
 REQUIRED = frozenset({"vantage", "host", "zone", "operation", "level"})
 
 
@@ -139,11 +140,7 @@ def split_keys(keys: Keys) -> tuple[Ids, Ids]:
 
 def build_series(shape: Sequence[str | None], table: str) -> Series:
     """Build a :class:`Series` from a shape and a table name."""
-    dimensions: dict[str, Any] = {}
-    for name, value in zip(DIMENSIONS, shape, strict=True):
-        enum_type = _ENUM_BY_DIMENSION.get(name)
-        dimensions[name] = value if value is None or enum_type is None else enum_type(value)
-    return Series(table=table, **dimensions)
+    return msgspec.convert(dict(zip(DIMENSIONS, shape, strict=True)) | {"table": table}, Series)
 
 
 def find_invalid_dimension(shape: Shape) -> str | None:

@@ -18,8 +18,8 @@ from numpy.typing import NDArray
 from collector.dynamodb.bulk.dictionary import DIMENSIONS, SeriesDictionary, Shape, find_invalid_dimension, make_keys
 from collector.dynamodb.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.ingest.shape import TEXT_LENGTH_MAX
+from fivenines_core.wire.categories import Level, Source
 from fivenines_core.wire.column_batch import NUMBER_MAX, Frame, Names, Texts
-from fivenines_core.wire.observation import Level, Vantage
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +98,7 @@ def _check_shape(shape: Shape, header: Names) -> None:
             BulkRejectionReason.UNKNOWN_DIMENSION, f"column {invalid_dimension!r}: {value!r} is not an allowed value"
         )
     host = shape[DIMENSIONS.index("host")]
-    if shape[DIMENSIONS.index("vantage")] == Vantage.CANARY and host != header.host:
+    if shape[DIMENSIONS.index("vantage")] == Source.CANARY and host != header.host:
         raise BulkRejectedError(
             BulkRejectionReason.FOREIGN_HOST,
             f"column 'host': {host!r}: a canary may report only its own host, which is {header.host!r}",

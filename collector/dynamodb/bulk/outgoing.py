@@ -17,6 +17,7 @@ from collector.dynamodb.bulk.counts import IntervalCounts
 from collector.dynamodb.bulk.dictionary import DIMENSIONS
 from fivenines_core.wire.column_batch import MAX_NAMES, Counts, Increments, encode, encode_names, sections_of
 from fivenines_core.wire.series import Series
+from fivenines_core.wire.stored_names import stored_value
 
 KEPT_BYTES_MAX = 256 * 1024 * 1024
 BATCH_SAMPLES_MAX = 500_000
@@ -187,7 +188,7 @@ class Outgoing:
 
 
 def _get_dimension_values(series: list[Series], dimension: str) -> list[str | None]:
-    values = [getattr(item, dimension) for item in series]
+    values = [stored_value(item, dimension) for item in series]
     return [None if value is None else str(value) for value in values]
 
 

@@ -100,7 +100,7 @@ def _sum_by_total_key(
         np.add.at(sums, row_of_series, by_column.get(outcome, 0))
     table_and_base_key = zip(*split_keys(distinct), strict=True)
     keys = tuple(
-        replace(base_keys[base_key_number], table=dictionary.tables.values[table])
+        replace(base_keys[base_key_number], resource=dictionary.tables.values[table])
         for table, base_key_number in table_and_base_key
     )
     return keys, counts

@@ -24,9 +24,9 @@ from collector.dynamodb.bulk.dictionary import DIMENSIONS, SeriesDictionary, spl
 from collector.ledger.arrow_arrays import from_numpy, from_strings, to_numpy
 from collector.ledger.grouping import renumbered
 from fivenines_core.io.durable_files import make_folder, replacing
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.column_batch import PLACES
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 ROW_GROUP = 32_768
 OPEN_FILES_MAX = 512

@@ -13,8 +13,8 @@ import time
 from typing import Any
 
 from collector.clients.vocabulary import operation_of, outcome_of, table_of
-from collector.dynamodb.sdk.recorder import CountKey, Recorder
-from fivenines_core.wire.observation import Connection, Level, Observation, Outcome, Phase
+from collector.dynamodb.sdk.recorder import CountKey, Failure, Recorder
+from fivenines_core.wire.categories import Connection, Level, Outcome, Phase
 
 logger = logging.getLogger("fivenines.customer")
 
@@ -101,21 +101,22 @@ class BotocoreHook:
         *,
         request_id: str | None,
         detail: str | None,
-    ) -> Observation:
-        return Observation(
-            at=call.attempt_at,
-            endpoint=self._endpoint or "",
-            connection=Connection.POOLED,
-            operation=call.operation,
-            table=call.table,
-            outcome=outcome_and_reason[0],
-            reason=outcome_and_reason[1][:255],
-            phase=Phase.WAIT if call.status is None else Phase.HTTP,
-            status=call.status,
-            request_id=None if request_id is None else request_id[:255],
-            detail=None if detail is None else detail[:512],
-            total_ms=latency,
-        )
+    ) -> Failure:
+        failure = {
+            "at": call.attempt_at,
+            "endpoint": self._endpoint or "",
+            "connection": Connection.POOLED,
+            "operation": call.operation,
+            "table": call.table,
+            "outcome": outcome_and_reason[0],
+            "reason": outcome_and_reason[1][:255],
+            "phase": Phase.WAIT if call.status is None else Phase.HTTP,
+            "status": call.status,
+            "request_id": None if request_id is None else request_id[:255],
+            "detail": None if detail is None else detail[:512],
+            "total_ms": latency,
+        }
+        return {name: value for name, value in failure.items() if value is not None}
 
 
 def watch(

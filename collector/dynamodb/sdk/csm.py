@@ -14,7 +14,8 @@ import msgspec
 from collector.clients.directory import IgnoreReason
 from collector.clients.vocabulary import bucket_of, operation_of, outcome_of
 from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
-from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Phase
+from fivenines_core.wire.observation import Observation
 
 DATAGRAM_BYTES_MAX = 8 * 1024
 """The largest datagram that SDKs send."""
@@ -82,10 +83,10 @@ class SdkEvent:
             return None
         return Observation(
             at=self.at,
-            endpoint=endpoint,
+            check=endpoint,
             connection=Connection.POOLED,
             operation=self.operation,
-            table=table,
+            resource=table,
             outcome=self.outcome,
             reason=self.reason[:255],
             phase=Phase.WAIT if self.status is None else Phase.HTTP,

@@ -22,7 +22,7 @@ from collector.dynamodb.sdk.csm import IgnoredError, SdkEvent
 from collector.ingest.batch import RejectedError
 from collector.ingest.downtime import DowntimeReporter, LastActivity
 from collector.ledger.writer import BusyError, StorageUnavailableError
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Vantage
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Source
 from fivenines_core.wire.series import Reading, Series, Unobserved
 
 logger = logging.getLogger("collector")
@@ -129,7 +129,7 @@ class CsmListener:
     def _count(self, event: SdkEvent) -> None:
         key = (event.client_id, event.operation, event.level, event.host)
         series = self._series_cache.get(key) or self._resolve_series(key)
-        failure = event.failure(series.table, series.endpoint or event.host)
+        failure = event.failure(series.resource, series.check or event.host)
         self._buffer.add(series, int(event.at), event.outcome, bucket=event.bucket, failure=failure)
         self._event_counts[event.level] += 1
 
@@ -138,7 +138,7 @@ class CsmListener:
         client_id, operation, level, host = key
         customer = self._context.directory.resolve_client_id(client_id)
         series = client_series(customer, operation, level, self._endpoint(host))
-        if OTHER not in (customer.name, customer.table):  # not cached, so that every overflow is counted
+        if OTHER not in (customer.name, customer.resource):  # not cached, so that every overflow is counted
             if len(self._series_cache) >= SERIES_MAX:
                 self._series_cache.clear()
             self._series_cache[key] = series
@@ -196,11 +196,11 @@ class CsmListener:
         if not self._lost_by_reason:
             return None
         series = Series(
-            vantage=Vantage.CUSTOMER,
+            source=Source.CUSTOMER,
             host=RECEIVER,
             zone="",
             operation=OperationClass.CHECK,
-            table="",
+            resource="",
             level=Level.ATTEMPT,
         )
         return ClientBatch(RECEIVER, "", (Reading(series=series, at=int(self._context.clock()), counts={}),))
@@ -229,7 +229,7 @@ class CsmListener:
 
 def _build_unobserved(reason: str, count: int, at: int) -> Unobserved:
     return Unobserved(
-        endpoint=RECEIVER,
+        check=RECEIVER,
         connection=Connection.POOLED,
         operation=OperationClass.CHECK,
         at=at,

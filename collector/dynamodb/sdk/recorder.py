@@ -21,8 +21,7 @@ from typing import Any
 
 from collector.clients.vocabulary import bucket_of
 from fivenines_core.io.certificates import verifying_context
-from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Level, OperationClass, Outcome
 
 logger = logging.getLogger("fivenines.customer")
 
@@ -33,6 +32,9 @@ FAILURES_MAX = 500
 CLOSE_SECONDS = 2.0
 _REFUSED_STATUS = frozenset({400, 413, 415, 422})
 """Statuses that reject a batch permanently. After any other failure the same batch is sent again."""
+
+Failure = dict[str, Any]
+"""The JSON of an :class:`~fivenines_core.wire.observation.Observation`, which itself would need msgspec."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +53,7 @@ class _BufferedCounts:
     def __init__(self) -> None:
         self.counts: dict[Outcome, int] = {}
         self.latency: list[int] = []
-        self.failures: list[Observation] = []
+        self.failures: list[Failure] = []
 
 
 class Recorder:
@@ -98,7 +100,7 @@ class Recorder:
         at: float,
         outcome: Outcome,
         latency_ms: float | None = None,
-        failure: Observation | None = None,
+        failure: Failure | None = None,
     ) -> None:
         """Count one attempt or call that began at ``at`` (UTC epoch seconds)."""
         with self._lock:
@@ -190,8 +192,13 @@ class Recorder:
             "endpoint": key.endpoint,
             "level": key.level,
         }
-        failures = [_encode_failure(failure) for failure in entry.failures]
-        return {"series": series, "at": at, "counts": entry.counts, "latency": entry.latency, "failures": failures}
+        return {
+            "series": series,
+            "at": at,
+            "counts": entry.counts,
+            "latency": entry.latency,
+            "failures": entry.failures,
+        }
 
     def _post(self, body: bytes) -> bool:
         """Post a batch. Return True if it needs no retry, having been accepted or permanently rejected."""
@@ -230,7 +237,3 @@ def _encode_unobserved(operation: OperationClass, count: int, at: int) -> dict[s
         "count": count,
         "reason": "hook_overflow",
     }
-
-
-def _encode_failure(failure: Observation) -> dict[str, Any]:
-    return {name: value for name in failure.__slots__ if (value := getattr(failure, name)) is not None}

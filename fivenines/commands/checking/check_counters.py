@@ -29,7 +29,7 @@ from collector.scrape.replicas import INDISTINCT
 from collector.scrape.roster import Roster
 from collector.scrape.service_reader import ServiceReader
 from fivenines.discovery.comparing import departures
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.status_counts import StatusCounts
 
 _UNIT_NAMES = {1000: "s", 1: "ms", 0.001: "us"}

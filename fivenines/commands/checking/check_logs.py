@@ -19,7 +19,7 @@ from fivenines.discovery.log_tail import sample_log
 from fivenines.log_report.refusal.explaining import Spelling, as_yaml, explain
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
 from fivenines_core.model.formatting import join_names
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 
 
 def check_log(

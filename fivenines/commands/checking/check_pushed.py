@@ -14,10 +14,10 @@ from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerR
 from fivenines.commands.checking.check_counters import CounterCheckResult, format_totals
 from fivenines.config import Config
 from fivenines.embedded.wiring import resolve_monitoring
-from fivenines_core.model.subject import service_of, without_owner
+from fivenines_core.model.resources import service_of, without_owner
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.traffic import OTHER, TrafficSource
 
@@ -45,18 +45,18 @@ async def check_pushed(config: Config) -> list[CounterCheckResult]:
     token = f"with the token in {resolved.collector.token_file}"
     results = []
     for source in sources:
-        own = [row for row in rows[source.counted_by] if service_of(row.series.table) == source.service]
+        own = [row for row in rows[source.counted_by] if service_of(row.series.resource) == source.service]
         if isinstance(source, LoggedRequests):
             name = source.name
-            subject = "pushed"
+            sender = "pushed"
             advice = f"POST the lines to {ledger.url}{_route_of(source, logs)}"
         else:
             name = f"{source.service}/{source.counted_by}"
-            subject = source.service_name or ", ".join(customers.service_hosts.get(source.service, ()))
+            sender = source.service_name or ", ".join(customers.service_hosts.get(source.service, ()))
             advice = f"send OTLP to {ledger.url}/v1/otlp/v1/metrics"
         message = _describe(source, own) if own else f"{why_none}; {advice} {token}"
         doubts = _doubts(source, own)
-        result = CounterCheckResult(server=name, counter=subject, message=message, problem=problem, doubts=doubts)
+        result = CounterCheckResult(server=name, counter=sender, message=message, problem=problem, doubts=doubts)
         state = next((state for state in states if state.target == name), None)
         results.append(_with_state(result, state) if state else result)
     return results
@@ -79,10 +79,10 @@ def _with_state(result: CounterCheckResult, state: ScrapeState) -> CounterCheckR
 
 async def _recent_rows(ledger: LedgerClient, counted_by: TrafficSource) -> list[IntervalRow]:
     """Return the counts in the current and the previous interval."""
-    vantage = Vantage.SERVER if counted_by == "servers" else Vantage.CUSTOMER
+    source = Source.SERVER if counted_by == "servers" else Source.CUSTOMER
     current = interval_of(time.time())
     span = {"start": str(current - INTERVAL_SECONDS), "end": str(current + INTERVAL_SECONDS)}
-    rows = await ledger.get("/v1/intervals", span | {"vantage": vantage.value, "by": "host,table"})
+    rows = await ledger.get("/v1/intervals", span | {"vantage": source.value, "by": "host,table"})
     return msgspec.convert(rows, list[IntervalRow])
 
 
@@ -97,7 +97,7 @@ def _describe(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) 
 def _doubts(source: PushedRequests | LoggedRequests, rows: list[IntervalRow]) -> tuple[str, ...]:
     # Requests that belong to no part are counted under the part OTHER. If that is the only part in the rows, the
     # ``part`` setting has matched no request.
-    if {without_owner(row.series.table) for row in rows} != {OTHER}:
+    if {without_owner(row.series.resource) for row in rows} != {OTHER}:
         return ()
     noun = "field" if isinstance(source, LoggedRequests) else "attribute"
     return (f"no request has had a usable {noun} {source.part}, so all count as other",)

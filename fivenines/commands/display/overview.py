@@ -248,7 +248,7 @@ def _monitoring_warnings(health: Monitoring) -> Iterator[str]:
         "Collectors that do not respond": [feed.url for feed in health.feeds if not feed.ok],
         "Failing background tasks": [task.name for task in health.tasks if task.ill],
         "Servers that do not report": [target.target for target in health.targets_down],
-        "Ignored canary hosts": [host.host for host in health.recused],
+        "Ignored canary hosts": [host.host for host in health.untrusted],
     }
     yield from (f"{text}: {', '.join(names)}" for text, names in names_by_warning.items() if names)
     if health.services_not_followed:

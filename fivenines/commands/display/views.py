@@ -25,7 +25,7 @@ from fivenines_core.model.faults import fault_text
 from fivenines_core.model.formatting import budget_percent, duration, local_time, objective_percent, uptime_percent
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.public_updates import numbered_updates
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Health, Mute
 from fivenines_core.wire.api_services import ServiceDetail, ServiceIncident
@@ -79,7 +79,7 @@ def render_status(status: Status, incidents: list[Incident]) -> RenderableType:
     ]
     if opened := [incident for incident in incidents if incident.state == "open"]:
         sections.append(incident_table(opened))
-    untrusted = [f"{entry.host} ({', '.join(entry.reasons)})" for entry in status.recused]
+    untrusted = [f"{entry.host} ({', '.join(entry.reasons)})" for entry in status.untrusted]
     if untrusted:
         sections.append(Text(f"ignored canary hosts: {'; '.join(untrusted)}", style="yellow"))
     if late := describe_slow_detection(status):
@@ -97,8 +97,8 @@ def describe_slow_detection(status: Status) -> str:
     """List the services and tables with so few requests that an outage would be detected late, as the console does."""
     notes = []
     for row in (*status.availability, *status.seen_late):
-        is_whole_service_or_table = set(row.scope) in ({"service"}, {"table"})
-        if is_whole_service_or_table and (delay := late_detection_note(row)):
+        is_whole_resource = set(row.scope) in ({"service"}, {"table"})
+        if is_whole_resource and (delay := late_detection_note(row)):
             (name,) = row.scope.values()
             notes.append(f"{name} {row.side}s, {delay}")
     return "; ".join(notes)
@@ -138,7 +138,7 @@ def render_matrix(cells: list[Cell]) -> list[Table]:
 
 def _checks_table(probed: list[Cell]) -> Table:
     """Render one row per check and one column per location, or with many locations a list of them that wraps."""
-    cells = {(cell.endpoint, cell.zone): cell for cell in probed}
+    cells = {(cell.check, cell.zone): cell for cell in probed}
     zones = sorted({zone for _, zone in cells})
     table = _new_table("Checks, last 60 s: median ms, or probes that succeeded")
     table.add_column("check")
@@ -158,21 +158,21 @@ def _checks_table(probed: list[Cell]) -> Table:
 
 def _store_table(probed: list[Cell]) -> Table:
     """Render the last minute's DynamoDB probes, with a row per zone and operation and a column per endpoint."""
-    endpoints = list(dict.fromkeys(cell.endpoint for cell in probed))
-    cells = {(c.zone, c.operation, c.endpoint, c.connection): c for c in probed}
+    checks = list(dict.fromkeys(cell.check for cell in probed))
+    cells = {(c.zone, c.operation, c.check, c.connection): c for c in probed}
     table = _new_table("Probes from each zone, last 60 s, fresh and pooled: median ms or availability")
     table.add_column("zone")
     table.add_column("operation")
-    for endpoint in endpoints:
-        table.add_column(endpoint, justify="right")
+    for check in checks:
+        table.add_column(check, justify="right")
     present = {cell.operation for cell in probed}
     operations = [name for name in OPERATIONS if name in present] + sorted(present.difference(OPERATIONS))
     for zone in sorted({cell.zone for cell in probed}):
         for operation in operations:
             columns = []
-            for endpoint in endpoints:
-                fresh = cells.get((zone, operation, endpoint, "fresh"))
-                pooled = cells.get((zone, operation, endpoint, "pooled"))
+            for check in checks:
+                fresh = cells.get((zone, operation, check, "fresh"))
+                pooled = cells.get((zone, operation, check, "pooled"))
                 columns.append(_format_cell_pair(fresh, pooled))
             table.add_row(zone, operation.replace("_", " "), *columns)
         table.add_section()
@@ -279,8 +279,8 @@ def breakdown_table(service: ServiceDetail) -> Table:
     rows = [("all checks" if service.counters else "all", service.windows)]
     for part in sorted(service.parts, key=lambda part: -part.windows["5m"].bad):
         name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.scope.items()) or "all"
-        if part.vantage != "canary":
-            name = traffic_label(service, part) or f"{name} ({part.vantage}s)"
+        if part.source != "canary":
+            name = traffic_label(service, part) or f"{name} ({part.source}s)"
         rows.append((name, part.windows))
     for name, windows in rows:
         table.add_row(Text(escape_for_terminal(name)), *(format_percent(windows[key].availability) for key in headings))

@@ -47,7 +47,7 @@ from fivenines.commands.shared.options_operators import (
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.times import format_time, format_time_range
 from fivenines_core.model.part_scopes import parts_in
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.part import Part

@@ -16,7 +16,7 @@ from fivenines_core.io.validation_errors import explain_errors, locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import values_of
-from fivenines_core.model.subject import STORE
+from fivenines_core.model.resources import STORE
 
 
 def apply_policy(current: CfaConfig, text: str, file: str = "policy") -> CfaConfig:

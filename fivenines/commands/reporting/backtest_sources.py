@@ -70,7 +70,7 @@ class FolderSource:
 
     async def intervals(self, start: int) -> list[IntervalRow]:
         """Return the interval's counts, one row per series."""
-        chunks = self._reader.intervals(start, start + INTERVAL_SECONDS, vantage=None, by=None, version=None)
+        chunks = self._reader.intervals(start, start + INTERVAL_SECONDS, source=None, by=None, version=None)
         return [row async for rows in chunks for row in rows]
 
     async def failures(self, start: int) -> list[FailureRow]:

@@ -145,7 +145,7 @@ def exclude(
     host: Annotated[str | None, typer.Option("--host", help="Only this canary host, server or customer.")] = None,
     table: Annotated[str | None, typer.Option("--table", help="Only this DynamoDB table. For a tenant, use --service api/acme.")] = None,
     operation: Annotated[str | None, typer.Option("--operation", help="Only this kind of operation.")] = None,
-    vantage: Annotated[str | None, typer.Option("--vantage", help="Only counts from this source: canary, customer or server.")] = None,
+    source: Annotated[str | None, typer.Option("--vantage", help="Only counts from this source: canary, customer or server.")] = None,
     reason: Annotated[str | None, typer.Option("--reason", help="The reason, saved in the ledger.")] = None,
     anyway: AnywayOption = False,
     by: Annotated[str | None, typer.Option("--who", "--by", help="Your name. Default: login name.")] = None,
@@ -170,7 +170,7 @@ def exclude(
     if not reason:
         fail("fivenines ledger exclude: say why with --reason")
     request: dict[str, Any] = {"reason": escape_invalid_utf8(reason), "who": operator_name(by)}
-    options = {"service": service, "zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
+    options = {"service": service, "zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": source}  # fmt: skip
     try:
         filters = stored_filter({name: value for name, value in options.items() if value is not None})
     except ValueError as error:

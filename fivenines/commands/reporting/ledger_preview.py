@@ -19,7 +19,7 @@ from fivenines.commands.display.exclusion_preview import preview_text
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config
 from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.api_exclusions import Change, Preview
 from fivenines_core.wire.exclusion import LedgerExclusion
 

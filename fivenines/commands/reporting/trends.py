@@ -103,7 +103,7 @@ async def _compute(settings: Config, until: int, weeks: int, progress: Callable[
     from cfa.reports.figures.trend_counts import TrendCounts  # noqa: PLC0415
     from cfa.reports.figures.trends import build_trends  # noqa: PLC0415
     from cfa.reports.generating.build import ReportTerms  # noqa: PLC0415 -- slow to load, like the following
-    from cfa.uptime.book import UptimeRecord  # noqa: PLC0415
+    from cfa.uptime.calculator import UptimeRecord  # noqa: PLC0415
     from fivenines.clients.records import Records  # noqa: PLC0415
     from fivenines.clients.trend_reading import fill_counts  # noqa: PLC0415
 
@@ -118,7 +118,7 @@ async def _compute(settings: Config, until: int, weeks: int, progress: Callable[
     # own is handled afterwards.
     reading = asyncio.create_task(records.read_incidents(counts.since, until, titled=False))
     try:
-        book = await fill_counts(records, counts, record, now, progress)
+        calculator = await fill_counts(records, counts, record, now, progress)
     finally:
         await asyncio.gather(reading, return_exceptions=True)
     try:
@@ -126,7 +126,9 @@ async def _compute(settings: Config, until: int, weeks: int, progress: Callable[
     except OSError as error:
         incidents = None
         typer.echo(f"fivenines trends: without blips and pages: {error}", err=True)
-    return build_trends(counts, incidents, settings.cfa.inventory, ReportTerms.of(settings.cfa).objective_of, book=book)
+    return build_trends(
+        counts, incidents, settings.cfa.inventory, ReportTerms.of(settings.cfa).objective_of, calculator=calculator
+    )
 
 
 def _select(result: Trends, name: str, settings: Config) -> Trends:

@@ -15,22 +15,22 @@ from typing import Annotated
 
 import typer
 
-from cfa.incidents.incident import with_table_alias
+from cfa.incidents.incident import with_service_as_resource
 from cfa.incidents.silence import SCOPE_KEYS, patterns_in
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.clients.instance import Instance
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient
 from fivenines.commands.shared.output import fail
 from fivenines_core.model.name_lists import unknown_name_remedy
+from fivenines_core.model.resources import service_of
 from fivenines_core.model.similar_names import similar_names
-from fivenines_core.model.subject import service_of
+from fivenines_core.wire.categories import OperationClass, Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import OperationClass, Vantage
 
 AnywayOption = Annotated[bool, typer.Option("--anyway", help="Accept a name that does not exist yet.")]
 
 MAX_NAMES_SHOWN = 20
-MAX_TABLES = 1000
+MAX_RESOURCES = 1000
 ALWAYS_LISTED = ("service", "endpoint", "table")
 """Scope keys for which the alarm engine lists every name once it has probe results.
 
@@ -67,25 +67,25 @@ def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], cli
             continue
         # A service or table that nobody probes may still have request counts. The alarm engine keeps those of a service
         # under a table's name too.
-        tables = table_names(client, pattern) if key in ("table", "service") else set()
-        names_with_counts = {service for table in tables if (service := service_of(table))}
+        resources = resource_names(client, pattern) if key in ("table", "service") else set()
+        names_with_counts = {service for resource in resources if (service := service_of(resource))}
         if key == "table":
-            names_with_counts |= tables
+            names_with_counts |= resources
         in_incidents = {incident.scope[key] for incident in client.incidents() if key in incident.scope}
         if not _matches_any(pattern, names_with_counts | in_incidents):
             # A router may be named by its address, which the lists of names need not have.
             is_address = key == "router" and any(sign in pattern for sign in ".:")
-            is_list_complete = key in known and not is_address and len(tables) < MAX_TABLES
+            is_list_complete = key in known and not is_address and len(resources) < MAX_RESOURCES
             _report_unknown(key, pattern, (names | names_with_counts) if is_list_complete else None)
 
 
-def table_names(client: AlarmEngineClient, name: str) -> set[str]:
+def resource_names(client: AlarmEngineClient, name: str) -> set[str]:
     """Return ``{name}`` if the alarm engine knows that table; otherwise return up to ``MAX_TABLES`` known tables."""
     with contextlib.suppress(RequestRejected):
         if client.table(name)["views"]:
             return {name}
     with contextlib.suppress(RequestRejected):
-        return {row["table"] for row in client.tables("burned", MAX_TABLES)["tables"]}
+        return {row["table"] for row in client.tables("burned", MAX_RESOURCES)["tables"]}
     return set()
 
 
@@ -96,7 +96,7 @@ def check_exclusion_filters(
     from fivenines.commands.shared.ledger_offline import names_offline  # noqa: PLC0415 (imports the Parquet reader)
 
     now = time.time()
-    fixed_values: dict[str, set[str]] = {"vantage": set(Vantage), "operation": set(OperationClass)}
+    fixed_values: dict[str, set[str]] = {"vantage": set(Source), "operation": set(OperationClass)}
     for key, value in filters.items():
         try:
             # The last hour is searched first, then the excluded span.
@@ -124,7 +124,7 @@ def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set
     """
     status = client.status()
     scopes = [{"region": status.region}, *(row.scope for row in status.availability)]
-    scopes += [{"zone": cell.zone, "endpoint": cell.endpoint, "operation": cell.operation} for cell in status.matrix]
+    scopes += [{"zone": cell.zone, "endpoint": cell.check, "operation": cell.operation} for cell in status.matrix]
     scopes += [{"zone": target.zone, target.role: target.target} for target in status.targets]
     scopes += [{"service": name} for name in instance.services]
     scopes += [{"endpoint": name} for name in instance.endpoints]
@@ -135,7 +135,7 @@ def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set
     else:
         known["zone"] = set(instance.zones)
     for scope in scopes:
-        for key, name in with_table_alias(scope).items():
+        for key, name in with_service_as_resource(scope).items():
             if name:
                 known[key].add(name)
     # These two keys name the zone from which a failure was seen.

@@ -12,9 +12,12 @@ import time
 from dataclasses import dataclass
 from typing import Any, Protocol
 
+import msgspec
+
 from collector.clients.vocabulary import operation_of, outcome_of
 from collector.dynamodb.sdk.recorder import CountKey, Recorder
-from fivenines_core.wire.observation import Connection, Level, Observation, Outcome, Phase
+from fivenines_core.wire.categories import Connection, Level, Outcome, Phase
+from fivenines_core.wire.observation import Observation
 
 REGION = "local"
 
@@ -142,10 +145,10 @@ class HookMonitor:
         if level is Level.ATTEMPT and outcome is not Outcome.SUCCESS:
             failure = Observation(
                 at=request.at,
-                endpoint=request.host,
+                check=request.host,
                 connection=Connection.POOLED,
                 operation=key.operation,
-                table=request.table,
+                resource=request.table,
                 outcome=outcome,
                 reason=reason,
                 phase=Phase.WAIT if request.status is None else Phase.HTTP,
@@ -153,7 +156,7 @@ class HookMonitor:
                 request_id=request.request_id,
                 total_ms=request.latency_ms,
             )
-        self._recorder.count(key, request.at, outcome, request.latency_ms, failure)
+        self._recorder.count(key, request.at, outcome, request.latency_ms, msgspec.to_builtins(failure))
 
 
 def set_latency(request: SdkRequest, began: float) -> SdkRequest:

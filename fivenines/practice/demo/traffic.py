@@ -32,7 +32,7 @@ from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.listener import listening
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.model.listening import listener_url
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 ATTEMPTS = 3
 ATTEMPT_SECONDS = 3.0

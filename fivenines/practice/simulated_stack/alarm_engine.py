@@ -52,7 +52,7 @@ class SimulatedAlarmEngine:
         ports = Ports(
             collectors=collectors,
             destinations=lambda config: [_FakeDestination(name) for name in destinations_by_name(config.destinations)],
-            troubles=lambda *_: {},  # the real disk and process are no part of a simulation
+            internal_problems=lambda *_: {},  # the real disk and process are no part of a simulation
             call_hook=call_hook,
             clock=time.time,  # patched to virtual time by now, unlike the default in Ports
             monotonic=time.monotonic,

@@ -18,7 +18,7 @@ from canary.client.trace import Trace
 from canary.config import EndpointConfig
 from canary.dynamodb import requests
 from canary.dynamodb.signature import Signer
-from fivenines_core.wire.observation import Connection, Phase
+from fivenines_core.wire.categories import Connection, Phase
 from tests.canary.world import HOST, FakeDns, FakeStore, config, dns_server, store_server
 
 ME = Party("az1-canary-1", "az1", "canary")

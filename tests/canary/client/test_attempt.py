@@ -11,7 +11,7 @@ import pytest
 
 from canary.client.faults import Fault
 from canary.config import EndpointConfig
-from fivenines_core.wire.observation import Connection, Phase
+from fivenines_core.wire.categories import Connection, Phase
 from tests.canary.client.attempt_bench import bench
 from tests.canary.world import ADDRESSES, HOST, certificate
 from tests.timing import stopwatch

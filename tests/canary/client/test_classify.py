@@ -16,7 +16,7 @@ from canary.client.classify import (
     timeout_reason,
     verify_reason,
 )
-from fivenines_core.wire.observation import Outcome, Phase
+from fivenines_core.wire.categories import Outcome, Phase
 
 
 def error(name: str, message: str = "m") -> bytes:

@@ -15,7 +15,7 @@ from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.kinds.http import HttpCheck
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 from tests.canary.running.fake_stack import free_ports, running
 from tests.canary.world import collector_server, config, dns_server, store_server
 
@@ -89,15 +89,15 @@ async def test_a_host_that_loses_its_network_fails_nothing_and_says_why(monkeypa
     async with dns_server() as dns, store_server() as store, collector_server() as collector:
         shop = HttpCheck(kind="http", name="shop", url=f"http://127.0.0.1:{store.port}/", cadence_seconds=0.3)
         async with running(config(dns, store, (collector.url,), free_ports(), checks=(shop,))):
-            await collector.until(lambda: "standard" in {one.series.endpoint for one in collector.readings()}, 60.0)
+            await collector.until(lambda: "standard" in {one.series.check for one in collector.readings()}, 60.0)
             collector.batches.clear()
             monkeypatch.setattr(attempt, "connect", no_way)
             monkeypatch.setattr(attempt, "has_network", lambda: False)
 
             def lost() -> set[str | None]:
                 unobserved = [one for batch in collector.batches for one in batch.unobserved]
-                return {one.endpoint for one in unobserved if one.reason == "no_network"}
+                return {one.check for one in unobserved if one.reason == "no_network"}
 
             await collector.until(lambda: lost() == {"standard", "shop"}, 60.0)
-            failures = [f.reason for one in collector.readings() for f in one.failures if f.endpoint == "standard"]
+            failures = [f.reason for one in collector.readings() for f in one.failures if f.check == "standard"]
             assert set(failures) <= TIMEOUT_REASONS  # a busy machine's

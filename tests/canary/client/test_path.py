@@ -20,7 +20,7 @@ from fivenines_core.wire.versions import VERSION_TEXT_MAX
 def test_the_routers_version_comes_from_its_header(headers: dict[str, str], version: str | None) -> None:
     """The version is the header's, cut to a bounded length; without one it is not known."""
     path = PathMap(CanaryConfig()).path(None, {"x-router": "az1-router-1", **headers}, None)
-    assert (path.router, path.software_version) == ("az1-router-1", version)
+    assert (path.address, path.software_version) == ("az1-router-1", version)
 
 
 def test_a_node_lies_in_the_zone_with_the_longest_name_that_fits() -> None:
@@ -43,7 +43,7 @@ def test_a_checks_address_is_named_as_its_configured_router_or_as_itself() -> No
     known = PathMap(CanaryConfig(path_hops=hops, checks=(check,)))
     addresses = ("10.0.1.5:443", "10.0.1.5:8443", "[fd00::5]:443", "[fd00::6]:443", None)
     paths = [known.path_of_check("shop", address, {}, 0.0) for address in addresses]
-    assert [(path.router, path.router_zone) for path in paths] == [
+    assert [(path.address, path.address_zone) for path in paths] == [
         ("shop-1", "az1"),
         ("admin", "az2"),
         ("shop-6", "az3"),
@@ -57,7 +57,7 @@ def test_a_name_with_changing_addresses_records_only_a_few_a_day() -> None:
     known = PathMap(CanaryConfig())
 
     def router(check: str, number: int, at: float) -> str | None:
-        return known.path_of_check(check, f"10.0.0.{number}:443", {}, at).router
+        return known.path_of_check(check, f"10.0.0.{number}:443", {}, at).address
 
     assert [router("shop", n, 0.0) is not None for n in range(20)] == [False] + [True] * (ADDRESSES_MAX - 1) + [
         False
@@ -70,7 +70,7 @@ def test_a_name_with_changing_addresses_records_only_a_few_a_day() -> None:
 def test_the_only_address_of_a_check_is_no_router() -> None:
     """A page would name it in place of the service."""
     known = PathMap(CanaryConfig())
-    assert [known.path_of_check("shop", "10.0.0.1:443", {}, at).router for at in (0.0, 9.0)] == [None, None]
+    assert [known.path_of_check("shop", "10.0.0.1:443", {}, at).address for at in (0.0, 9.0)] == [None, None]
 
 
 def test_a_reload_keeps_the_addresses_that_a_check_has_seen() -> None:
@@ -78,4 +78,4 @@ def test_a_reload_keeps_the_addresses_that_a_check_has_seen() -> None:
     for address in ("192.0.2.1:80", "192.0.2.2:80"):
         before.path_of_check("shop", address, {}, 1e9)
     after.continue_from(before)
-    assert after.path_of_check("shop", "192.0.2.2:80", {}, 1e9).router == "192.0.2.2"
+    assert after.path_of_check("shop", "192.0.2.2:80", {}, 1e9).address == "192.0.2.2"

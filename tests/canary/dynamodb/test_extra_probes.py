@@ -16,7 +16,7 @@ from canary.dynamodb.extra_probes import (
 )
 from canary.schedule.confirmations import Confirmation
 from canary.schedule.plan import Cell, PartitionKey
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.categories import Connection, OperationClass
 
 CELL = Cell(0, "standard", OperationClass.STRONG_READ, Connection.POOLED)
 CELLS = tuple(Cell(i, f"e{i}", OperationClass.WRITE, Connection.FRESH) for i in range(5))

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from canary.client.faults import Fault
 from canary.dynamodb.pooled_attempt import PooledAttempt, prepare_attempt
-from fivenines_core.wire.observation import Connection, Phase
+from fivenines_core.wire.categories import Connection, Phase
 from tests.canary.client.attempt_bench import Bench, bench
 
 

@@ -25,7 +25,7 @@ from canary.dynamodb.probes import OperationBuilder, ProbeTurn
 from canary.dynamodb.signature import Signer
 from canary.dynamodb.table_probes import verdict_of
 from canary.schedule.plan import Cell, PartitionKey, hosts
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.categories import Connection, OperationClass
 from tests.cluster.api.front_world import ACCESS_KEY_ID, SECRET, create, serving
 
 KEYS = tuple(PartitionKey(f"canary-{n}", None) for n in range(5))

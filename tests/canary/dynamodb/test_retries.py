@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canary.dynamodb.retries import ATTEMPTS, QUOTA, FailedAttempt, RetryPolicy, is_retryable
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 
 BROKEN = FailedAttempt(Outcome.SERVER_FAULT, "http_500", 500)
 LOST = FailedAttempt(Outcome.UNREACHABLE, "connection_reset", None)

@@ -9,7 +9,7 @@ from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
 from canary.dynamodb import old_items
 from canary.dynamodb.items import ItemValue, as_item
-from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.categories import OperationClass, Outcome
 from tests.canary.running.fake_stack import free_ports
 from tests.canary.running.fake_stack import running as canary
 from tests.canary.world import FakeStore, collector_server, config, dns_server, store_server
@@ -105,13 +105,13 @@ async def test_each_service_is_probed_at_its_own_table_and_counted_under_its_nam
         async with canary(config(dns, first, (collector.url,), free_ports(), **alone), "az1"):
 
             def counted() -> set[tuple[str, str | None]]:
-                return {(one.series.table, one.series.endpoint) for one in collector.readings()}
+                return {(one.series.resource, one.series.check) for one in collector.readings()}
 
             expected = {("carts/canary", "one"), ("users/probe", "two"), ("dead/canary", "down")}
             await collector.until(lambda: counted() == expected, 30.0)
-    refused = {f.table for one in collector.readings() for f in one.failures if f.reason == "connect_refused"}
+    refused = {f.resource for one in collector.readings() for f in one.failures if f.reason == "connect_refused"}
     assert refused == {"dead/canary"}
-    good = {one.series.table for one in collector.readings() if one.counts.get(Outcome.SUCCESS)}
+    good = {one.series.resource for one in collector.readings() if one.counts.get(Outcome.SUCCESS)}
     assert good == {"carts/canary", "users/probe"}
     assert {one.series.operation for one in collector.readings()} >= {OperationClass.WRITE, OperationClass.STRONG_READ}
     assert (requests_to(first), requests_to(second)) == ({("canary", "fivenines")}, {("probe", "TWO")})

@@ -3,7 +3,7 @@
 import pytest
 
 from canary.running.live_config import LiveConfig
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.canary.running.fake_stack import call, free_ports, running, world
 from tests.canary.world import config
 

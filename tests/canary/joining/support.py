@@ -13,7 +13,7 @@ from collector.gateway.certificate import Certificate
 from fivenines.config import parse
 from fivenines.config.assignments import assignment_for
 from fivenines_core.model.join_token import JoinToken
-from fivenines_core.wire.observation import Level
+from fivenines_core.wire.categories import Level
 from tests.collector.gateway.centre import Centre
 
 
@@ -57,5 +57,5 @@ def counts(*collectors, level=Level.ATTEMPT):
     total = Counter()
     for reading in (reading for collector in collectors for reading in collector.readings()):
         if level in (None, reading.series.level):
-            total[reading.series.endpoint] += sum(reading.counts.values())
+            total[reading.series.check] += sum(reading.counts.values())
     return total

@@ -12,7 +12,7 @@ import pytest
 from canary.joining.folder import JoinedFolder, JoinError
 from collector.gateway import routes
 from fivenines_core.wire.assignment import GatewayAddress
-from fivenines_core.wire.observation import Level, OperationClass, Outcome
+from fivenines_core.wire.categories import Level, OperationClass, Outcome
 from tests.canary.joining.support import assign, counts, joined, reports, token_of
 from tests.canary.world import ADDRESSES, collector_server, store_server
 from tests.collector.gateway.centre import Centre, until
@@ -197,7 +197,7 @@ async def test_two_hosts_of_a_location_probe_a_table_that_is_added_later(centre_
                 return {
                     reading.series.host
                     for reading in centre_and_canary.collector.readings()
-                    if reading.series.operation is OperationClass.WRITE and reading.series.table.startswith(table)
+                    if reading.series.operation is OperationClass.WRITE and reading.series.resource.startswith(table)
                     if reading.counts.get(Outcome.SUCCESS)
                 }
 

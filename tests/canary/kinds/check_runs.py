@@ -18,7 +18,7 @@ from canary.config import CanaryConfig
 from canary.kinds.registry import AnyCheck
 from canary.kinds.runner import CheckRunner
 from canary.schedule.plan import Host
-from fivenines_core.wire.observation import Outcome, Phase
+from fivenines_core.wire.categories import Outcome, Phase
 from tests.canary.world import FakeDns, read_request
 
 ADAPTER: TypeAdapter[AnyCheck] = TypeAdapter(AnyCheck)

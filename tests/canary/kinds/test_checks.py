@@ -18,7 +18,7 @@ from canary.config import CanaryConfig
 from canary.kinds.registry import CanarySection
 from canary.kinds.runner import CheckRunner
 from canary.kinds.tls import TlsCheck
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 from tests.canary.kinds.check_runs import HOST, check, run, site, tcp_server
 from tests.canary.world import certificate, dns_server
 

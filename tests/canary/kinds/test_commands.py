@@ -108,7 +108,7 @@ def test_a_failure_has_the_exit_status_and_the_output(run, detail, response):
 
 def test_a_page_quotes_the_end_of_the_output():
     trace = probe_check(check_with(run="seq 1000; echo 1 test failed; false"))
-    failure = FailureExample(at=0, host="", reason=reason(trace), endpoint="", operation="check", body=quoted(trace))
+    failure = FailureExample(at=0, host="", reason=reason(trace), check="", operation="check", body=quoted(trace))
     (fact,) = response_facts(failure)
     assert fact.text.endswith("1000 1 test failed")
     assert len(fact.text.split()) <= MAX_QUOTE_WORDS

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from canary.probes import function
-from fivenines_core.wire.observation import Phase
+from fivenines_core.wire.categories import Phase
 from tests.canary.web_server import canary_host, short
 
 HEAD = """

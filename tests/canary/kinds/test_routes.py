@@ -98,7 +98,7 @@ def test_addresses_with_ports_are_separate_servers_of_one_site():
     assert _configured_addresses(check) == addresses
     paths = PathMap(CanaryConfig(checks=(check,), path_hops=(PathHop(address=addresses[1], router="b", zone="az2"),)))
     found = [paths.path_of_check("it", address, {}, 0) for address in addresses]
-    assert [(path.router, path.router_zone) for path in found] == [(addresses[0], None), ("b", "az2")]
+    assert [(path.address, path.address_zone) for path in found] == [(addresses[0], None), ("b", "az2")]
 
 
 @pytest.fixture(scope="module")

@@ -1,18 +1,19 @@
 """Sample results for a spool."""
 
 from canary.reporting.counts import BatchContent, ResultCounts
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Series
 
 
 def series(partition: str = "p1") -> Series:
     return Series(
-        vantage=Vantage.CANARY,
+        source=Source.CANARY,
         host="h",
         zone="z",
         operation=OperationClass.WRITE,
-        table="canary",
-        endpoint="standard",
+        resource="canary",
+        check="standard",
         connection=Connection.FRESH,
         partition=partition,
     )
@@ -21,10 +22,10 @@ def series(partition: str = "p1") -> Series:
 def observation(at: float, outcome: Outcome = Outcome.TIMEOUT) -> Observation:
     return Observation(
         at=at,
-        endpoint="standard",
+        check="standard",
         connection=Connection.FRESH,
         operation=OperationClass.WRITE,
-        table="canary",
+        resource="canary",
         outcome=outcome,
         reason="deadline",
         detail="x" * 200,

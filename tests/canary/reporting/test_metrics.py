@@ -6,7 +6,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from canary.reporting.counts import bucket_of
 from canary.reporting.metrics import Metrics
 from canary.schedule.plan import Cell
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome
 
 CELL = Cell(0, "standard", OperationClass.WRITE, Connection.POOLED)
 

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from canary.config import CanaryConfig
 from canary.reporting.backlog import BoundBatch
@@ -21,7 +22,7 @@ from tests.canary.running.fake_stack import free_ports, running
 from tests.canary.world import collector_server
 from tests.collector.samples import make_batch
 
-HEALTH = Health(host="h", zone="z", at=0.0, recused=False)
+HEALTH = Health(host="h", zone="z", at=0.0, untrusted=False)
 REPORT = CanaryReport(version="1", digest="d", checks=1, clock_offset_seconds=0.0)
 
 
@@ -33,22 +34,24 @@ def test_the_report_is_sent_on_change_and_repeated():
 
 def test_a_waiting_report_is_not_displaced_by_newer_health():
     spool = Spool("h", "z", "b")
-    spool.add(BatchContent(), replace(HEALTH, report=REPORT))
-    spool.add(BatchContent(), replace(HEALTH, at=1.0))
-    assert spool.next(1.0).batch.health == replace(HEALTH, at=1.0, report=REPORT)
+    spool.add(BatchContent(), structs.replace(HEALTH, report=REPORT))
+    spool.add(BatchContent(), structs.replace(HEALTH, at=1.0))
+    assert spool.next(1.0).batch.health == structs.replace(HEALTH, at=1.0, report=REPORT)
 
 
 def test_long_texts_fit_the_collectors_limits():
     unusable = [UnusableCheck(check="c" * 999, reason="cannot_prepare", detail="\udcff" + "d" * 9999)] * 50
     report = build_report(CanaryConfig(), "z", "1", unusable)
     shape.check(
-        encode_batch(Batch(host="h", zone="z", boot="b", sequence=1, sent_at=0, health=replace(HEALTH, report=report)))
+        encode_batch(
+            Batch(host="h", zone="z", boot="b", sequence=1, sent_at=0, health=structs.replace(HEALTH, report=report))
+        )
     )
     assert (report.unusable_count, len(report.unusable)) == (50, 20)
 
 
 async def test_an_older_collector_gets_the_results_without_the_report():
-    batch = make_batch(health=replace(HEALTH, report=REPORT))
+    batch = make_batch(health=structs.replace(HEALTH, report=REPORT))
     async with collector_server() as collector:
         collector.knows_report = False
         transport = HttpTransport(collector.url, lambda: None)
@@ -61,7 +64,9 @@ async def test_an_older_collector_gets_the_results_without_the_report():
 @pytest.mark.slow
 async def test_with_jetstream_the_report_follows_in_a_batch_of_its_own(tmp_path):
     batch = make_batch()
-    batch = make_batch(health=replace(HEALTH, host=batch.host, zone=batch.zone, at=batch.sent_at, report=REPORT))
+    batch = make_batch(
+        health=structs.replace(HEALTH, host=batch.host, zone=batch.zone, at=batch.sent_at, report=REPORT)
+    )
     async with transport_rig("jetstream", tmp_path) as link, link.collector() as client:
         assert await link.offer(batch) is SendResult.TAKEN
         entries = []

@@ -3,10 +3,10 @@
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
 from canary.client.clock import Clock
 from canary.config import CanaryConfig
@@ -35,7 +35,7 @@ async def reporting(
 ) -> AsyncIterator[tuple[ResultCounts, Reporter]]:
     tally = ResultCounts()
     collectors = [HttpTransport(url, lambda: token) for url in urls]
-    health = lambda: Health(host="h", zone="z", at=0.0, recused=False)  # noqa: E731
+    health = lambda: Health(host="h", zone="z", at=0.0, untrusted=False)  # noqa: E731
     reporter = Reporter(tally, Spool("h", "z", "b", urls, storage=storage), collectors, Clock(), health)
     task = asyncio.create_task(reporter.run())
     try:
@@ -94,7 +94,7 @@ async def test_a_refused_batch_does_not_block_those_after_it() -> None:
 
 async def test_an_older_collector_gets_every_failure_without_its_attributes() -> None:
     """It rejects a batch with an unknown field, and a lost failure would never page."""
-    failures = [observation(1.0), replace(observation(2.0), attributes={"body": ',"attributes":null'})]
+    failures = [observation(1.0), structs.replace(observation(2.0), attributes={"body": ',"attributes":null'})]
     for knows_attributes, expected in ((True, failures), (False, [observation(1.0), observation(2.0)])):
         async with collector_server() as collector, reporting(collector.url) as (tally, reporter):
             collector.knows_attributes = knows_attributes

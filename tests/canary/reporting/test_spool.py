@@ -10,9 +10,9 @@ from canary.reporting.backlog import MAX_BATCH_COST, MemoryStorage, cost
 from canary.reporting.counts import FLUSH_THRESHOLD, BatchContent, ResultCounts
 from canary.reporting.spool import Spool
 from canary.schedule.plan import Cell
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Connection, OperationClass, Outcome
 from fivenines_core.wire.codec import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, encode
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health
+from fivenines_core.wire.series import Health
 from tests.canary.reporting.spool_samples import observation, second, series
 
 CELL = Cell(0, "standard", OperationClass.WRITE, Connection.FRESH)
@@ -80,7 +80,7 @@ def test_health_alone_makes_a_batch() -> None:
     """A host without results still sends its latest health verdict."""
     queue = spool()
     for at in (1.0, 2.0):
-        queue.add(BatchContent(), Health(host="h", zone="z", at=at, recused=False))
+        queue.add(BatchContent(), Health(host="h", zone="z", at=at, untrusted=False))
     batch = taken(queue, 3.0)
     assert batch.health is not None
     assert batch.health.at == 2.0

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from canary.reporting.backlog import BoundBatch, MemoryStorage, SpoolStorage, compact_unobserved
 from canary.reporting.spool import FAILOVER_SECONDS, Spool
 from canary.reporting.spool_files import DiskStorage
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.categories import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 from tests.canary.reporting.spool_runs import STREAMS, Ledger, drain, kill, probe_count, start_spool
 from tests.canary.reporting.spool_samples import second
@@ -215,7 +215,7 @@ def test_rows_are_folded_until_they_fit() -> None:
     """A month of one cell's gaps becomes fewer rows, and the counts stay."""
     rows = [
         Unobserved(
-            endpoint="e",
+            check="e",
             connection=Connection.FRESH,
             operation=OperationClass.WRITE,
             at=i * 300,

@@ -8,8 +8,8 @@ import pytest
 
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.transport import SendResult
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.codec import Batch, encode
-from fivenines_core.wire.observation import Outcome
 from tests.canary.reporting.ledger_counts import holds
 from tests.canary.reporting.transports import WAYS, TransportRig, transport_rig
 from tests.collector.samples import Client, make_batch

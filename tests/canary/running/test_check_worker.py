@@ -89,7 +89,7 @@ def test_a_host_without_tables_is_never_distrusted(tmp_path):
         host.run_until(0)
         host.stall(60)
         host.run_until(62)
-        assert not host.host.selfcheck.health().recused
+        assert not host.host.selfcheck.health().untrusted
 
 
 def test_the_success_that_confirms_a_recovery_waits_for_the_probes_between(tmp_path):

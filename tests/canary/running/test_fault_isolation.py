@@ -23,8 +23,8 @@ from canary.running import check_worker
 from canary.running.check_worker import CheckWorker
 from canary.schedule import probe_slots
 from canary.schedule.plan import Host
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.categories import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 
 
@@ -37,8 +37,8 @@ async def probe_until(names, attempt, is_done, monkeypatch):
     recorder = SimpleNamespace(
         started=lambda intended: intended,
         missed=lambda _: None,
-        record=lambda result: seen.append((result.cell.endpoint, "result")),
-        unobserved=lambda cell, _, reason: seen.append((cell.endpoint, reason)),
+        record=lambda result: seen.append((result.cell.check, "result")),
+        unobserved=lambda cell, _, reason: seen.append((cell.check, reason)),
     )
     network = Network(Party("h", "z", "canary"), {}, PathMap(config))
     worker = CheckWorker(config, Host("h", "z", 0), 1, network=network, clock=Clock(), recorder=recorder)
@@ -95,12 +95,12 @@ async def test_waiting_probes_are_bounded_and_the_limit_is_named(monkeypatch):
 
     seen = await probe_until(["fine", *(f"h{n}" for n in range(12))], attempt, is_done, monkeypatch)
     assert {reason for _, reason in seen} == {"result", "out_of_files"}
-    assert "120 open files" in TROUBLES.reports()[0].detail
+    assert "120 open files" in INTERNAL_PROBLEMS.reports()[0].detail
 
 
 def content(count):
     fields = {"connection": Connection.FRESH, "operation": OperationClass.CHECK, "at": 1, "reason": "late"}
-    return BatchContent(unobserved=(Unobserved(endpoint="a", count=count, **fields),))
+    return BatchContent(unobserved=(Unobserved(check="a", count=count, **fields),))
 
 
 def raising(number):
@@ -130,9 +130,9 @@ def test_a_spool_starts_and_sends_on_a_full_disk(tmp_path, monkeypatch):
         spool = Spool("h", "z", "two", storage=DiskStorage(tmp_path, max_bytes=65536))
         spool.add(content(2), None, 2.0, last=True)
         assert [row.count for row in spool.next(3.0).batch.unobserved] == [1, 2]
-        assert [(report.kind, report.is_over) for report in TROUBLES.reports()] == [("cannot_store", False)]
+        assert [(report.kind, report.is_over) for report in INTERNAL_PROBLEMS.reports()] == [("cannot_store", False)]
     spool.acknowledge()
-    assert TROUBLES.reports()[0].is_over
+    assert INTERNAL_PROBLEMS.reports()[0].is_over
     spool.close()
 
 

@@ -16,7 +16,7 @@ from pydantic import TypeAdapter
 from canary.client.classify import TIMEOUT_REASONS
 from canary.config import SdkConfig
 from canary.kinds.registry import AnyCheck
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome
 from tests.canary.running.fake_stack import call, free_ports, running, world
 from tests.canary.world import ADDRESSES, Answer, certificate, config
 from tests.ports import free_port
@@ -54,7 +54,7 @@ async def test_every_cell_of_every_host_succeeds_and_is_reported() -> None:
             assert (await call(settings.admin_ports["az1"], "/ready"))[0] == 200
         assert not [f for r in collector.readings() for f in r.failures]
         reading = collector.readings()[0]
-        assert reading.series.router_zone == reading.series.node_zone
+        assert reading.series.address_zone == reading.series.node_zone
         assert {r.series.partition for r in collector.readings()} <= {f"p{i}" for i in range(9)}
         for host in ("az1-canary-1", "az1-canary-2"):
             numbers = [b.sequence for b in collector.batches if b.host == host]
@@ -74,7 +74,7 @@ async def test_a_failure_is_sent_at_once_with_its_phase_and_path() -> None:
         failure = next(f for r in collector.readings() for f in r.failures)
         assert (failure.outcome, failure.reason, failure.status) == (Outcome.SERVER_FAULT, "http_500", 500)
         assert failure.request_id == "R" * 52
-        assert failure.router_zone is not None
+        assert failure.address_zone is not None
 
 
 @pytest.mark.slow
@@ -180,18 +180,18 @@ async def test_a_host_with_a_broken_network_distrusts_itself_and_the_other_does_
             fault = {"kind": "canary_sick", "canary": "az1-canary-1", "zone": None, "one_way": False}
             status, text = await call(settings.admin_ports["az1"], "/faults", {"id": "f1", "fault": fault})
             assert status == 200, text
-            await collector.until(lambda: any(b.health and b.health.recused for b in collector.batches))
+            await collector.until(lambda: any(b.health and b.health.untrusted for b in collector.batches))
             assert waited() < 2.5
             assert (await call(settings.admin_ports["az1"], "/faults/f1", method="DELETE"))[0] == 200
             assert json.loads((await call(settings.admin_ports["az1"], "/faults"))[1]) == {"faults": []}
             start = len(collector.batches)
             await collector.until(
                 lambda: any(
-                    b.host == "az1-canary-1" and b.health and not b.health.recused for b in collector.batches[start:]
+                    b.host == "az1-canary-1" and b.health and not b.health.untrusted for b in collector.batches[start:]
                 )
             )
-        recused = {b.host for b in collector.batches if b.health and b.health.recused}
-        assert recused == {"az1-canary-1"}
+        untrusted = {b.host for b in collector.batches if b.health and b.health.untrusted}
+        assert untrusted == {"az1-canary-1"}
 
 
 @pytest.mark.slow
@@ -204,10 +204,10 @@ async def test_a_host_with_a_wrong_clock_distrusts_itself_and_signs_with_that_cl
             await asyncio.wait_for(ready.wait(), 30)
             fault = {"kind": "skew", "canary": "az1-canary-2", "seconds": 1200}
             await call(settings.admin_ports["az1"], "/faults", {"id": "f", "fault": fault})
-            await collector.until(lambda: any(b.health and b.health.recused for b in collector.batches))
-        verdicts = {(b.host, b.health.reasons) for b in collector.batches if b.health and b.health.recused}
+            await collector.until(lambda: any(b.health and b.health.untrusted for b in collector.batches))
+        verdicts = {(b.host, b.health.reasons) for b in collector.batches if b.health and b.health.untrusted}
         assert verdicts == {("az1-canary-2", ("clock_offset",))}
-        skewed = [b for b in collector.batches if b.health and b.health.recused][-1]
+        skewed = [b for b in collector.batches if b.health and b.health.untrusted][-1]
         assert 1_190_000 < (skewed.health.clock_offset_ms or 0) < 1_210_000  # type: ignore[union-attr]
         dates = {dt.datetime.fromisoformat(headers["x-amz-date"]) for _, headers, _ in store.requests}
         assert max(dates) - min(dates) > dt.timedelta(minutes=19)
@@ -221,7 +221,7 @@ async def test_a_host_whose_neighbour_zones_never_came_up_trusts_itself() -> Non
         async with running(config(dns, store, (collector.url,), free_ports())) as ready:
             await asyncio.wait_for(ready.wait(), 30)
             await collector.until(lambda: sum(b.health is not None for b in collector.batches) >= 8)
-        assert not [b for b in collector.batches if b.health and b.health.recused]
+        assert not [b for b in collector.batches if b.health and b.health.untrusted]
 
 
 @pytest.mark.slow
@@ -234,14 +234,14 @@ async def test_a_stalled_process_counts_its_missed_probes_and_blames_nobody() ->
             await collector.until(
                 lambda: (
                     any(b.unobserved for b in collector.batches)
-                    and any(b.health and b.health.recused for b in collector.batches)
+                    and any(b.health and b.health.untrusted for b in collector.batches)
                 )
             )
         reasons = {u.reason for b in collector.batches for u in b.unobserved}
         assert "late" in reasons
         assert reasons <= {"late", "host_lag"}
         assert not [f for r in collector.readings() for f in r.failures]
-        health = [b.health for b in collector.batches if b.health and b.health.recused]
+        health = [b.health for b in collector.batches if b.health and b.health.untrusted]
         assert health[0].reasons == ("loop_lag",)
 
 
@@ -554,9 +554,9 @@ async def test_one_bad_router_of_three_behind_a_name_is_found() -> None:
             store.answer = one_is_bad  # type: ignore[method-assign]
             await collector.until(lambda: sum(len(r.failures) for r in collector.readings()) >= 12)
         failures = [f for r in collector.readings() for f in r.failures]
-        assert {(f.address, f.router) for f in failures} == {(f"{ADDRESSES[1]}:{store.port}", "az2-router-1")}
+        assert {(f.peer, f.address) for f in failures} == {(f"{ADDRESSES[1]}:{store.port}", "az2-router-1")}
         assert {f.connection for f in failures} == {Connection.FRESH, Connection.POOLED}
-        good = {r.series.router for r in collector.readings() if r.counts.get(Outcome.SUCCESS)}
+        good = {r.series.address for r in collector.readings() if r.counts.get(Outcome.SUCCESS)}
         assert {"az1-router-1", "az3-router-1"} <= good
 
 
@@ -671,14 +671,14 @@ async def test_checks_run_with_or_without_a_store(tmp_path: Path) -> None:
         settings = config(dns, store, (collector.url,), free_ports(), checks=checks, endpoints=())
         async with running(settings) as ready:
             await asyncio.wait_for(ready.wait(), 30)
-            await collector.until(lambda: {r.series.endpoint for r in collector.readings()} == {"name", "port"})
+            await collector.until(lambda: {r.series.check for r in collector.readings()} == {"name", "port"})
         assert {r.series.operation for r in collector.readings()} == {OperationClass.CHECK}
-        assert {(r.series.endpoint, r.series.table) for r in collector.readings()} == {
+        assert {(r.series.check, r.series.resource) for r in collector.readings()} == {
             ("name", "shop"),
             ("port", "port"),
         }
         failures = [f for r in collector.readings() for f in r.failures]
-        assert {(f.endpoint, f.reason, f.address) for f in failures} == {("port", "connect_refused", "127.0.0.1:9")}
+        assert {(f.check, f.reason, f.peer) for f in failures} == {("port", "connect_refused", "127.0.0.1:9")}
         assert store.requests == []
 
 
@@ -745,13 +745,13 @@ async def test_a_users_service_is_resolved_by_the_system_resolver() -> None:
         )
 
         def successes() -> set[str]:
-            return {r.series.endpoint for r in collector.readings() if r.counts.get(Outcome.SUCCESS)}
+            return {r.series.check for r in collector.readings() if r.counts.get(Outcome.SUCCESS)}
 
         async with site, running(settings) as ready:
             await asyncio.wait_for(ready.wait(), 30)
             await collector.until(lambda: {"standard", "name", "address"} <= successes())
             await collector.until(lambda: any(r.failures for r in collector.readings()))
-        assert {(f.endpoint, f.reason) for r in collector.readings() for f in r.failures} == {("nobody", "dns_empty")}
+        assert {(f.check, f.reason) for r in collector.readings() for f in r.failures} == {("nobody", "dns_empty")}
 
 
 async def answer_ok(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -14,8 +14,8 @@ from canary.schedule.plan import cells
 from canary.schedule.retry_policy import Trigger
 from canary.web.retry_after import pause_seconds
 from fivenines_core.model.inventory import Inventory, MonitoredService
+from fivenines_core.wire.categories import Connection, Level, OperationClass
 from fivenines_core.wire.confirmation import ConfirmationRequest
-from fivenines_core.wire.observation import Connection, Level, OperationClass
 from tests.canary.kinds.check_runs import site
 from tests.canary.running.fake_stack import free_ports
 from tests.canary.running.fake_stack import running as canary
@@ -31,7 +31,7 @@ def record(retries: CheckRetries, name: str, at: float, address: str | None = No
 
 
 def due(retries: CheckRetries, at: float) -> list[str]:
-    return sorted(probe.cell.endpoint for probe in retries.due(at))
+    return sorted(probe.cell.check for probe in retries.due(at))
 
 
 def retry_times(failing_before: int) -> list[float]:
@@ -57,7 +57,7 @@ def test_failing_checks_do_not_use_up_the_budget_for_other_locations() -> None:
     confirmer = Confirmer("az1", cells(CanaryConfig(checks=checks)), 60)
     common: dict[str, Any] = {"number": 1, "at": 0.0, "zone": "az2", "host": "az2-canary-1"}
     common |= {"operation": OperationClass.CHECK, "connection": Connection.FRESH}
-    assert all(confirmer.accept(ConfirmationRequest(endpoint=check.name, **common), (), 0.0) for check in checks)
+    assert all(confirmer.accept(ConfirmationRequest(check=check.name, **common), (), 0.0) for check in checks)
 
 
 def test_a_first_failure_probes_the_same_address_and_needed_services() -> None:
@@ -145,7 +145,7 @@ async def test_a_failed_check_is_retried_at_its_address_and_counted_separately()
         async with canary(config(dns, store, (collector.url,), free_ports(), **alone), "az1"):
 
             def probed(level: Level) -> list[str | None]:
-                return [one.series.router for one in collector.readings() if one.series.level is level]
+                return [one.series.address for one in collector.readings() if one.series.level is level]
 
             both = {"127.0.0.1", "127.0.0.9"}
             await collector.until(lambda: len(probed(Level.CONFIRM)) >= 2 and set(probed(Level.ATTEMPT)) == both, 30.0)

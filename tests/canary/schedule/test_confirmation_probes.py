@@ -11,8 +11,8 @@ from canary.schedule.confirmations import DUPLICATE_SECONDS, Confirmer
 from canary.schedule.plan import Cell, PartitionKey
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome
 from fivenines_core.wire.confirmation import ConfirmationRequest
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from tests.canary.reporting.transports import Nats
 from tests.canary.running.fake_stack import call, free_ports
 from tests.canary.running.fake_stack import running as canary
@@ -33,7 +33,7 @@ def ask(**changes: Any) -> ConfirmationRequest:
         "at": 0.0,
         "zone": "az1",
         "host": "az1-canary-1",
-        "endpoint": "standard",
+        "check": "standard",
         "operation": OperationClass.WRITE,
         "connection": Connection.FRESH,
         "partition": "p-2",
@@ -56,7 +56,7 @@ def test_another_zones_failure_is_confirmed_at_the_same_target() -> None:
 def test_requests_for_the_own_zone_unknown_cells_and_duplicates_are_skipped_and_counted() -> None:
     confirmer = Confirmer("az2", [CELL], 10)
     assert confirmer.accept(ask(zone="az2"), KEYS, 0.0) is None
-    assert confirmer.accept(ask(endpoint="other"), KEYS, 0.0) is None
+    assert confirmer.accept(ask(check="other"), KEYS, 0.0) is None
     assert confirmer.accept(ask(), KEYS, 0.0) is not None
     assert confirmer.accept(ask(number=77), KEYS, 0.1) is None
     assert confirmer.counts == {"looked": 1, "own_zone": 1, "unknown_cell": 1, "twice": 1, "budget": 0}
@@ -66,9 +66,9 @@ def test_the_budget_for_a_minute_is_not_exceeded() -> None:
     """The next minute has a new one."""
     cells = [Cell(i, f"e{i}", OperationClass.WRITE, Connection.FRESH) for i in range(5)]
     confirmer = Confirmer("az2", cells, 3)
-    taken = [confirmer.accept(ask(endpoint=cell.endpoint), KEYS, 10.0 + i) for i, cell in enumerate(cells)]
+    taken = [confirmer.accept(ask(check=cell.check), KEYS, 10.0 + i) for i, cell in enumerate(cells)]
     assert [found is not None for found in taken] == [True, True, True, False, False]
-    assert confirmer.accept(ask(endpoint="e4"), KEYS, 71.0) is not None
+    assert confirmer.accept(ask(check="e4"), KEYS, 71.0) is not None
 
 
 async def confirmations(client: Client) -> list[dict[str, Any]]:

@@ -10,7 +10,7 @@ from canary.schedule.burst_limit import BurstLimit
 from canary.schedule.open_loop import AHEAD_SECONDS, OpenLoop
 from canary.schedule.plan import Cell
 from canary.schedule.schedule import Missed, Schedule, Tick
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.categories import Connection, OperationClass
 from tests.virtual_time import run_virtually
 
 CELLS = tuple(Cell(index, "e", OperationClass.WRITE, Connection.POOLED) for index in range(40))

@@ -23,7 +23,7 @@ from canary.dynamodb.rotation import (
 from canary.kinds.http import HttpCheck
 from canary.schedule.plan import Cell, cells, groups, hosts, phases_of, quick_cells, slots
 from canary.schedule.schedule import Schedule, Tick
-from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.categories import OperationClass
 
 SIZES = {"cell_count": st.integers(1, 40), "host_count": st.integers(1, 12)}
 
@@ -77,8 +77,8 @@ def test_hosts_and_cells_are_named_after_the_configuration() -> None:
     config = settings()
     assert [h.name for h in hosts(config)][:4] == ["az1-canary-1", "az2-canary-1", "az3-canary-1", "az1-canary-2"]
     mine = cells(config)
-    assert len({(c.endpoint, c.operation, c.connection) for c in mine}) == len(mine) == 4 * 2 * len(config.operations)
-    assert len({item_prefix("eu/eu", "az1-canary-1", c.endpoint, c.connection) for c in mine}) == 4 * 2
+    assert len({(c.check, c.operation, c.connection) for c in mine}) == len(mine) == 4 * 2 * len(config.operations)
+    assert len({item_prefix("eu/eu", "az1-canary-1", c.check, c.connection) for c in mine}) == 4 * 2
 
 
 def test_cells_are_grouped_by_their_cadence_and_none_is_lost() -> None:

@@ -8,9 +8,9 @@ import pytest
 
 from canary.schedule.probe_slots import ProbeSlots, probe_capacity
 from fivenines_core.io.file_shortage import OVER_SECONDS, FileShortages
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.categories import Connection, OperationClass
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 
 FILE_LIMIT = 256
@@ -67,7 +67,7 @@ def test_nothing_is_skipped_while_there_are_enough_files():
 def batch(*skipped_at):
     rows = tuple(
         Unobserved(
-            endpoint="a",
+            check="a",
             connection=Connection.FRESH,
             operation=OperationClass.CHECK,
             at=at,
@@ -82,15 +82,15 @@ def batch(*skipped_at):
 def test_a_collector_reports_a_shortage_until_it_is_over_but_not_an_old_one():
     shortages = FileShortages()
     shortages.record_batch(batch(100), at=1000)  # a probe that was skipped 15 minutes ago
-    assert not TROUBLES.reports()
+    assert not INTERNAL_PROBLEMS.reports()
     shortages.record_batch(batch(1000), at=1000)
     shortages.record_batch(batch(), at=1010)
-    assert [(report.component, report.is_over) for report in TROUBLES.reports()] == [("canary far-1", False)]
+    assert [(report.component, report.is_over) for report in INTERNAL_PROBLEMS.reports()] == [("canary far-1", False)]
     shortages.record_batch(batch(), at=1000 + OVER_SECONDS)
-    assert TROUBLES.reports()[0].is_over
+    assert INTERNAL_PROBLEMS.reports()[0].is_over
 
 
 def test_a_collector_keeps_the_report_that_names_the_limit():
     FileShortages().record_skip("far-1", at=5.0, limit=256)
     FileShortages().record_batch(batch(1000), at=1000)
-    assert "256" in TROUBLES.reports()[0].detail
+    assert "256" in INTERNAL_PROBLEMS.reports()[0].detail

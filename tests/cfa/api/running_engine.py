@@ -8,7 +8,7 @@ from pathlib import Path
 from cfa import process
 from cfa.config import CfaConfig
 from collector.config import CollectorConfig
-from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.series import Reading
 from tests.cfa.shell_world import running
 from tests.collector import samples
@@ -30,7 +30,7 @@ def collector(folder: Path) -> contextlib.AbstractAsyncContextManager[samples.Cl
 async def post(
     client: samples.Client, sequence: int, at: float, good: int, bad: int, *, host: str = "az1-canary-1"
 ) -> None:
-    series = samples.make_series(host, table="shop", endpoint="shop", operation=OperationClass.CHECK)
+    series = samples.make_series(host, resource="shop", check="shop", operation=OperationClass.CHECK)
     counts = {Outcome.SUCCESS: good, Outcome.TIMEOUT: bad, Outcome.THROTTLED: 7}
     reading = Reading(series=series, at=int(at), counts=counts, latency=(0, 0, 0, 0, good, *(0,) * 8))
     assert (await client.post(samples.make_batch(sequence, host=host, readings=(reading,))))[0] == 200

@@ -17,8 +17,8 @@ from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.sheets import write_csv
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.wire.categories import Level, OperationClass, Outcome
 from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.api.running_engine import collector, engine
@@ -49,7 +49,7 @@ def inventory(every=60.0):
 
 def reading(location, service, at, good, bad=0, *, bucket=4, **changes):
     series = samples.make_series(
-        f"{location}-canary-1", table=service, endpoint=service, operation=OperationClass.CHECK, **changes
+        f"{location}-canary-1", resource=service, check=service, operation=OperationClass.CHECK, **changes
     )
     latency = tuple(good * (number == bucket) for number in range(13))
     return Reading(series=series, at=int(at), counts={Outcome.SUCCESS: good, Outcome.TIMEOUT: bad}, latency=latency)
@@ -62,7 +62,7 @@ def row(*arguments, **changes):
 
 
 def report_of(rows, every=60.0):
-    terms = ReportTerms(region="local", objective=0.999, tables={}, inventory=inventory(every))
+    terms = ReportTerms(region="local", objective=0.999, resources={}, inventory=inventory(every))
     return build_report(terms, DAY, rows, now=DAY.end + 1000)
 
 
@@ -137,7 +137,7 @@ def test_the_reports_locations_add_up_and_show_unobserved_time(tmp_path):
     """az2 is untrusted for two hours, az3 never reports, and neither is to probe mail."""
     starts = range(DAY.start, DAY.end, 300)
     rows = [row("az1", service, at, 5) for at in starts for service in ("shop", "mail")]
-    rows += [row("az2", "shop", at, 4, 1, recused=number < 24) for number, at in enumerate(starts)]
+    rows += [row("az2", "shop", at, 4, 1, untrusted=number < 24) for number, at in enumerate(starts)]
     report = report_of(rows)
     assert {(line.scope, line.location): line.unobserved_minutes for line in report.locations if line.scope} == {
         ("mail", "az1"): 0, ("shop", "az1"): 0, ("shop", "az2"): 120, ("shop", "az3"): 1440,

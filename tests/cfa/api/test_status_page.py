@@ -88,14 +88,14 @@ async def test_the_ledger_can_be_read_for_days_on_which_the_clocks_change(tmp_pa
 def test_the_journal_keeps_a_repeating_window_or_a_notice_for_as_long_as_it_matters(tmp_path):
     def add(name, repeat):
         mute = Mute(id=name, kind="maintenance", scope={}, starts_at=0, ends_at=60, author="ada", repeat=repeat)
-        return OperatorAction(kind="mute", by="ada", subject=name, mute=mute)
+        return OperatorAction(kind="mute", by="ada", object_id=name, mute=mute)
 
-    end = OperatorAction(kind="expire", by="ada", subject="ended")
+    end = OperatorAction(kind="expire", by="ada", object_id="ended")
     actions = (add("once", None), add("ended", "daily"), add("current", "daily"), end)
     notices = (("notice", "over"), ("notice", "posted"), ("end_notice", "over"))
-    actions += tuple(OperatorAction(kind=kind, by="ada", subject=name) for kind, name in notices)
+    actions += tuple(OperatorAction(kind=kind, by="ada", object_id=name) for kind, name in notices)
     journal = tuple(RecordedAction(number=n, after=0, at=n, action=action) for n, action in enumerate(actions, 1))
     with EngineDatabase(tmp_path / "cfa.sqlite") as database:
         database.apply(Commit(actions=journal), 0)
         database.delete_expired(RETENTION_SECONDS + 100)
-        assert [recorded.action.subject for recorded in database.actions_after(0)] == ["current", "posted"]
+        assert [recorded.action.object_id for recorded in database.actions_after(0)] == ["current", "posted"]

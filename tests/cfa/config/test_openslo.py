@@ -87,7 +87,7 @@ def test_an_slo_whose_service_is_unknown_or_has_one_is_the_default_with_a_warnin
 def test_a_labelled_slo_applies_to_its_table_and_another_sets_the_default() -> None:
     """Documents of other kinds are skipped."""
     found = parse_objectives([("a.yaml", f"{SERVICE}---\n{SLO}"), ("b.yaml", DEFAULT)])
-    assert found.tables == {"orders": 0.99999}
+    assert found.resources == {"orders": 0.99999}
     assert found.default == pytest.approx(0.9995)
 
 
@@ -128,7 +128,7 @@ def test_a_referenced_indicator_must_measure_availability() -> None:
     inline = SLO[SLO.index("  indicator:") : SLO.index("  timeWindow:")]
     slo = SLO.replace(inline, "  indicatorRef: answers\n")
     sli = "apiVersion: openslo/v1\nkind: SLI\nmetadata: {name: answers}\nspec: {KIND: {}}\n"
-    assert parse_objectives([("a.yaml", slo), ("b.yaml", sli.replace("KIND", "ratioMetric"))]).tables == {
+    assert parse_objectives([("a.yaml", slo), ("b.yaml", sli.replace("KIND", "ratioMetric"))]).resources == {
         "orders": 0.99999
     }
     with pytest.raises(FileError, match=r"a\.yaml:15: a thresholdMetric without an upper limit"):
@@ -175,7 +175,7 @@ def test_a_latency_limit_becomes_a_separate_objective(text: str, limit_ms: float
     """As a threshold or as a bucket, in the metric's unit; the table keeps its objective of availability."""
     found = parse_objectives([("latency.yaml", text), ("availability.yaml", SLO)])
     assert found.slow == {"orders": SlowObjective(limit_ms=limit_ms, objective=objective)}
-    assert (found.default, found.tables) == (None, {"orders": 0.99999})
+    assert (found.default, found.resources) == (None, {"orders": 0.99999})
 
 
 @pytest.mark.parametrize(
@@ -213,9 +213,9 @@ def test_a_list_of_objects_and_the_older_version_are_read() -> None:
     timeWindows: [{count: 30, unit: Day}]
     objectives: [{target: 99.5 %, value: 1, ratioMetrics: {good: {query: 'a_duration_seconds_count'}}}]
 """
-    assert parse_objectives([("a.yaml", text)]).tables == {"00123": 0.995}
+    assert parse_objectives([("a.yaml", text)]).resources == {"00123": 0.995}
     found = parse_objectives([("a.yaml", text.replace("_count", '_bucket{le="1"}'))])
-    assert (found.tables, found.slow) == ({}, {"00123": SlowObjective(limit_ms=1000, objective=0.995)})
+    assert (found.resources, found.slow) == ({}, {"00123": SlowObjective(limit_ms=1000, objective=0.995)})
 
 
 @pytest.mark.parametrize(
@@ -226,13 +226,13 @@ def test_a_ratio_that_may_count_fast_answers_needs_a_label(text: str) -> None:
     with pytest.raises(FileError, match="annotate it with fivenines/measures: availability"):
         parse_objectives([("a.yaml", text)])
     labelled = text.replace("labels:\n", "labels:\n    fivenines/measures: availability\n")
-    assert parse_objectives([("a.yaml", labelled)]).tables == {"orders": 0.99999}
-    assert parse_objectives([("a.yaml", labelled.replace("labels:", "annotations:"))]).tables == {"orders": 0.99999}
+    assert parse_objectives([("a.yaml", labelled)]).resources == {"orders": 0.99999}
+    assert parse_objectives([("a.yaml", labelled.replace("labels:", "annotations:"))]).resources == {"orders": 0.99999}
 
 
 def test_an_annotation_names_the_table_and_a_label_must_agree() -> None:
     found = parse_objectives([("a.yaml", SLO.replace("labels:", "annotations:"))])
-    assert (found.tables, found.default) == ({"orders": 0.99999}, None)
+    assert (found.resources, found.default) == ({"orders": 0.99999}, None)
     both = SLO.replace("  labels:", "  annotations: {fivenines/table: TABLE}\n  labels:")
     assert parse_objectives([("a.yaml", both.replace("TABLE", "orders"))]) == found
     with pytest.raises(FileError, match="contradicts the annotation"):
@@ -242,7 +242,7 @@ def test_an_annotation_names_the_table_and_a_label_must_agree() -> None:
 def test_the_last_bucket_of_a_histogram_is_not_a_latency_limit() -> None:
     """It counts every response, however slow."""
     found = parse_objectives([("slo.yaml", of_bucket(f'{TIMES}_bucket{{le="+Inf", code="200"}}'))])
-    assert (found.tables, found.slow) == ({"orders": 0.99999}, {})
+    assert (found.resources, found.slow) == ({"orders": 0.99999}, {})
 
 
 @pytest.mark.parametrize("text", [SLO, of_metric(TIMES)])

@@ -16,13 +16,13 @@ from cfa.reports.contracts.rows import customer_row
 from cfa.reports.generating.customers import read_lines
 from cfa.reports.generating.public import public_report
 from cfa.reports.model.period import Period
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.excuses import ExclusionNote, Excuse
 from cfa.uptime.record import WatchedTime
 from fivenines.config.slas import SlaSettings
 from fivenines_core.model.contracts import Customer
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import Reading, Series
 from tests.cfa.reports.sample_contracts import NORTHWIND
 from tests.cfa.uptime.counted_ledger import CountedLedger
@@ -51,7 +51,7 @@ class Product:
         failing = {*failing, *(second for span in down for second in range(*span))}
         outcomes = Counter((second // 10 * 10, second in failing) for second in seconds)
         series = Series(
-            vantage=Vantage.SERVER, host="web", zone="az1", operation=OperationClass.CHECK, table=f"{service}/acme"
+            source=Source.SERVER, host="web", zone="az1", operation=OperationClass.CHECK, resource=f"{service}/acme"
         )
         for (second, has_failed), count in outcomes.items():
             counts = {Outcome.SERVER_FAULT if has_failed else Outcome.SUCCESS: count}
@@ -86,15 +86,15 @@ class Product:
         watched = WatchedTime([(self.period.start, self.period.end)], spans, spans)
         record = UptimeRecord(watched=watched, windows=self.excuses, recorded_times=self.records)
         inventory = Inventory({name: _service(name) for name in TITLES})
-        book = UptimeBook(inventory, record.with_outages(self.outages), now)
+        calculator = UptimeCalculator(inventory, record.with_outages(self.outages), now)
         contract = ContractPeriod(Customer(name="acme", title="Acme Inc.", sla=sla, services=names), self.period)
         ledger = CountedLedger(self.readings, ())
-        return contract, await read_lines(book, ledger, self.period, contract.customer.covered, [contract])
+        return contract, await read_lines(calculator, ledger, self.period, contract.customer.covered, [contract])
 
     async def statement(self, sla, *names, supplier=NORTHWIND):
         """Return acme's row of the list, and the report as it is stored."""
         contract, lines = await self.read(sla, names)
-        empty = empty_report(contract, lines.book.at)
+        empty = empty_report(contract, lines.calculator.at)
         report = public_report(judged_by_contract(empty, empty.covered, contract, lines, {}), supplier)
         return customer_row(contract, report, lines), unpack(pack(report))
 

@@ -14,7 +14,7 @@ from cfa.reports.model.period import Period
 from cfa.uptime.excuses import ExclusionNote
 from cfa.uptime.record import WatchedTime
 from fivenines_core.model.contracts import Counting, CreditTier, Sla, Threshold
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.part import Part, WholeService, parse_name
 from tests.cfa.contracts.support import HOUR, REQUESTS, figure, work
 from tests.cfa.uptime.logged import DAY, failed, good, steady

@@ -12,7 +12,7 @@ from cfa.reports.contracts.periods import periods_for
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.model.period import SEALED_SECONDS, Period
 from cfa.state.database import EngineDatabase
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.terms import TermsHistory
 from fivenines.config import parse

@@ -21,9 +21,9 @@ from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
 from fivenines.config import Config
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import SLOT_SECONDS, SLOTS_PER_INTERVAL
 from tests.cfa.sample_report import outage
@@ -131,7 +131,9 @@ def _write_counts(
     with contextlib.closing(Ledger(config.collector.data_dir)) as ledger, ledger.transaction() as database:
         registry = SeriesRegistry(database)
         registry.intern_all(
-            Series(vantage=Vantage.SERVER, host="api/0", zone="", operation=OperationClass.CHECK, table=f"api/{tenant}")
+            Series(
+                source=Source.SERVER, host="api/0", zone="", operation=OperationClass.CHECK, resource=f"api/{tenant}"
+            )
             for tenant in tenants
         )
 
@@ -151,4 +153,4 @@ def _write_counts(
         # The usual failures are too few for a bad minute, so only the outages have slots.
         for at, failed in in_outages.items():
             sheet = kept_sheet(tenants, REQUESTS_PER_SECOND * SLOT_SECONDS - failed, failed)
-            write_slots(database, at, Vantage.SERVER, {"api": sheet})
+            write_slots(database, at, Source.SERVER, {"api": sheet})

@@ -15,7 +15,7 @@ from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.publishing.edition import MAIL_HTML, MAIL_TEXT, Edition
 from cfa.state import file as state_file
 from cfa.state.database import EngineDatabase
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.api_customers import SentVersion
 from tests.cfa.customers.subscriptions.support import HeldMailbox, installation
 from tests.cfa.shell_world import EPOCH
@@ -175,7 +175,7 @@ async def test_a_mail_that_was_cut_off_is_repeated_with_the_same_id(rig, monkeyp
 
 
 def troubles():
-    return {each.kind: each.detail for each in TROUBLES.reports() if not each.is_over}
+    return {each.kind: each.detail for each in INTERNAL_PROBLEMS.reports() if not each.is_over}
 
 
 @pytest.mark.parametrize(("reply", "delivered"), [("250 ok", (ANN,)), ("451 later", ()), ("554 no", ())])
@@ -232,7 +232,7 @@ async def test_a_refusal_is_reported_until_no_address_lacks_the_report(rig, to, 
     await rig.start(customers=[SimpleNamespace(name="acme", to=to)])
     ticket = RefusalTicket(rig.config, rig.sent, lambda: rig.now + DAY)
     ticket.update()
-    reported = [(each.detail, each.since) for each in TROUBLES.reports() if not each.is_over]
+    reported = [(each.detail, each.since) for each in INTERNAL_PROBLEMS.reports() if not each.is_over]
     assert reported == (
         [(f"acme, 2026-11, to {ANN}: the recipient was refused (SMTP 550 5.1.1)", EPOCH)] if lasts else []
     )

@@ -93,7 +93,7 @@ async def mail_about(site, words):
 
 
 async def test_a_refused_address_has_a_ticket_until_the_report_is_sent_again(site, monkeypatch):
-    monkeypatch.setattr("cfa.detectors.rules.troubles.RECOVERY_SECONDS", 0)
+    monkeypatch.setattr("cfa.detectors.rules.internal_problems.RECOVERY_SECONDS", 0)
     site.mailbox.refuses_for["cfo@cedar.example"] = "550 5.1.1 no such user"
     await site.send("cedar")
     text = await mail_about(site, "TICKET a customer's report was refused")

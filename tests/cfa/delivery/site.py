@@ -11,7 +11,7 @@ from aiohttp.test_utils import TestClient, TestServer
 from cfa import process
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.state.database import EngineDatabase
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry, Health
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.shell_world import running, serving
@@ -78,7 +78,10 @@ class Site:
             return self.feed
 
         ports = process.Ports(
-            collectors=open_feed, troubles=lambda *_: {}, clock=self._now, monotonic=lambda: float(self.elapsed)
+            collectors=open_feed,
+            internal_problems=lambda *_: {},
+            clock=self._now,
+            monotonic=lambda: float(self.elapsed),
         )
         self.database = self._engine_stack.enter_context(EngineDatabase(self.folder / "cfa.sqlite"))
         self.alarm = await self._engine_stack.enter_async_context(process.build(self.config, self.database, ports))
@@ -130,9 +133,9 @@ class Site:
             received_at=at,
             host=HOST,
             zone=LOCATION,
-            vantage=Vantage.CANARY,
+            source=Source.CANARY,
             readings=tuple(self.story.readings(second, LOCATION, self.rule(failing))),
-            health=(Health(host=HOST, zone=LOCATION, at=at, recused=False),),
+            health=(Health(host=HOST, zone=LOCATION, at=at, untrusted=False),),
         )
         self.feed.entries.append(entry)
         self.feed.idle.clear()
@@ -156,7 +159,7 @@ class Site:
 
     async def act(self, kind, subject, **fields):
         """Apply an operator's action."""
-        result = await self.alarm.engine.act(OperatorAction(kind=kind, by="ada", subject=subject, **fields))
+        result = await self.alarm.engine.act(OperatorAction(kind=kind, by="ada", object_id=subject, **fields))
         assert isinstance(result, RecordedAction), result
         await self._deliver()
 

@@ -14,12 +14,12 @@ from cfa.engine.engine import Engine
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.views import overview_of, status_view
 from cfa.state.database import EngineDatabase
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import Reading, Series
 from tests.cfa.messages.scenarios import entries_of
 
 CONFIG = CfaConfig.model_validate({"objectives": {"slow": {"shop": {"limit_ms": 500}}}})
-ROUTE = Series(vantage=Vantage.SERVER, host="az1-server-1", zone="az1", operation=OperationClass.CHECK, table="shop/a")
+ROUTE = Series(source=Source.SERVER, host="az1-server-1", zone="az1", operation=OperationClass.CHECK, resource="shop/a")
 HEALTHY = {"counts": {Outcome.SUCCESS: 40}}
 FAILING = {"counts": {Outcome.SUCCESS: 30, Outcome.SERVER_FAULT: 10}}
 SLOW = HEALTHY | {"latency": (0, 0, 10, *[0] * 8, 30, 0)}
@@ -28,9 +28,7 @@ SLOW = HEALTHY | {"latency": (0, 0, 10, *[0] * 8, 30, 0)}
 def evaluated(fields):
     """Return an evaluator after a minute of these counters, whose canaries have just reported."""
     evaluator = Evaluator(CONFIG)
-    for entry in entries_of(
-        60, Vantage.SERVER, lambda at: {"readings": (Reading(series=ROUTE, at=int(at), **fields),)}
-    ):
+    for entry in entries_of(60, Source.SERVER, lambda at: {"readings": (Reading(series=ROUTE, at=int(at), **fields),)}):
         evaluator.step(entry)
     evaluator.canary_at = evaluator.at
     return evaluator

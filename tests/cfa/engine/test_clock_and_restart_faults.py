@@ -1,13 +1,13 @@
 """A day of a small team's service: clocks jump, senders restart, name servers hang, and each real outage is one page."""
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
-from fivenines_core.wire.observation import Outcome, Phase, Vantage
+from fivenines_core.wire.categories import Outcome, Phase, Source
 from fivenines_core.wire.series import FeedEntry, Reading
 from tests.cfa.on_call import messages
 from tests.cfa.service_world import failure, series
@@ -57,13 +57,13 @@ def day() -> Iterator[FeedEntry]:
                     continue
                 seen = failure(float(at), one)
                 if hangs:
-                    seen = replace(
+                    seen = structs.replace(
                         seen,
                         outcome=Outcome.UNREACHABLE,
                         reason="dns_timeout",
                         phase=Phase.DNS,
                         status=None,
-                        address=None,
+                        peer=None,
                     )
                 readings.append(Reading(series=one, at=at, counts={seen.outcome: 1}, failures=(seen,)))
             yield FeedEntry(
@@ -71,7 +71,7 @@ def day() -> Iterator[FeedEntry]:
                 received_at=at + 0.1 * number,
                 host=host,
                 zone=zone,
-                vantage=Vantage.CANARY,
+                source=Source.CANARY,
                 readings=tuple(readings),
             )
 

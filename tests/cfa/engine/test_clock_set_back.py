@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.delivery.planning.planner import Planner
@@ -35,12 +36,12 @@ def moved(entry: FeedEntry, seconds: float) -> FeedEntry:
         replace(
             reading,
             at=reading.at + int(seconds),
-            failures=tuple(replace(failure, at=failure.at + seconds) for failure in reading.failures),
+            failures=tuple(structs.replace(failure, at=failure.at + seconds) for failure in reading.failures),
         )
         for reading in entry.readings
     )
-    health = tuple(replace(one, at=one.at + seconds) for one in entry.health)
-    return replace(entry, received_at=entry.received_at + seconds, readings=readings, health=health)
+    health = tuple(structs.replace(one, at=one.at + seconds) for one in entry.health)
+    return structs.replace(entry, received_at=entry.received_at + seconds, readings=readings, health=health)
 
 
 @pytest.mark.slow

@@ -15,6 +15,7 @@ from unittest import mock
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from msgspec import structs
 
 from cfa.engine import engine as engine_module
 from cfa.engine.engine import Engine
@@ -22,7 +23,7 @@ from cfa.engine.recovery import STATE_LOST, responding_cells
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.state.database import Commit, EngineDatabase
-from fivenines_core.wire.observation import Level, OperationClass, Outcome
+from fivenines_core.wire.categories import Level, OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Unobserved
 from tests.cfa.engine.scripted_runs import CONFIG, TIMELINE, Killed, ListFeed, run_once, stored_messages
 from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedEvaluator, entry, eventually, serving
@@ -237,11 +238,11 @@ def test_a_throttle_counts_as_answered_and_a_refused_connection_does_not() -> No
 
     def cells(outcome: Outcome) -> int:
         reading = dataclasses.replace(one.readings[0], series=series, counts={outcome: 3})
-        return len(responding_cells(dataclasses.replace(one, readings=(reading,))))
+        return len(responding_cells(structs.replace(one, readings=(reading,))))
 
     assert (cells(Outcome.UNREACHABLE), cells(Outcome.THROTTLED), cells(Outcome.SUCCESS)) == (0, 1, 1)
     assert responding_cells(entry(1, canary=False)) == set()
-    series = dataclasses.replace(series, operation=OperationClass.CHECK)
+    series = structs.replace(series, operation=OperationClass.CHECK)
     assert cells(Outcome.UNREACHABLE) == 1, "a service that is down from the start must not keep the engine from ready"
 
 
@@ -249,17 +250,17 @@ def test_readiness_waits_only_for_cells_that_are_probed_every_second() -> None:
     """Rare operations and confirmation probes do not count."""
     one = entry(1)
     series = one.readings[0].series
-    confirming = dataclasses.replace(one.readings[0], series=dataclasses.replace(series, level=Level.CONFIRM))
+    confirming = dataclasses.replace(one.readings[0], series=structs.replace(series, level=Level.CONFIRM))
     assert len(responding_cells(one)) == 1
     assert responding_cells(one, rare_operations={series.operation.value}) == set()
-    assert responding_cells(dataclasses.replace(one, readings=(confirming,))) == set()
+    assert responding_cells(structs.replace(one, readings=(confirming,))) == set()
 
 
 @pytest.mark.parametrize(("reason", "counts"), [("ping_not_permitted", True), ("late", False)])
 def test_readiness_does_not_wait_for_a_forbidden_ping(reason, counts):
     one = entry(1)
-    cell = {name: getattr(one.readings[0].series, name) for name in ("endpoint", "connection", "operation")}
-    missed = dataclasses.replace(one, readings=(), unobserved=(Unobserved(**cell, at=1, count=1, reason=reason),))
+    cell = {name: getattr(one.readings[0].series, name) for name in ("check", "connection", "operation")}
+    missed = structs.replace(one, readings=(), unobserved=(Unobserved(**cell, at=1, count=1, reason=reason),))
     assert responding_cells(missed) == (responding_cells(one) if counts else set())
 
 

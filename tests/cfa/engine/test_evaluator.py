@@ -7,12 +7,13 @@ from dataclasses import replace
 import msgspec
 import numpy as np
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.views import availability_view, status_view
 from cfa.incidents.incident import Incident
-from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.engine.feeding import EventSummary, evaluate
 from tests.cfa.on_call import messages
@@ -120,7 +121,7 @@ def test_failures_of_a_closed_incident_begin_no_new_episode() -> None:
     """The next episode begins with the next failure."""
     evaluator, events = evaluate(outage(seconds=55))
     assert events[-1][2] == "closed"
-    assert evaluator.tables.episode_at is None
+    assert evaluator.table_probes.episode_at is None
 
 
 def sparse(hours: float, share: float, seed: int) -> Iterable[FeedEntry]:
@@ -136,22 +137,22 @@ def sparse(hours: float, share: float, seed: int) -> Iterable[FeedEntry]:
             for i, (endpoint, operation) in enumerate(cells):
                 router_zone = ZONES[(step + i) % 3]
                 series = Series(
-                    vantage=Vantage.CANARY,
+                    source=Source.CANARY,
                     host=host,
                     zone=zone,
                     operation=operation,
-                    table="canary",
-                    endpoint=endpoint,
+                    resource="canary",
+                    check=endpoint,
                     partition=f"p{(step + i) % 9}",
-                    router=f"{router_zone}-router-{1 + i % 2}",
-                    router_zone=router_zone,
+                    address=f"{router_zone}-router-{1 + i % 2}",
+                    address_zone=router_zone,
                 )
                 bad = int(rng.binomial(5, share))
                 counts = {o: n for o, n in ((Outcome.SUCCESS, 5 - bad), (Outcome.SERVER_FAULT, bad)) if n}
                 readings.append(Reading(series=series, at=int(START) + step * 5, counts=counts))
             at = START + step * 5 + 1 + cursor % 6 / 10
             yield FeedEntry(
-                cursor=cursor, received_at=at, host=host, zone=zone, vantage=Vantage.CANARY, readings=tuple(readings)
+                cursor=cursor, received_at=at, host=host, zone=zone, source=Source.CANARY, readings=tuple(readings)
             )
 
 
@@ -165,7 +166,7 @@ def test_two_hours_of_failures_at_the_objectives_rate_page_nobody() -> None:
 
 @pytest.mark.slow
 def test_an_outage_that_arrives_an_hour_late_is_counted_but_opens_nothing() -> None:
-    late = [replace(e, received_at=e.received_at + 3_600) for e in outage()]
+    late = [structs.replace(e, received_at=e.received_at + 3_600) for e in outage()]
     evaluator, events = evaluate(late)
     assert events == []
     region = next(r for r in availability_view(evaluator, evaluator.at) if r.side == "write")
@@ -187,7 +188,7 @@ def test_an_untrusted_hosts_last_minute_is_subtracted_from_the_windows() -> None
     evaluator, events = evaluate(world.run(60))
     assert events == []
     assert all(row.windows["5m"].bad == 0 for row in availability_view(evaluator, evaluator.at))
-    assert status_view(evaluator, evaluator.at).recused == []
+    assert status_view(evaluator, evaluator.at).untrusted == []
 
 
 @pytest.mark.slow
@@ -213,7 +214,7 @@ def test_a_snapshot_with_negative_counts_still_has_a_status() -> None:
 def test_windows_count_every_attempt_once() -> None:
     entries = list(World().run(30))
     evaluator, _ = evaluate(entries)
-    attempts = sum(n for e in entries if e.vantage is Vantage.CANARY for r in e.readings for n in r.counts.values())
+    attempts = sum(n for e in entries if e.source is Source.CANARY for r in e.readings for n in r.counts.values())
     rows = [r for r in availability_view(evaluator, evaluator.at) if r.scope == {"region": "local"}]
     assert sum(r.windows["5m"].good for r in rows) == attempts
 

@@ -7,7 +7,7 @@ from cfa.services.reading import read_record
 from cfa.state.database import Commit, EngineDatabase
 from cfa.uptime.record import RETENTION_SECONDS
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry, ScrapeState, TrafficTimes
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.busy_service import BusyService
@@ -118,9 +118,7 @@ def test_a_logs_silence_is_readable_but_not_its_unreadable_lines():
     log = ScrapeState(target="api/log", zone="", role="server", up=True, at=at, is_log=True)
     times = TrafficTimes(service="api", source="servers", unreadable=((START + 10, START + 20),))
     evaluator.step(
-        FeedEntry(
-            cursor=0, received_at=at, host="", zone="", vantage=Vantage.SERVER, targets=(log,), traffic_times=times
-        )
+        FeedEntry(cursor=0, received_at=at, host="", zone="", source=Source.SERVER, targets=(log,), traffic_times=times)
     )
     assert evaluator.recorder.watched.readable("api", START) == [(START, START + 10), (START + 20, at)]
 

@@ -10,8 +10,8 @@ from cfa.engine import past_volumes
 from cfa.state.database import EngineDatabase
 from collector.config import CollectorConfig
 from fivenines_core.model.inventory import Inventory, MonitoredService
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, ScrapeState
 from tests.cfa.process_support import config_for
 from tests.cfa.shell_world import eventually, running
@@ -39,7 +39,7 @@ async def test_traffic_is_expected_right_after_an_upgrade(tmp_path, monkeypatch)
             evaluator = built.engine.evaluator
             evaluator.recorder.record_traffic("api", starts.start, starts.stop)
             target = ScrapeState(target="api/a", zone="", role="server", up=True, at=now)
-            entry = FeedEntry(cursor=0, received_at=now, host="", zone="", vantage=Vantage.SERVER, targets=(target,))
+            entry = FeedEntry(cursor=0, received_at=now, host="", zone="", source=Source.SERVER, targets=(target,))
             evaluator.step(entry)
             evaluator.step(entry)
             volume = evaluator.traffic.state().services["api"].stops.flows["servers"].volume

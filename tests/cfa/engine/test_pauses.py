@@ -2,7 +2,7 @@
 
 import pytest
 
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.api.people.company import company_in
 from tests.cfa.delivery.site import text_of
@@ -61,7 +61,7 @@ def test_counters_that_arrive_first_after_a_start_give_the_canaries_a_moment(aft
     story.run(20)
     pause(story, 40)
     at = story.evaluator.started_at + after_start
-    entry = FeedEntry(cursor=1_000, received_at=at, host="web-1", zone="az1", vantage=Vantage.SERVER, readings=())
+    entry = FeedEntry(cursor=1_000, received_at=at, host="web-1", zone="az1", source=Source.SERVER, readings=())
     assert len(story.evaluator.step(entry)) == tickets
 
 

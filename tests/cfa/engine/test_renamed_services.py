@@ -12,7 +12,7 @@ from cfa.state.database import Commit, EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
 from cfa.uptime.record import FailingTime
 from fivenines_core.model.renames import Renames
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START
@@ -29,11 +29,11 @@ def rows(story):
 
 
 def count_requests(story, table):
-    series = Series(vantage=Vantage.SERVER, host="web", zone="", operation=OperationClass.CHECK, table=table)
+    series = Series(source=Source.SERVER, host="web", zone="", operation=OperationClass.CHECK, resource=table)
     at = START + story.second
     reading = Reading(series=series, at=int(at), counts={Outcome.SUCCESS: 9, Outcome.SERVER_FAULT: 1})
     story.evaluator.step(
-        FeedEntry(cursor=0, received_at=at, host="web", zone="", vantage=Vantage.SERVER, readings=(reading,))
+        FeedEntry(cursor=0, received_at=at, host="web", zone="", source=Source.SERVER, readings=(reading,))
     )
 
 
@@ -118,7 +118,9 @@ def test_stored_incidents_and_actions_get_the_new_name(tmp_path):
     story = Story({"shop": CHECKS})
     story.run(10, down("shop"))
     mute = Mute(id="s", kind="silence", scope={"service": "shop"}, starts_at=0, ends_at=1, author="shop")
-    action = RecordedAction(number=1, after=0, at=0, action=OperatorAction(kind="mute", by="a", subject="s", mute=mute))
+    action = RecordedAction(
+        number=1, after=0, at=0, action=OperatorAction(kind="mute", by="a", object_id="s", mute=mute)
+    )
     with EngineDatabase(tmp_path / "cfa.sqlite") as database:
         database.apply(Commit(incidents=((START, story.evaluator.incidents()[0]),), actions=(action,)), START)
         rename_stored_services(tmp_path / "cfa.sqlite", Renames({"shop": "market"}))

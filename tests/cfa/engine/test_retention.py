@@ -20,8 +20,8 @@ from cfa.state.database import EngineDatabase
 from cfa.statistics.windows import WINDOWS
 from collector.api.lease import Leases
 from collector.api.leases import LeaseApi
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.codec import IntervalRow, encode
-from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.checks.story import Probe, Story
@@ -66,7 +66,7 @@ async def test_lost_statistics_are_rebuilt_and_equal_the_ledger(tmp_path, monkey
         IntervalRow(series=shop.series, start=at, version=1, counts=shop.counts)
         for at in (hour - 7200, hour - 40 * 86_400)
     ]
-    source = {"host": shop.series.host, "zone": "az1", "vantage": Vantage.CANARY}
+    source = {"host": shop.series.host, "zone": "az1", "source": Source.CANARY}
     collector = FakeCollector(oldest=900)
     for cursor, at in ((900, hour - 7200), (901, int(time.time()))):
         collector.append(FeedEntry(cursor=cursor, received_at=float(at), readings=(replace(shop, at=at),), **source))

@@ -61,12 +61,12 @@ def action_of(words: list[str], opened: list[str]) -> OperatorAction:
     match words:
         case ["at", at, "silence" | "maintenance" as kind, name, "for", lasts, *scope]:
             return OperatorAction(
-                kind="mute", by="ann", subject=name, mute=mute_of(kind, name, float(at), float(lasts), scope)
+                kind="mute", by="ann", object_id=name, mute=mute_of(kind, name, float(at), float(lasts), scope)
             )
         case ["at", _, "expire", name]:
-            return OperatorAction(kind="expire", by="bob", subject=name)
+            return OperatorAction(kind="expire", by="bob", object_id=name)
         case ["at", _, "acknowledge" | "note" | "resolve" as verb, number, *text]:
-            return OperatorAction(kind=verb, by="bob", subject=opened[int(number) - 1], text=" ".join(text))  # type: ignore[arg-type]
+            return OperatorAction(kind=verb, by="bob", object_id=opened[int(number) - 1], text=" ".join(text))  # type: ignore[arg-type]
     raise ValueError(words)
 
 
@@ -96,7 +96,7 @@ def play(commands: list[str]) -> list[str]:
             case _:
                 raise ValueError(words)
     evaluator = Evaluator(CfaConfig.model_validate({"objectives": {"default": objective}}))
-    trace, recused, opened, on_call = [], set(), [], OnCall()
+    trace, untrusted, opened, on_call = [], set(), [], OnCall()
     acts.sort(key=lambda words: float(words[1]))
     for entry in world.run(seconds):
         events = []
@@ -107,9 +107,9 @@ def play(commands: list[str]) -> list[str]:
             events += evaluator.act(RecordedAction(number=number, after=entry.cursor - 1, at=at, action=action))
         events += evaluator.step(entry)
         now = {str(r["host"]) for r in evaluator.observers.view()}
-        for word, hosts in (("recused", now - recused), ("believed", recused - now)):
+        for word, hosts in (("recused", now - untrusted), ("believed", untrusted - now)):
             trace += [f"{entry.received_at - START:6.1f} {word} {host}" for host in sorted(hosts)]
-        recused = now
+        untrusted = now
         opened += [e.incident.id for e in events if e.incident.id not in opened]
         with_kind = [(event, on_call.kind(event)) for event in events]
         trace += [line_of(event, kind, dated=dated) for event, kind in with_kind if kind or event.reason != "figures"]

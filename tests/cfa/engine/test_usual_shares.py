@@ -39,5 +39,5 @@ async def test_they_are_read_once_the_collector_is_there(tmp_path, monkeypatch, 
                 await eventually(lambda: not evaluator.services_without_usual_shares(), 60)
 
     services = evaluator.traffic.state().services
-    assert [source.subjects.usual.above_zero for source in services["api"].sources.values()] == [{"old": 1}] * 2
-    assert [source.subjects.usual.of(WHOLE) for source in services["mail"].sources.values()] == [1 / 64]
+    assert [source.tracked.usual.above_zero for source in services["api"].sources.values()] == [{"old": 1}] * 2
+    assert [source.tracked.usual.of(WHOLE) for source in services["mail"].sources.values()] == [1 / 64]

@@ -12,7 +12,7 @@ from cfa.incidents.actions import OperatorAction
 from cfa.incidents.exclusions import after_action
 from cfa.reports.generating.customers import read_lines
 from cfa.reports.model.period import Period
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from fivenines_core.model.outage_id import outage_id
 from fivenines_core.wire.part import parse_name
 from tests.cfa.uptime.true_story import PER_SECOND, SERVICE, Fault, TrueStory
@@ -75,8 +75,8 @@ class ExclusionStory(TrueStory):
 
     async def timelines(self, exclusions=()):
         """Read the timelines afresh, as a report does."""
-        book = UptimeBook(self.config.cfa.inventory, self.record(exclusions), NOW)
-        lines = await read_lines(book, self, MONTH, list(map(parse_name, LINES)))
+        calculator = UptimeCalculator(self.config.cfa.inventory, self.record(exclusions), NOW)
+        lines = await read_lines(calculator, self, MONTH, list(map(parse_name, LINES)))
         return {name: lines.timeline(parse_name(name)) for name in LINES}
 
     async def figures(self, exclusions=()):
@@ -115,7 +115,7 @@ class ExclusionStory(TrueStory):
     def after(self, kind, ids, exclusions=()):
         """Return the exclusions once these incidents or outages are excluded for the tenant, or included again."""
         for incident in ids:
-            action = OperatorAction(kind=kind, by="ada", subject=incident, services=(f"{SERVICE}/{self.tenant}",))
+            action = OperatorAction(kind=kind, by="ada", object_id=incident, services=(f"{SERVICE}/{self.tenant}",))
             exclusions = after_action(exclusions, action, NOW)
         return exclusions
 

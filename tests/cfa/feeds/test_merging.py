@@ -3,13 +3,13 @@
 import asyncio
 import random
 import tempfile
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
@@ -26,7 +26,7 @@ FEEDS = ("a", "b")
 
 def at(cursor: int, received: float, host: str = "calm") -> FeedEntry:
     """An entry of some feed."""
-    return replace(entry(cursor), received_at=EPOCH + received, host=host)
+    return structs.replace(entry(cursor), received_at=EPOCH + received, host=host)
 
 
 def merge(known: list[FeedRun] | None = None, index: int = 0, feeds: tuple[str, ...] = FEEDS) -> FeedMerger:

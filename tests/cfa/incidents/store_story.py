@@ -7,7 +7,8 @@ from itertools import product
 from typing import NamedTuple
 
 from cfa.incidents.silence import Mute
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START, ZONES
@@ -15,7 +16,7 @@ from tests.cfa.world import START, ZONES
 ROUTERS = [f"{zone}-router-{number}" for zone in ZONES for number in (1, 2)]
 UPGRADED = "az3-router-1"
 OPERATIONS = (OperationClass.WRITE, OperationClass.STRONG_READ)
-SOURCES = (Vantage.CANARY, Vantage.SERVER, Vantage.CUSTOMER)
+SOURCES = (Source.CANARY, Source.SERVER, Source.CUSTOMER)
 FOREVER = 10_000
 
 
@@ -34,7 +35,7 @@ class Fault(NamedTuple):
     share: float
     start: int
     end: int
-    unseen_by: Vantage | None = None
+    unseen_by: Source | None = None
 
 
 def bad_version(share=0.2, start=20, end=FOREVER) -> Fault:
@@ -85,7 +86,7 @@ class StoreStory(Story):
         """Go on until this second, and return what each page so far has named."""
         while self.second < until:
             for source, delay in self._delays.items():
-                if source is Vantage.CANARY:
+                if source is Source.CANARY:
                     self._probe(self.second - delay)
                 else:
                     self._count(source, self.second - delay)
@@ -106,7 +107,7 @@ class StoreStory(Story):
         mute = Mute(id=f"s-{scope}", kind="silence", scope=scope, starts_at=now, ends_at=now + seconds, author="ada")
         self.act("mute", mute.id, mute)
 
-    def _fails(self, request: Request, second: int, rng: random.Random, source=Vantage.CANARY) -> bool:
+    def _fails(self, request: Request, second: int, rng: random.Random, source=Source.CANARY) -> bool:
         active = [fault for fault in self.faults if fault.start <= second < fault.end and source != fault.unseen_by]
         return any(fault.hits(request) and rng.random() < fault.share for fault in active)
 
@@ -128,18 +129,18 @@ class StoreStory(Story):
                 readings.append(_probe_result(request, zone, second, self._fails(request, second, rng)))
             self.deliver(zone, readings)
 
-    def _count(self, source: Vantage, second: int) -> None:
+    def _count(self, source: Source, second: int) -> None:
         rng = random.Random(f"requests {self._seed} {second}")  # servers and customers count the same requests
         readings = []
         for table, operation in product(("orders", "sessions"), OPERATIONS):
             requests = [Request(table, router, operation) for router in self.traffic(operation, rng)]
             failed = [self._fails(request, second, rng, source) for request in requests]
             counts = Counter(Outcome.SERVER_FAULT if fails else Outcome.SUCCESS for fails in failed)
-            series = Series(vantage=source, host=str(source), zone="az1", operation=operation, table=table)
+            series = Series(source=source, host=str(source), zone="az1", operation=operation, resource=table)
             readings.append(Reading(series=series, at=int(START) + second, counts=counts))
         now = START + self.second + 0.5
         entry = FeedEntry(
-            cursor=self._cursor, received_at=now, host=str(source), zone="az1", vantage=source, readings=tuple(readings)
+            cursor=self._cursor, received_at=now, host=str(source), zone="az1", source=source, readings=tuple(readings)
         )
         self._plan(self.evaluator.step(entry))
 
@@ -147,13 +148,13 @@ class StoreStory(Story):
 def _probe_result(request: Request, zone: str, second: int, fails: bool) -> Reading:
     columns = {
         **request._asdict(),
-        "endpoint": "standard",
+        "check": "standard",
         "connection": Connection.FRESH,
-        "router_zone": request.router.partition("-")[0],
+        "address_zone": request.router.partition("-")[0],
         "software_version": "2" if request.router == UPGRADED else "1",
     }
     at = int(START) + second
-    series = Series(vantage=Vantage.CANARY, host=f"{zone}-canary-1", zone=zone, **columns)
+    series = Series(source=Source.CANARY, host=f"{zone}-canary-1", zone=zone, **columns)
     if not fails:
         return Reading(series=series, at=at, counts={Outcome.SUCCESS: 1})
     failure = Observation(at=at + 0.25, outcome=Outcome.SERVER_FAULT, reason="http_500", **columns)

@@ -30,7 +30,7 @@ def test_a_page_that_is_held_back_and_released_in_one_instant_is_shown_as_sent()
     triage.mutes[SILENCE.id] = SILENCE
     paged = page()
     triage.process_events([paged])
-    triage.apply_action(OperatorAction(kind="expire", by="ann", subject=SILENCE.id), paged.at)
+    triage.apply_action(OperatorAction(kind="expire", by="ann", object_id=SILENCE.id), paged.at)
     triage.review_all(paged.at)
     timeline = triage.view(paged.incident).timeline
     assert timeline[0].note == "a page was held back"
@@ -42,7 +42,7 @@ def test_an_operator_is_named_only_for_their_own_close():
     by_itself = close_incident(page().incident, EPOCH + 5, "recovered")
     by_hand = close_incident(by_itself.incident, EPOCH + 5, "resolved")
     triage.process_events([by_itself])
-    resolve = OperatorAction(kind="resolve", by="bob", subject=by_hand.incident.id, text="fixed")
+    resolve = OperatorAction(kind="resolve", by="bob", object_id=by_hand.incident.id, text="fixed")
     triage.record_manual_close(resolve, [by_hand])
     assert shown(triage.view(by_hand.incident))[1:] == [("closed", None, None), ("closed", "bob", "fixed")]
 

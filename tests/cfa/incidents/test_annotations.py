@@ -44,7 +44,7 @@ def test_updates_keep_their_numbers_and_none_is_retracted_twice(story):
         2: "two",
         4: "four",
     }
-    rejection = validate_incident_action(OperatorAction(kind="retract", by="ada", subject=name, update=1), incident)
+    rejection = validate_incident_action(OperatorAction(kind="retract", by="ada", object_id=name, update=1), incident)
     assert rejection.detail.endswith("has no public update 1; you can retract 2, 4")
 
 

@@ -3,7 +3,8 @@
 import pytest
 
 from fivenines.config import ConfigError
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Reading, Series
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import ENDPOINTS, START, ZONES
@@ -29,11 +30,11 @@ class TableStory(Story):
             for operation in (OperationClass.WRITE, OperationClass.STRONG_READ):
                 columns = {
                     "operation": operation,
-                    "table": self.table,
-                    "endpoint": endpoint,
+                    "resource": self.table,
+                    "check": endpoint,
                     "connection": Connection.FRESH,
                 }
-                series = Series(vantage=Vantage.CANARY, host=f"{location}-canary-1", zone=location, **columns)
+                series = Series(source=Source.CANARY, host=f"{location}-canary-1", zone=location, **columns)
                 fails = any(start <= second < end and endpoint in where for start, end, where in self.faults)
                 outcome = Outcome.SERVER_FAULT if fails else Outcome.SUCCESS
                 failures = (Observation(at=at + 0.25, outcome=outcome, reason="http_500", **columns),) if fails else ()

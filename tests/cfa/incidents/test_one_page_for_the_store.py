@@ -4,7 +4,7 @@ from itertools import permutations
 
 import pytest
 
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from tests.cfa.detectors.checks.story import team
 from tests.cfa.incidents.store_story import (
     FOREVER,
@@ -92,7 +92,7 @@ def test_an_acknowledged_version_that_gets_worse_pages_again(fault):
 
 
 def test_a_fault_that_only_one_source_counts_pages_beside_the_other_sources_muted_incident():
-    story = paged_for_version(bad_table("orders", start=80)._replace(unseen_by=Vantage.CUSTOMER))
+    story = paged_for_version(bad_table("orders", start=80)._replace(unseen_by=Source.CUSTOMER))
     assert [incident.id.rpartition("-")[2] for incident in story.evaluator.incidents() if incident.muted_by] == [
         "customer"
     ]

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from itertools import groupby
 
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
@@ -52,7 +53,7 @@ def test_a_later_window_holds_a_page_back_until_it_ends_also_after_a_restart() -
     entries = list(feed(25, lambda second, service, *_: service == "shop" and second > 2))
     (page,) = [event for entry in entries for event in evaluator.step(entry) if event.event == "paged"]
     assert (int(page.at - START), page.reason) == (20, "maintenance_ended")
-    evaluator.step(replace(entries[-1], received_at=START - 3600, readings=()))
+    evaluator.step(structs.replace(entries[-1], received_at=START - 3600, readings=()))
     assert (evaluator.at, evaluator.triage.mutes) == (START - 3600, {"m": mute})
 
 

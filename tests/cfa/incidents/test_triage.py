@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec import structs
 from prometheus_client import CollectorRegistry
 
 from cfa.api.metrics import CfaMetrics
@@ -180,7 +181,7 @@ def test_an_acknowledgement_stays_until_the_next_page() -> None:
     one = TriageRig()
     one.step(1, event("paged", 1))
     took = one.triage.apply_action(
-        OperatorAction(kind="acknowledge", by="bob", subject="i-one", text="mine"), EPOCH + 2
+        OperatorAction(kind="acknowledge", by="bob", object_id="i-one", text="mine"), EPOCH + 2
     )
     assert one.deliver(took) == [("acknowledged", "update")]
     assert took[0].incident.acknowledged_by == "bob"
@@ -207,20 +208,22 @@ def test_rejected_actions_have_an_error_code_and_a_remedy() -> None:
     mutes = {"s-1": mute({"zone": "az1"})}
 
     def reason(**action: Any) -> str | None:
-        found = validate_action(OperatorAction(**{"by": "bob", "subject": "i-one", **action}), EPOCH + 1, known, mutes)
+        found = validate_action(
+            OperatorAction(**{"by": "bob", "object_id": "i-one", **action}), EPOCH + 1, known, mutes
+        )
         return found and found.reason
 
     assert reason(kind="acknowledge") is None
-    assert reason(kind="acknowledge", subject="i-none") == "unknown_incident"
-    assert reason(kind="resolve", subject="i-old") == "not_open"
-    assert reason(kind="note", subject="i-old", text="root cause: x") is None
+    assert reason(kind="acknowledge", object_id="i-none") == "unknown_incident"
+    assert reason(kind="resolve", object_id="i-old") == "not_open"
+    assert reason(kind="note", object_id="i-old", text="root cause: x") is None
     assert reason(kind="note") == "bad_value"
     assert reason(kind="note", text="a\x00b") is None
     assert reason(kind="note", by="a\x00b", text="x") == "bad_value"
     assert reason(kind="acknowledge", by=" ") == "bad_value"
-    assert reason(kind="expire", subject="s-9") == "unknown_silence"
-    assert reason(kind="mute", subject="s-1", mute=mute({"zone": "az1"})) == "exists"
-    assert validate_fields(OperatorAction(kind="note", by="bob", subject="i", text="x" * 3000), EPOCH) is not None
+    assert reason(kind="expire", object_id="s-9") == "unknown_silence"
+    assert reason(kind="mute", object_id="s-1", mute=mute({"zone": "az1"})) == "exists"
+    assert validate_fields(OperatorAction(kind="note", by="bob", object_id="i", text="x" * 3000), EPOCH) is not None
 
 
 # --- replay ----------------------------------------------------------------------------------------------------------------
@@ -241,12 +244,12 @@ def script(seed: int) -> list[tuple[int, OperatorAction]]:
     rng, entries = random.Random(seed), feed()
     first = incident_id(START + 10, {"router": "az1-router-1"})
     actions = [
-        OperatorAction(kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=START, ends_at=START + rng.uniform(9, 40))),
-        OperatorAction(kind="mute", by="ann", subject="m-1", mute=mute({"zone": "az1"}, id="m-1", kind="maintenance", starts_at=START, ends_at=START + 60)),
-        OperatorAction(kind="expire", by="ann", subject="s-1"),
-        OperatorAction(kind="acknowledge", by="bob", subject=first),
-        OperatorAction(kind="note", by="bob", subject=first, text="hm"),
-        OperatorAction(kind="resolve", by="bob", subject=first),
+        OperatorAction(kind="mute", by="ann", object_id="s-1", mute=mute({"zone": "az1"}, starts_at=START, ends_at=START + rng.uniform(9, 40))),
+        OperatorAction(kind="mute", by="ann", object_id="m-1", mute=mute({"zone": "az1"}, id="m-1", kind="maintenance", starts_at=START, ends_at=START + 60)),
+        OperatorAction(kind="expire", by="ann", object_id="s-1"),
+        OperatorAction(kind="acknowledge", by="bob", object_id=first),
+        OperatorAction(kind="note", by="bob", object_id=first, text="hm"),
+        OperatorAction(kind="resolve", by="bob", object_id=first),
     ]  # fmt: skip
     places = sorted(rng.randrange(len(entries)) for _ in actions)
     return list(zip(places, actions, strict=True))
@@ -307,9 +310,9 @@ async def test_an_action_is_durable_once_it_is_confirmed(tmp_path: Path) -> None
     After the restart it has the silence, and rejects a duplicate.
     """
     wanted = OperatorAction(
-        kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=0.0, ends_at=4e9)
+        kind="mute", by="ann", object_id="s-1", mute=mute({"zone": "az1"}, starts_at=0.0, ends_at=4e9)
     )
-    wanted = replace(wanted, mute=replace(wanted.mute, starts_at=4e9 - 60))  # type: ignore[type-var]
+    wanted = structs.replace(wanted, mute=replace(wanted.mute, starts_at=4e9 - 60))  # type: ignore[type-var]
     with EngineDatabase(tmp_path / "s") as database:
         engine = await Engine.open(CfaConfig(), database, EmptyFeed(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
         engine.saver.is_snapshot_due = lambda: False  # type: ignore[method-assign]
@@ -352,7 +355,7 @@ async def test_incidents_from_outside_the_evaluator_accept_actions_too(tmp_path:
         task = asyncio.ensure_future(engine.run())
 
         async def act(kind: Any, subject: str, text: str = "") -> str | None:
-            found = await engine.act(OperatorAction(kind=kind, by="ann", subject=subject, text=text))
+            found = await engine.act(OperatorAction(kind=kind, by="ann", object_id=subject, text=text))
             return getattr(found, "reason", None)
 
         assert await act("acknowledge", "i-table") is None
@@ -398,7 +401,7 @@ async def test_the_status_counts_open_incidents_of_tables(tmp_path: Path) -> Non
 @given(st.text(max_size=20), st.text(max_size=20))
 def test_any_text_is_either_rejected_or_stored_unchanged(by: str, text: str) -> None:
     """A note has a text, and an author whose name can be printed."""
-    action = OperatorAction(kind="note", by=by, subject="i-one", text=text)
+    action = OperatorAction(kind="note", by=by, object_id="i-one", text=text)
     if validate_fields(action, EPOCH) is None:
         assert by.strip()
         assert text.strip()

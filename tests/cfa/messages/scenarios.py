@@ -12,7 +12,8 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import DeliveryBacklog, DrillDelivery, Notification
 from cfa.messages.message import MessageContext
 from fivenines_core.wire.canary_report import UnusableCheck
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry, Reading, ScrapeState, Series, Unobserved
 from tests.cfa import world
 from tests.cfa.detectors.checks.story import Story, down
@@ -162,18 +163,18 @@ def the_store() -> Scenarios:
         yield f"store: {name}", next(sent for sent in notified(region.run(10)) if sent.notify == "trigger"), context
 
 
-def entries_of(seconds: int, vantage: Vantage, content) -> Iterator[FeedEntry]:
+def entries_of(seconds: int, source: Source, content) -> Iterator[FeedEntry]:
     """Yield an entry for each second, with the fields that ``content`` returns for its time."""
-    host = "az1-canary-1" if vantage is Vantage.CANARY else "az1-server-1"
+    host = "az1-canary-1" if source is Source.CANARY else "az1-server-1"
     for second in range(seconds):
         at = START + second
-        yield FeedEntry(cursor=second + 1, received_at=at + 1, host=host, zone="az1", vantage=vantage, **content(at))
+        yield FeedEntry(cursor=second + 1, received_at=at + 1, host=host, zone="az1", source=source, **content(at))
 
 
 def counters() -> Scenarios:
     context = MessageContext(CONSOLE)
     route = Series(
-        vantage=Vantage.SERVER, host="az1-server-1", zone="az1", operation=OperationClass.CHECK, table="shop/checkout"
+        source=Source.SERVER, host="az1-server-1", zone="az1", operation=OperationClass.CHECK, resource="shop/checkout"
     )
 
     def failing(at: float) -> dict:
@@ -185,9 +186,9 @@ def counters() -> Scenarios:
         latency = (0, 0, 10, *[0] * 8, 30, 0)
         return {"readings": (Reading(series=route, at=int(at), counts={Outcome.SUCCESS: 40}, latency=latency),)}
 
-    yield "counters", notified(entries_of(60, Vantage.SERVER, failing))[-1], context
+    yield "counters", notified(entries_of(60, Source.SERVER, failing))[-1], context
     config = CfaConfig.model_validate({"objectives": {"slow": {"shop": {"limit_ms": 500}}}})
-    yield "slow", notified(entries_of(60, Vantage.SERVER, slow), config)[-1], context
+    yield "slow", notified(entries_of(60, Source.SERVER, slow), config)[-1], context
 
 
 def warnings() -> Scenarios:
@@ -195,24 +196,24 @@ def warnings() -> Scenarios:
 
     def warning(reason: str, detail: str, **columns):
         columns |= {"connection": Connection.FRESH}
-        series = Series(vantage=Vantage.CANARY, host="az1-canary-1", zone="az1", **columns)
+        series = Series(source=Source.CANARY, host="az1-canary-1", zone="az1", **columns)
 
         def content(at: float) -> dict:
             result = Observation(at=at, outcome=Outcome.SUCCESS, reason=reason, detail=detail, **columns)
             return {"readings": (Reading(series=series, at=int(at), counts={Outcome.SUCCESS: 1}, failures=(result,)),)}
 
-        return notified(entries_of(20, Vantage.CANARY, content))[0]
+        return notified(entries_of(20, Source.CANARY, content))[0]
 
-    check = {"operation": OperationClass.CHECK, "table": "shop", "endpoint": "shop-tls"}
+    check = {"operation": OperationClass.CHECK, "resource": "shop", "check": "shop-tls"}
     yield "certificate", warning("certificate_expires_soon", "ends at 2025-11-27 09:00 UTC", **check), context
-    table = {"operation": OperationClass.STRONG_READ, "table": "carts/canary", "endpoint": "carts"}
+    table = {"operation": OperationClass.STRONG_READ, "resource": "carts/canary", "check": "carts"}
     yield "stale replica", warning("replica_stale", "us-west-2", **table), context
 
     def stalled(at: float) -> dict:
         gauges = dict(zip(DURABILITY_GAUGES, (600 + at - START, 0.6), strict=True))
         return {"targets": (ScrapeState(target="az1-node-2", zone="az1", role="node", up=True, at=at, gauges=gauges),)}
 
-    yield "archive stalled", notified(entries_of(20, Vantage.SERVER, stalled))[0], context
+    yield "archive stalled", notified(entries_of(20, Source.SERVER, stalled))[0], context
 
 
 def the_monitor_itself() -> Scenarios:
@@ -226,7 +227,7 @@ def the_monitor_itself() -> Scenarios:
             "unobserved": (
                 Unobserved(
                     at=int(at),
-                    endpoint="carts",
+                    check="carts",
                     connection=Connection.FRESH,
                     operation=OperationClass.WRITE,
                     reason="key_expired",
@@ -235,7 +236,7 @@ def the_monitor_itself() -> Scenarios:
             )
         }
 
-    yield "canaries rejected", notified(entries_of(15, Vantage.CANARY, rejected))[0], context
+    yield "canaries rejected", notified(entries_of(15, Source.CANARY, rejected))[0], context
 
     backlog = DeliveryBacklog(waits_since=START - 75, error="HTTP 403: invalid_token")
     yield (

@@ -2,7 +2,7 @@
 
 import pytest
 
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from tests.cfa.pagerduty.account import AskingSite
 
 
@@ -14,5 +14,5 @@ async def site(tmp_path, monkeypatch):
     async with site.stack:
         await site.open_account()
         yield site
-    TROUBLES.reset()
+    INTERNAL_PROBLEMS.reset()
     assert site.faults == []

@@ -8,8 +8,8 @@ from cfa.config.destinations import Destination
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.incidents.silence import Mute
 from cfa.pagerduty.client import PagerDutyClient
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from tests.cfa.pagerduty.account import API_KEY
 
 TWO_CHECKS = {"shop": {"checks": [{"name": name, "url": f"http://shop.example/{name}"} for name in ("map", "pay")]}}
@@ -39,8 +39,8 @@ def escalated_after(site):
 
 
 def troubles():
-    lasting = [each for each in TROUBLES.reports() if not each.is_over]
-    return [each.detail for each in lasting if each.kind is TroubleKind.DESTINATION_UNUSABLE]
+    lasting = [each for each in INTERNAL_PROBLEMS.reports() if not each.is_over]
+    return [each.detail for each in lasting if each.kind is InternalProblemKind.DESTINATION_UNUSABLE]
 
 
 # --- When PagerDuty is asked ---

@@ -10,7 +10,7 @@ from cfa.reports.generating.build import ReportTerms, assemble_report
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.ledger.request_rows import Counted
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.totals import sum_rows
@@ -38,9 +38,13 @@ def build_report(
     aggregator.add_unobserved(unobserved)
     bins.add(cells, tables, latency)
     bins.locations.add(sum_rows("locations", rows))
-    book = UptimeBook(terms.inventory, record or UptimeRecord(), now)
+    calculator = UptimeCalculator(terms.inventory, record or UptimeRecord(), now)
     if len(tables.start):
-        failing = book.shares.add_tables(tables, book.unrecorded(min(period.start, bins.trends.since), now))
-        book.shares.add_checks(sum_rows("checks", rows), {service for service, _ in failing}, book.unexplained_share)
-        book.shares.add_requests(Counted.without_slots(tables))
-    return assemble_report(terms, aggregator, bins, incidents, book)
+        failing = calculator.shares.add_resources(
+            tables, calculator.unrecorded(min(period.start, bins.trends.since), now)
+        )
+        calculator.shares.add_checks(
+            sum_rows("checks", rows), {service for service, _ in failing}, calculator.unexplained_share
+        )
+        calculator.shares.add_requests(Counted.without_slots(tables))
+    return assemble_report(terms, aggregator, bins, incidents, calculator)

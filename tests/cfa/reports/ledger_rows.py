@@ -4,27 +4,29 @@ from typing import Any
 
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.model.period import Period
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 
 WEEK = Period.parse("2026-W46")
-TERMS = ReportTerms(region="local", objective=0.9999, tables={"orders": 0.99999}, sla="dynamodb")
+TERMS = ReportTerms(region="local", objective=0.9999, resources={"orders": 0.99999}, sla="dynamodb")
 NOW = WEEK.end + 1000.0
 
 
-def row(number: int, counts: dict[Outcome, int], vantage: Vantage = Vantage.CANARY, **changes: Any) -> IntervalRow:
+def row(number: int, counts: dict[Outcome, int], source: Source = Source.CANARY, **changes: Any) -> IntervalRow:
     """One ledger row of the week's interval ``number``."""
-    recused, version = changes.pop("recused", False), changes.pop("version", 1)
+    untrusted, version = changes.pop("untrusted", False), changes.pop("version", 1)
     known: dict[str, Any] = {
         "host": "",
         "zone": "az1",
         "operation": OperationClass.WRITE,
-        "table": "canary",
-        "endpoint": "standard",
+        "resource": "canary",
+        "check": "standard",
     }
-    series = Series(vantage=vantage, **{**known, **changes})
-    return IntervalRow(series=series, start=WEEK.start + 300 * number, version=version, counts=counts, recused=recused)
+    series = Series(source=source, **{**known, **changes})
+    return IntervalRow(
+        series=series, start=WEEK.start + 300 * number, version=version, counts=counts, untrusted=untrusted
+    )
 
 
 SUCCESS, FAULT, TIMEOUT, UNREACHABLE = Outcome.SUCCESS, Outcome.SERVER_FAULT, Outcome.TIMEOUT, Outcome.UNREACHABLE

@@ -18,6 +18,8 @@ def _content_of(path: Path) -> str:
     if path.suffix == ".pdf":
         return subprocess.check_output([program("pdftotext"), "-layout", path, "-"]).decode()
     if path.suffix == ".xlsx":
-        with zipfile.ZipFile(path) as book:
-            return "".join(book.read(name).decode() for name in book.namelist()).replace("_xlnm._FilterDatabase", "")
+        with zipfile.ZipFile(path) as calculator:
+            return "".join(calculator.read(name).decode() for name in calculator.namelist()).replace(
+                "_xlnm._FilterDatabase", ""
+            )
     return str(pq.read_table(path).to_pylist()) if path.suffix == ".parquet" else path.read_text("utf-8-sig")

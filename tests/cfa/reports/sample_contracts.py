@@ -7,7 +7,7 @@ from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.generating.customers import read_lines
 from cfa.reports.generating.public import public_report
 from cfa.reports.model.period import Period
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.excuses import ExclusionNote, Excuse
 from fivenines_core.model.contracts import Counting, CreditTier, Customer, Sla, Threshold
 from tests.cfa.uptime.logged import DAY, WATCHED, ledger_of, steady
@@ -41,9 +41,9 @@ async def report_under(
     """Return the report as it is stored."""
     now = START + DAY + HOUR
     record = UptimeRecord(**{"watched": WATCHED} | record).with_outages(outages)
-    book = UptimeBook(inventory_of(part_labels={"servers": "tenant", "clients": "tenant"}), record, now)
+    calculator = UptimeCalculator(inventory_of(part_labels={"servers": "tenant", "clients": "tenant"}), record, now)
     customer = Customer(name="acme", title="Acme Inc.", sla=terms, services=names)
     contract = ContractPeriod(customer, Period("2027-01-15", START + period[0], START + period[1]))
-    lines = await read_lines(book, ledger, contract.period, customer.covered, [contract])
+    lines = await read_lines(calculator, ledger, contract.period, customer.covered, [contract])
     report = judged_by_contract(empty_report(contract, now), customer.covered, contract, lines, {})
     return unpack(pack(public_report(report, supplier)))

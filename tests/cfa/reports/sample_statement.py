@@ -2,7 +2,7 @@
 
 from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.audience import Audience
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
 from fivenines_core.model.spans import Stretch

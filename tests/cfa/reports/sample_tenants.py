@@ -7,14 +7,14 @@ from cfa.reports.model.audience import Audience
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from tests.cfa.sample_company import Ledger
 from tests.cfa.sample_report import outage
@@ -67,7 +67,7 @@ def _recorded(stretches: tuple[Stretch], **fields) -> RecordedOutage:
 
 def _row(tenant: str, start: int, good: int, bad: int = 0) -> IntervalRow:
     series = Series(
-        vantage=Vantage.SERVER, host="a", zone="marker-zone", operation=OperationClass.CHECK, table=f"api/{tenant}"
+        source=Source.SERVER, host="a", zone="marker-zone", operation=OperationClass.CHECK, resource=f"api/{tenant}"
     )
     return IntervalRow(series=series, start=start, version=1, counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad})
 

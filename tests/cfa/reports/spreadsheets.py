@@ -9,9 +9,9 @@ import zipfile
 from tests.dashboards.peers import program
 
 
-def cells_of(book):
+def cells_of(calculator):
     """Return the stored value of each cell that has one, by sheet and address."""
-    with zipfile.ZipFile(io.BytesIO(book)) as files:
+    with zipfile.ZipFile(io.BytesIO(calculator)) as files:
         parts = {name: ET.fromstring(files.read(name)) for name in files.namelist()}
     shared = ["".join(each.itertext()) for each in parts.get("xl/sharedStrings.xml", ())]
     sheets = {}
@@ -32,26 +32,26 @@ def _value_of(cell, shared):
     return float(text) if text and kind == "n" else text
 
 
-def with_number(book, sheet_number, address, number):
+def with_number(calculator, sheet_number, address, number):
     """Return the workbook after somebody has typed a number into a cell."""
     cell = f'<c r="{address}"><v>{number}</v></c>'
-    return _replaced(book, f"sheet{sheet_number}.xml", f'<c r="{address}".*?</c>', cell)
+    return _replaced(calculator, f"sheet{sheet_number}.xml", f'<c r="{address}".*?</c>', cell)
 
 
-def _replaced(book, suffix, pattern, replacement):
+def _replaced(calculator, suffix, pattern, replacement):
     changed = io.BytesIO()
-    with zipfile.ZipFile(io.BytesIO(book)) as source, zipfile.ZipFile(changed, "w") as target:
+    with zipfile.ZipFile(io.BytesIO(calculator)) as source, zipfile.ZipFile(changed, "w") as target:
         for name in source.namelist():
             text = source.read(name).decode()
             target.writestr(name, re.sub(pattern, replacement, text) if name.endswith(suffix) else text)
     return changed.getvalue()
 
 
-def recalculated(books, folder):
+def recalculated(workbooks, folder):
     """Return the cells of each named workbook. Its stored results are removed first, so that none can be reused."""
-    paths = {name: folder / f"{number}.xlsx" for number, name in enumerate(books)}
+    paths = {name: folder / f"{number}.xlsx" for number, name in enumerate(workbooks)}
     for name, path in paths.items():
-        path.write_bytes(_replaced(books[name], ".xml", "</f><v>[^<]*</v>", "</f>"))
+        path.write_bytes(_replaced(workbooks[name], ".xml", "</f><v>[^<]*</v>", "</f>"))
     office = [program("soffice"), f"-env:UserInstallation={folder.as_uri()}/profile", "--headless"]
     command = [*office, "--convert-to", "xlsx", "--outdir", folder / "calculated", *paths.values()]
     subprocess.run(command, check=True, timeout=300, capture_output=True)

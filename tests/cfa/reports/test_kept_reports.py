@@ -19,7 +19,7 @@ from cfa.reports.generating.order import Order
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.statistics.run_tally import RunTally
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
 from collector.config import CollectorConfig

@@ -12,7 +12,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.metrics import service_metrics
 from fivenines.config import parse
-from fivenines_core.wire.observation import OperationClass, Vantage
+from fivenines_core.wire.categories import OperationClass, Source
 from tests.cfa.service_world import feed
 from tests.cfa.services.board_support import board_of, count, rows
 from tests.cfa.world import START
@@ -86,9 +86,9 @@ services: {often: "http://a.example", seldom: {checks: [{get: "http://b.example"
 def test_counters_alone_make_a_row_and_the_tables_of_the_store_make_one() -> None:
     """Servers and customers count the same requests, which are not added up."""
     evaluator, read = Evaluator(CfaConfig(services={"store": 2})), OperationClass.STRONG_READ
-    count(evaluator, 0, "store/a", 70, vantage=Vantage.SERVER)
-    count(evaluator, 0, "store/b", 30, vantage=Vantage.SERVER)
-    count(evaluator, 0, "store/a", 55, vantage=Vantage.CUSTOMER)
+    count(evaluator, 0, "store/a", 70, source=Source.SERVER)
+    count(evaluator, 0, "store/b", 30, source=Source.SERVER)
+    count(evaluator, 0, "store/a", 55, source=Source.CUSTOMER)
     count(evaluator, 11, "canary", 3, operation=read)
     count(evaluator, 11, "second", 4, operation=read)
     found = {name: (row["kind"], row["state"], row["source"], row["good"]) for name, row in rows(evaluator).items()}
@@ -119,7 +119,7 @@ async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> 
 def test_a_limit_keeps_the_counted_parts_that_fail() -> None:
     evaluator = Evaluator(CfaConfig())
     for route, bad in (("a", 0), ("b", 9), ("c", 0), ("d", 1)):
-        count(evaluator, 0, f"shop/{route}", 50, bad, vantage=Vantage.SERVER)
+        count(evaluator, 0, f"shop/{route}", 50, bad, source=Source.SERVER)
     count(evaluator, 11, "canary", 3, operation=OperationClass.STRONG_READ)
     catalogue = ServiceCatalogue(())
     board = ServiceBoard(evaluator, catalogue, [], evaluator.at)

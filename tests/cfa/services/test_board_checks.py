@@ -13,7 +13,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.history import incident_spans
 from cfa.services.metrics import service_metrics
-from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.categories import Level, Source
 from tests.cfa.services.board_support import board_of, count, rows
 from tests.cfa.services.check_runs import evaluator_of, run, service
 from tests.cfa.world import START
@@ -87,7 +87,7 @@ def test_a_removed_service_is_gone_at_once() -> None:
 )
 def test_the_state_is_the_worse_of_checks_and_counters(probes: int, good: int, bad: int, state: str) -> None:
     evaluator = evaluator_of(service("shop", interval=60.0))
-    count(evaluator, 0, "shop/orders", good, bad, vantage=Vantage.SERVER)
+    count(evaluator, 0, "shop/orders", good, bad, source=Source.SERVER)
     count(evaluator, 11, "shop" if probes else "other", 1)
     row = rows(evaluator)["shop"]
     assert row["state"] == state

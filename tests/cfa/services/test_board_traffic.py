@@ -11,7 +11,7 @@ from dashboards.console import evidence
 from dashboards.console.incident import card, silence_scope
 from fivenines_core.wire.api_history import Graph
 from fivenines_core.wire.api_incidents import Incident
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from tests.cfa.detectors.traffic.story import ALL_THREE, failing
 from tests.cfa.services.board_support import board_of, count, rows
 from tests.cfa.status_story import CountedStory
@@ -28,7 +28,7 @@ def story():
 @pytest.mark.slow
 def test_a_failing_tenant_degrades_its_service_without_being_named(story):
     story.play(55, failing(1.0, part="birch", source="clients"))
-    count(story.evaluator, story.second, "birch", 10, vantage=Vantage.CUSTOMER)
+    count(story.evaluator, story.second, "birch", 10, source=Source.CUSTOMER)
     row = rows(story.evaluator)["api"]
     assert (row["state"], row["is_unprobed"]) == ("failing", False)
     assert row["traffic"]["clients"]["bad"] > row["traffic"]["servers"]["bad"] == 0
@@ -50,16 +50,16 @@ def test_failing_traffic_stays_a_disruption_without_canaries(story):
 
 @pytest.mark.slow
 def test_the_graph_shows_no_recovery_where_counts_have_yet_to_arrive(story):
-    def uptimes(book, step_seconds):
+    def uptimes(calculator, step_seconds):
         starts = range(int(START) + 50, int(START) + 90, step_seconds)
-        return with_uptime(Graph(), book.timeline("api"), starts).uptime
+        return with_uptime(Graph(), calculator.timeline("api"), starts).uptime
 
     story.play(50, failing(0.2))
     story.situation()
     story.play(25, failing(0.2))
-    assert uptimes(story.book(), 10) == [pytest.approx(0.8, abs=0.01), None, None, None]
-    assert uptimes(story.book(), 40) == [pytest.approx(0.8, abs=0.01)]
-    without_ledger = board_of(story.evaluator).book
+    assert uptimes(story.calculator(), 10) == [pytest.approx(0.8, abs=0.01), None, None, None]
+    assert uptimes(story.calculator(), 40) == [pytest.approx(0.8, abs=0.01)]
+    without_ledger = board_of(story.evaluator).calculator
     assert uptimes(without_ledger, 40) == [None]
 
 
@@ -69,7 +69,7 @@ def test_the_graph_shows_no_recovery_after_failures_that_only_the_counts_know(st
     story.situation()
     story.play(25, failing(0.2))
     timeline = Timeline(
-        dataclasses.replace(story.book().evidence("api", ("checks", "servers", "clients")), failing_times=[])
+        dataclasses.replace(story.calculator().evidence("api", ("checks", "servers", "clients")), failing_times=[])
     )
     starts = range(int(START) + 50, int(START) + 90, 20)
     assert with_uptime(Graph(), timeline, starts).uptime == [pytest.approx(0.8, abs=0.01), None]

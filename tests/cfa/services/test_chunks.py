@@ -4,15 +4,15 @@ import numpy as np
 import pytest
 
 from cfa.services.chunks import failing_chunk_seconds
-from fivenines_core.wire.observation import Level, OperationClass, Vantage
+from fivenines_core.wire.categories import Level, OperationClass, Source
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals
 
 DAY = 86_400
 
 
 def sums_of_a_day(tenants, failed_each):
-    counted = {"vantage": Vantage.SERVER, "level": Level.ATTEMPT, "operation": OperationClass.CHECK}
-    keys = tuple(TotalKey(**counted, table=f"api/{number}") for number in range(tenants))
+    counted = {"source": Source.SERVER, "level": Level.ATTEMPT, "operation": OperationClass.CHECK}
+    keys = tuple(TotalKey(**counted, resource=f"api/{number}") for number in range(tenants))
     counts = np.zeros((len(KINDS["tables"]), tenants), np.int64)
     counts[KINDS["tables"].index("server_fault")] = failed_each
     zeros = np.zeros(tenants, np.int64)

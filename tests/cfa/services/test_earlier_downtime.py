@@ -13,7 +13,7 @@ from tests.cfa.status_story import CountedStory, StatusStory
 
 
 def looked_up(story, before):
-    uptime = SimpleNamespace(read_ledger=AsyncMock(), book=story.book)
+    uptime = SimpleNamespace(read_ledger=AsyncMock(), calculator=story.calculator)
     return asyncio.run(look_up(story.evaluator, uptime, before))
 
 

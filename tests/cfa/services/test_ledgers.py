@@ -9,8 +9,8 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.services.ledgers import CombinedLedgers
 from collector.api import parameters
 from collector.config import CollectorConfig
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import TRAFFIC_KINDS
 from tests.collector.samples import make_batch, make_series, running
@@ -48,7 +48,7 @@ async def collector_with(tmp_path_factory):
 
 
 def counted(table, at, good, failed=0):
-    series = make_series(vantage=Vantage.CUSTOMER, operation=OperationClass.CHECK, table=table)
+    series = make_series(source=Source.CUSTOMER, operation=OperationClass.CHECK, resource=table)
     return Reading(series=series, at=at, counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: failed})
 
 
@@ -64,7 +64,7 @@ async def test_a_failing_part_has_its_successes_from_every_collector(collector_w
     )
     unrelated = await collector_with(counted("shop/acme", START, 9))
     failing = await CombinedLedgers([first, second, unrelated]).totals("tables", START, END, "failing")
-    assert [failing.keys[key].table for key in failing.key] == ["api/acme", "api/both"]
+    assert [failing.keys[key].resource for key in failing.key] == ["api/acme", "api/both"]
     assert failing.counts.sum(axis=0).tolist() == [13, 8]
     assert (first.details, unrelated.details) == (("failing",), ("failing", "summed"))
 

@@ -2,7 +2,7 @@
 
 from cfa.services.part_metrics import part_metrics
 from cfa.services.part_summary import count_verdicts
-from cfa.uptime.part_book import PartUptime
+from cfa.uptime.part_calculator import PartUptime
 
 
 def flawless(name):

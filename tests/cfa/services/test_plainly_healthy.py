@@ -8,7 +8,7 @@ from cfa.alerts.per_service.current import CurrentAlerts
 from cfa.incidents.silence import Mute
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.ping import Ping
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import ALL_THREE, COUNTED, TrafficStory, failing
@@ -75,7 +75,7 @@ class Mishaps(TrafficStory):
         self._pass_time(failing(self.random.choice([0.002, 0.05, 1.0]), source=source))
 
     def _fail_only_request(self):
-        count(self.evaluator, self.second, f"{self._any_service()}/home", 0, 1, vantage=Vantage.SERVER)
+        count(self.evaluator, self.second, f"{self._any_service()}/home", 0, 1, source=Source.SERVER)
         self._pass_time()
 
     def _mute(self):

@@ -1,7 +1,5 @@
 """The store's grid shows every failure, and the console and the report give it the same budget."""
 
-from dataclasses import replace
-
 import pytest
 from msgspec import structs
 
@@ -14,7 +12,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from fivenines.config import parse
 from fivenines_core.wire.api_services import ServiceDetail
-from fivenines_core.wire.observation import Outcome, Phase
+from fivenines_core.wire.categories import Outcome, Phase
 from tests.cfa.reports.from_rows import build_report
 from tests.cfa.sample_report import WEEK, at, table_rows
 from tests.cfa.world import ENDPOINTS, START, ZONES, Answer, World, dns_empty
@@ -47,7 +45,7 @@ def dns_outage() -> World:
 @pytest.mark.slow
 def test_failures_that_reach_no_server_are_in_the_row_of_their_canary() -> None:
     store = store_after(dns_outage(), CfaConfig())
-    failing = {(cell.zone, cell.endpoint): (cell.bad, cell.verdict) for cell in store.zones if cell.bad}
+    failing = {(cell.zone, cell.check): (cell.bad, cell.verdict) for cell in store.zones if cell.bad}
     assert failing == {(zone, "standard"): (store.bad / 3, "breach") for zone in ZONES}
     assert len(store.zones) == 12
 
@@ -56,7 +54,7 @@ def test_failures_that_reach_no_server_are_in_the_row_of_their_canary() -> None:
 def test_an_endpoint_that_no_probe_has_ever_reached_is_in_the_grid() -> None:
     world = World(scraping=False)
     world.during(0, 10, lambda _, attempt: UNRESOLVED if attempt.endpoint == "fips" else None)
-    cells = [cell for cell in store_after(world, CfaConfig()).zones if cell.endpoint == "fips"]
+    cells = [cell for cell in store_after(world, CfaConfig()).zones if cell.check == "fips"]
     assert [(cell.good, cell.bad) for cell in cells] == [(0, 60)] * 3
 
 
@@ -80,7 +78,7 @@ def test_console_and_report_give_the_same_budget_whatever_fails_beside_the_store
 
     of_shop = structs.replace(next(iter(table_rows("shop"))), start=WEEK.start, counts={Outcome.SERVER_FAULT: 999})
     counts = {Outcome.SUCCESS: store.good, Outcome.UNREACHABLE: store.bad}
-    of_store = structs.replace(of_shop, series=replace(of_shop.series, table="canary"), counts=counts)
+    of_store = structs.replace(of_shop, series=structs.replace(of_shop.series, resource="canary"), counts=counts)
     report = build_report(ReportTerms.of(config), WEEK, [of_shop, of_store], now=at(7, 8))
     page = build_headlines(report)[-1]
     assert page.summary

@@ -13,7 +13,7 @@ from cfa.delivery.planning.planner import Planner
 from cfa.incidents.incident import IncidentEvent
 from cfa.state import file as state_file
 from cfa.state.database import RETENTION_SECONDS, Commit, EngineDatabase
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from tests.cfa.process_support import config_for
 from tests.cfa.shell_world import FakeCollector, incident, running, serving
 
@@ -41,7 +41,7 @@ def pages(*names, **fields):
 
 
 def troubles():
-    return {report.kind.value for report in TROUBLES.reports() if not report.is_over}
+    return {report.kind.value for report in INTERNAL_PROBLEMS.reports() if not report.is_over}
 
 
 def fill(path, count):

@@ -4,7 +4,8 @@ from typing import Any
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
-from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Phase, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 START = 1_764_000_000.0
@@ -12,12 +13,12 @@ START = 1_764_000_000.0
 
 def reading(host: str, at: float, *, good: int = 0, bad: int = 0, level: Level = Level.ATTEMPT) -> Reading:
     series = Series(
-        vantage=Vantage.CANARY, host=host, zone=host[:3], operation=OperationClass.WRITE, table="canary",
-        endpoint="standard", connection=Connection.POOLED, router="az1-router-1", router_zone="az1", level=level,
+        source=Source.CANARY, host=host, zone=host[:3], operation=OperationClass.WRITE, resource="canary",
+        check="standard", connection=Connection.POOLED, address="az1-router-1", address_zone="az1", level=level,
     )  # fmt: skip
     failure = Observation(
-        at=at, endpoint="standard", connection=Connection.POOLED, operation=OperationClass.WRITE, table="canary",
-        outcome=Outcome.SERVER_FAULT, reason="http_500", phase=Phase.HTTP, router="az1-router-1", router_zone="az1", status=500,
+        at=at, check="standard", connection=Connection.POOLED, operation=OperationClass.WRITE, resource="canary",
+        outcome=Outcome.SERVER_FAULT, reason="http_500", phase=Phase.HTTP, address="az1-router-1", address_zone="az1", status=500,
     )  # fmt: skip
     counts = {outcome: n for outcome, n in ((Outcome.SUCCESS, good), (Outcome.SERVER_FAULT, bad)) if n}
     return Reading(series=series, at=int(at), counts=counts, failures=(failure,) * bad)
@@ -26,7 +27,7 @@ def reading(host: str, at: float, *, good: int = 0, bad: int = 0, level: Level =
 def feed(*what: tuple[float, Reading]) -> list[FeedEntry]:
     return [
         FeedEntry(
-            cursor=i, received_at=START + at, host=one.series.host, zone=one.series.zone, vantage=Vantage.CANARY, readings=(one,)
+            cursor=i, received_at=START + at, host=one.series.host, zone=one.series.zone, source=Source.CANARY, readings=(one,)
         )
         for i, (at, one) in enumerate(what, start=1)
     ]  # fmt: skip

@@ -8,17 +8,17 @@ from cfa.statistics import intake
 from cfa.statistics.matrix import BUCKETS, LATENCY, OLD_SLOTS, StatusMatrix
 from cfa.statistics.packing import pack
 from cfa.statistics.windows import RollingWindows
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 START = 1_764_000_000
 
 
 def test_updating_only_the_scopes_of_an_entry_gives_the_same_windows(monkeypatch):
-    sender = {"vantage": Vantage.CANARY, "host": "az1-canary-1", "zone": "az1"}
+    sender = {"source": Source.CANARY, "host": "az1-canary-1", "zone": "az1"}
     readings = [
         Reading(
-            series=Series(**sender, operation=operation, table=f"t{n}", endpoint=f"e{n % 3}"),
+            series=Series(**sender, operation=operation, resource=f"t{n}", check=f"e{n % 3}"),
             at=START - 4 * n,
             counts={Outcome.SUCCESS: n, Outcome.TIMEOUT: n % 2},
         )

@@ -4,9 +4,9 @@ from collections import Counter, defaultdict
 
 from collector.ledger.slot_sums import SlotSums
 from fivenines_core.model.late_counts import by_interval
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.totals import sum_rows
 
 
@@ -39,8 +39,8 @@ class CountedLedger:
             if start <= at < end:
                 rows.append(IntervalRow(series=series, start=at, version=1, counts=counts))
         if parts in ("failing", "summed"):
-            rows = [row for row in rows if row.series.vantage is not Vantage.CANARY]
+            rows = [row for row in rows if row.series.source is not Source.CANARY]
         if parts == "failing":
-            failing = {(row.series.table, row.start) for row in rows if row.counts.get(Outcome.SERVER_FAULT)}
-            rows = [row for row in rows if (row.series.table, row.start) in failing]
+            failing = {(row.series.resource, row.start) for row in rows if row.counts.get(Outcome.SERVER_FAULT)}
+            rows = [row for row in rows if (row.series.resource, row.start) in failing]
         return sum_rows(kind, rows)

@@ -7,12 +7,12 @@ import pytest
 
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook, UptimeRecord
-from cfa.uptime.part_book import PartBook
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
+from cfa.uptime.part_calculator import PartCalculator
 from cfa.uptime.record import FailingTime, WatchedTime
-from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.series import Reading, Series
-from fivenines_core.wire.traffic import VANTAGE_OF
+from fivenines_core.wire.traffic import SOURCE_BY_NAME
 from tests.cfa.uptime.counted_ledger import CountedLedger
 from tests.cfa.uptime.uptime_support import START, inventory_of
 
@@ -54,31 +54,33 @@ def ledger_of(lines, rows=()):
     readings = []
     for line, count in Counter(line._replace(second=line.second // 10 * 10) for line in lines).items():
         series = Series(
-            vantage=VANTAGE_OF[line.source],
+            source=SOURCE_BY_NAME[line.source],
             host=f"host-{line.zone}",
             zone=line.zone,
             operation=OperationClass.CHECK,
-            table=f"shop/{line.tenant}",
+            resource=f"shop/{line.tenant}",
         )
         readings.append(Reading(series=series, at=START + line.second, counts={line.outcome: count}))
     return CountedLedger(readings, rows)
 
 
-async def books(lines, *, outages=(), times=(), period=(0, DAY), rows=(), settings=None, **record):
+async def calculators(lines, *, outages=(), times=(), period=(0, DAY), rows=(), settings=None, **record):
     """Return the book of the service, and that of its tenants."""
     ledger = ledger_of(lines, rows)
     record = UptimeRecord(**{"watched": WATCHED} | record, failing_times={"shop": {each.id: each for each in times}})
     inventory = inventory_of(**{"part_labels": {"servers": "tenant"}} | (settings or {}))
-    book = UptimeBook(inventory, record.with_outages(outages), START + DAY)
+    calculator = UptimeCalculator(inventory, record.with_outages(outages), START + DAY)
     period = (START + period[0], START + period[1])
-    await read_shares(book, ledger, *period)
-    return book, PartBook(book, await read_part_counts(ledger, book, ["shop"], *period), "shop", period)
+    await read_shares(calculator, ledger, *period)
+    return calculator, PartCalculator(
+        calculator, await read_part_counts(ledger, calculator, ["shop"], *period), "shop", period
+    )
 
 
 async def timelines(lines, **options):
     """Return the timeline of the service, and that of each tenant."""
-    book, parts = await books(lines, **options)
-    return {"shop": book.timeline("shop")} | {part: parts.timeline(part) for part in parts.parts()}
+    calculator, parts = await calculators(lines, **options)
+    return {"shop": calculator.timeline("shop")} | {part: parts.timeline(part) for part in parts.parts()}
 
 
 async def downtime(lines, *, period=(0, DAY), **options):

@@ -9,7 +9,7 @@ from msgspec import structs
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.generating.customers import read_lines
 from cfa.reports.model.period import Period
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from collector.logs.interval_sums import IntervalSums
 from collector.logs.judging import Requests
 from collector.logs.verdicts import Verdict
@@ -101,14 +101,14 @@ class QuietLog:
         self.now = now or max(times) + DAY
         self.names = [f"api/{name}" for name in names]
 
-    def book(self, **record):
+    def calculator(self, **record):
         """Return a book without counts."""
-        return UptimeBook(CONFIG.inventory, structs.replace(self.record, **record), self.now)
+        return UptimeCalculator(CONFIG.inventory, structs.replace(self.record, **record), self.now)
 
     async def lines(self, start, end, **record) -> Lines:
         """Read a period."""
         period = Period("some days", start, end)
-        return await read_lines(self.book(**record), self.ledger, period, list(map(parse_name, self.names)))
+        return await read_lines(self.calculator(**record), self.ledger, period, list(map(parse_name, self.names)))
 
     async def downtime(self, start, end, **record):
         """Return the downtime of the service and of each tenant, from a reading of only this period."""

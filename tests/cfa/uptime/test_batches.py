@@ -5,9 +5,9 @@ import random
 import pytest
 
 from cfa.uptime.excuses import ExclusionNote, Excuse
-from cfa.uptime.part_book import BATCH_PARTS
+from cfa.uptime.part_calculator import BATCH_PARTS
 from cfa.uptime.record import WatchedTime
-from tests.cfa.uptime.logged import ALL_DAY, DAY, books, failed, failing_time, good
+from tests.cfa.uptime.logged import ALL_DAY, DAY, calculators, failed, failing_time, good
 from tests.cfa.uptime.uptime_support import START, outage
 
 TENANTS = [f"t{number}" for number in range(BATCH_PARTS + 3)]
@@ -55,8 +55,8 @@ def random_day(choose):
 @pytest.mark.parametrize("seed", range(12))
 async def test_a_batch_changes_no_figure(seed):
     lines, known = random_day(random.Random(seed))
-    _, together = await books(lines, **known)
-    _, alone = await books(lines, **known)
+    _, together = await calculators(lines, **known)
+    _, alone = await calculators(lines, **known)
     expected = [alone.uptime(tenant) for tenant in sorted(TENANTS)]
     assert len({line.downtime_seconds for line in expected}) > 5
     assert list(together.uptimes()) == expected

@@ -12,7 +12,7 @@ from cfa.incidents.silence import Mute
 from cfa.services.open_incidents import is_note
 from cfa.services.reading import read_record
 from cfa.state.database import Commit, EngineDatabase, Snapshot
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.excuses import Excuse, excluded_windows
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.exclusion import LedgerExclusion
@@ -30,7 +30,7 @@ def between(*spans):
 
 def figures(story, windows=(), exclusions=(), *, service="shop", record=None):
     now, record = START + story.second, record or story.evaluator.uptime_record(0.0, windows)
-    timeline = UptimeBook(story.config.cfa.inventory, record, now, exclusions).timeline(service)
+    timeline = UptimeCalculator(story.config.cfa.inventory, record, now, exclusions).timeline(service)
     uptime = timeline.uptime(START, now, 0.9)
     assert sum(row.downtime_seconds for row in timeline.rows(START, now)) == pytest.approx(
         uptime.downtime_seconds or 0, abs=0.001
@@ -138,7 +138,7 @@ def test_a_repeating_window_takes_out_exactly_what_it_covers(outage, scope, seco
     log.extend(
         [
             RecordedAction(
-                number=1, after=0, at=first, action=OperatorAction(kind="mute", by="ada", subject="m", mute=mute)
+                number=1, after=0, at=first, action=OperatorAction(kind="mute", by="ada", object_id="m", mute=mute)
             )
         ]
     )

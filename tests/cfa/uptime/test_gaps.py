@@ -31,7 +31,7 @@ def office_log(*dead, days=range(1, 34), pause=100):
 
 
 async def gaps_in(log, period=OCTOBER, zone=BERLIN, **record):
-    return list(gaps_of((await log.lines(*period, **record)).book, "api", period, zone).likely)
+    return list(gaps_of((await log.lines(*period, **record)).calculator, "api", period, zone).likely)
 
 
 async def test_nights_weekends_and_a_change_of_clocks_are_no_gaps():
@@ -106,7 +106,7 @@ async def test_random_visitors_leave_no_gap_but_a_dead_day_does(seed):
 )
 async def test_only_what_is_unexplained_is_a_gap(record, expected):
     lines = await office_log(DEAD).lines(*OCTOBER, **record)
-    gaps = unexplained_gaps(lines.book, lines.timeline(WholeService("api")), OCTOBER, BERLIN)
+    gaps = unexplained_gaps(lines.calculator, lines.timeline(WholeService("api")), OCTOBER, BERLIN)
     assert (gaps.likely, len(gaps.longest)) == (expected, len(expected))
 
 

@@ -5,7 +5,7 @@ from msgspec.structs import replace
 
 from cfa.services.part_summary import summary_of
 from cfa.uptime.excuses import Excuse
-from cfa.uptime.part_book import worst_part_first
+from cfa.uptime.part_calculator import worst_part_first
 from cfa.uptime.record import WatchedTime
 from fivenines_core.model.spans import Stretch
 from tests.cfa.uptime.uptime_support import (

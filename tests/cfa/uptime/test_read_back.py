@@ -7,8 +7,8 @@ from msgspec.structs import replace
 
 from cfa.services import live
 from cfa.uptime.record import FailedRequests, WatchedTime
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, TrafficTimes
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.traffic.story import TrafficStory
@@ -67,7 +67,7 @@ def announce_outage(story, start):
     times = TrafficTimes(
         service="api", source="servers", watched=spans, read_back=spans, changed_since=start, past=(sums,)
     )
-    sender = {"host": "collector", "zone": "", "vantage": Vantage.SERVER}
+    sender = {"host": "collector", "zone": "", "source": Source.SERVER}
     story._plan(
         story.evaluator.step(FeedEntry(cursor=0, received_at=story.evaluator.at, traffic_times=times, **sender))
     )
@@ -104,6 +104,8 @@ async def test_counts_that_had_seemed_final_are_read_again(monkeypatch):
     for days in (3, 9, 5):
         rows.append(replace(servers(0, 0, 9_000, "api/acme"), start=interval_of(now - days * 86_400)))
         announce_outage(story, rows[-1].start)
-        assert uptime.book().timeline("api").uptime(rows[-1].start, rows[-1].start + 300, 0.999).uptime is None
+        assert uptime.calculator().timeline("api").uptime(rows[-1].start, rows[-1].start + 300, 0.999).uptime is None
         await uptime.read_ledger()
-        assert uptime.book().timeline("api").uptime(now - 30 * 86_400, now, 0.999).downtime_seconds == 300 * len(rows)
+        assert uptime.calculator().timeline("api").uptime(now - 30 * 86_400, now, 0.999).downtime_seconds == 300 * len(
+            rows
+        )

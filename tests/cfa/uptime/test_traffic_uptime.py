@@ -5,8 +5,8 @@ from msgspec.structs import replace
 
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import WatchedTime
+from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.observation import Level, Outcome
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.story import TrafficStory
 from tests.cfa.uptime.uptime_support import (

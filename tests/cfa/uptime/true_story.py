@@ -7,11 +7,11 @@ import numpy as np
 
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.excuses import Excuse
-from cfa.uptime.part_book import PartBook
+from cfa.uptime.part_calculator import PartCalculator
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, PartReadings, ScrapeState, Series
 from fivenines_core.wire.traffic import UNSPLIT
 from tests.cfa.detectors.checks.story import Story
@@ -102,10 +102,10 @@ class TrueStory(Story):
             by_part = zip(self.parts, row, strict=True) if source == "servers" else [(UNSPLIT, sum(row))]
             if any(row):
                 counts[outcome] = {part: count for part, count in by_part if count}
-        _, vantage = ROLES[source]
+        _, counted_by = ROLES[source]
         parts = PartReadings(
             series=Series(
-                vantage=vantage, host=f"api/{source}", zone="", operation=OperationClass.CHECK, table=SERVICE
+                source=counted_by, host=f"api/{source}", zone="", operation=OperationClass.CHECK, resource=SERVICE
             ),
             at=int(START) + self.second,
             counts=counts,
@@ -118,20 +118,24 @@ class TrueStory(Story):
             self._receive(source, by_part=(parts,))
 
     def _receive(self, source: str, **fields) -> None:
-        _, vantage = ROLES[source]
+        _, counted_by = ROLES[source]
         at = START + self.second + 0.4
         self._plan(
-            self.evaluator.step(FeedEntry(cursor=0, received_at=at, host="c", zone="", vantage=vantage, **fields))
+            self.evaluator.step(FeedEntry(cursor=0, received_at=at, host="c", zone="", source=counted_by, **fields))
         )
 
     async def rows(self) -> dict[str, list]:
         """Return the rows of downtime of the service, and of each part."""
         period = (interval_of(START), int(START) + self.second)
         windows = [Excuse(*period, {"table": f"api/{self.excluded}"})] if self.excluded else []
-        book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(period[0], windows), period[1])
-        await read_shares(book, self._ledger, *period)
-        parts = PartBook(book, await read_part_counts(self._ledger, book, [SERVICE], *period), SERVICE, period)
-        timelines = {SERVICE: book.timeline(SERVICE)} | {part: parts.timeline(part) for part in self.parts}
+        calculator = UptimeCalculator(
+            self.config.cfa.inventory, self.evaluator.uptime_record(period[0], windows), period[1]
+        )
+        await read_shares(calculator, self._ledger, *period)
+        parts = PartCalculator(
+            calculator, await read_part_counts(self._ledger, calculator, [SERVICE], *period), SERVICE, period
+        )
+        timelines = {SERVICE: calculator.timeline(SERVICE)} | {part: parts.timeline(part) for part in self.parts}
         return {name: timeline.rows(*period) for name, timeline in timelines.items()}
 
     async def downtime(self) -> dict[str, float]:

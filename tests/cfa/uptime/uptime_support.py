@@ -2,13 +2,13 @@
 
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook, UptimeRecord
-from cfa.uptime.part_book import PartBook
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
+from cfa.uptime.part_calculator import PartCalculator
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.categories import Level, OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import sum_rows
 
@@ -16,9 +16,9 @@ START, END = 1_800_000_000, 1_800_007_200
 
 
 def row(interval, good, bad, **series):
-    check = {"vantage": Vantage.CANARY, "level": Level.ATTEMPT, "operation": OperationClass.CHECK, "table": "shop"}
+    check = {"source": Source.CANARY, "level": Level.ATTEMPT, "operation": OperationClass.CHECK, "resource": "shop"}
     counts = {Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}
-    fields = check | {"endpoint": "shop", "host": "host", "zone": "az1"} | series
+    fields = check | {"check": "shop", "host": "host", "zone": "az1"} | series
     return IntervalRow(series=Series(**fields), start=START + 300 * interval, version=1, counts=counts)
 
 
@@ -27,11 +27,11 @@ WATCHED = WatchedTime(ALWAYS, {"shop": ALWAYS}, {"shop": ALWAYS})
 
 
 def servers(interval, good, bad, table="shop/acme", **series):
-    return row(interval, good, bad, vantage=Vantage.SERVER, table=table, endpoint=None, **series)
+    return row(interval, good, bad, source=Source.SERVER, resource=table, check=None, **series)
 
 
 def clients(interval, good, bad, table="shop/acme"):
-    return row(interval, good, bad, vantage=Vantage.CUSTOMER, table=table, endpoint=None)
+    return row(interval, good, bad, source=Source.CUSTOMER, resource=table, check=None)
 
 
 def outage(source, start, end, share=1.0, **fields):
@@ -55,19 +55,21 @@ async def timeline_of(rows=(), outages=(), *, watched=WATCHED, windows=(), exclu
             return sum_rows(kind, [each for each in rows if start <= each.start < end])
 
     record = UptimeRecord(watched=watched, windows=windows).with_outages(outages)
-    book = UptimeBook(inventory_of(**settings), record, END, exclusions)
-    await read_shares(book, Ledger(), START, END)
-    return book.timeline("shop")
+    calculator = UptimeCalculator(inventory_of(**settings), record, END, exclusions)
+    await read_shares(calculator, Ledger(), START, END)
+    return calculator.timeline("shop")
 
 
 async def parts_of(rows, outages=(), *, watched=WATCHED, windows=(), **settings):
     class Ledger:
         async def totals(self, kind, start, end, parts):
             inside = [each for each in rows if start <= each.start < end]
-            of_parts = [each for each in inside if each.series.vantage is not Vantage.CANARY]
+            of_parts = [each for each in inside if each.series.source is not Source.CANARY]
             return sum_rows(kind, inside if parts == "large" else of_parts)
 
     inventory = inventory_of(**{"part_labels": {"servers": "tenant", "clients": "tenant"}} | settings)
-    book = UptimeBook(inventory, UptimeRecord(watched=watched, windows=windows).with_outages(outages), END)
-    await read_shares(book, Ledger(), START, END)
-    return PartBook(book, await read_part_counts(Ledger(), book, ["shop"], START, END), "shop", (START, END))
+    calculator = UptimeCalculator(inventory, UptimeRecord(watched=watched, windows=windows).with_outages(outages), END)
+    await read_shares(calculator, Ledger(), START, END)
+    return PartCalculator(
+        calculator, await read_part_counts(Ledger(), calculator, ["shop"], START, END), "shop", (START, END)
+    )

@@ -13,8 +13,8 @@ import pytest
 from collector.api import parameters as query
 from collector.api.parameters import QueryError
 from collector.config import CollectorConfig
+from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import COMPACT_HEADER, Totals, sum_rows
 from tests.collector.ledger.ledger_samples import compute_availability
@@ -24,7 +24,7 @@ NOW = 1_764_000_000
 
 
 def interval_row(start: int, counts: dict[Outcome, int], version: int = 1, **changes: object) -> IntervalRow:
-    flags = {name: bool(changes.pop(name, False)) for name in ("recused", "excluded")}
+    flags = {name: bool(changes.pop(name, False)) for name in ("untrusted", "excluded")}
     return IntervalRow(series=make_series(**changes), start=start, version=version, counts=counts, **flags)  # type: ignore[arg-type]
 
 
@@ -34,14 +34,14 @@ def test_availability_is_good_over_valid_attempts_and_lists_its_basis() -> None:
         interval_row(NOW, {Outcome.SUCCESS: 90, Outcome.TIMEOUT: 10, Outcome.THROTTLED: 5}),
         interval_row(NOW + 300, {Outcome.SUCCESS: 100}, version=2),
         interval_row(NOW + 600, {Outcome.SERVER_FAULT: 7}, excluded=True, version=3),
-        interval_row(NOW + 300, {Outcome.SERVER_FAULT: 8}, recused=True),
-        interval_row(NOW, {Outcome.SUCCESS: 3}, vantage=Vantage.CUSTOMER, level=Level.CALL),
-        interval_row(NOW, {Outcome.SUCCESS: 4}, vantage=Vantage.SERVER, node="n1"),
+        interval_row(NOW + 300, {Outcome.SERVER_FAULT: 8}, untrusted=True),
+        interval_row(NOW, {Outcome.SUCCESS: 3}, source=Source.CUSTOMER, level=Level.CALL),
+        interval_row(NOW, {Outcome.SUCCESS: 4}, source=Source.SERVER, node="n1"),
     ]
-    found = {(one.vantage, one.level): one for one in compute_availability(sum_rows("tables", rows), NOW, NOW + 1200)}
-    assert set(found) == {(Vantage.CANARY, Level.ATTEMPT), (Vantage.CUSTOMER, Level.CALL)}
-    one = found[Vantage.CANARY, Level.ATTEMPT]
-    assert (one.good, one.bad, one.not_counted, one.recused, one.excluded) == (190, 10, 5, 8, 7)
+    found = {(one.source, one.level): one for one in compute_availability(sum_rows("tables", rows), NOW, NOW + 1200)}
+    assert set(found) == {(Source.CANARY, Level.ATTEMPT), (Source.CUSTOMER, Level.CALL)}
+    one = found[Source.CANARY, Level.ATTEMPT]
+    assert (one.good, one.bad, one.not_counted, one.untrusted, one.excluded) == (190, 10, 5, 8, 7)
     assert one.availability == 0.95
     assert (one.intervals, one.seen, one.failing, one.versions) == (4, 2, 1, {"1": 1, "2": 1})
     assert compute_availability(Totals.empty("tables"), NOW, NOW + 300) == []
@@ -72,10 +72,10 @@ async def test_a_running_collector_serves_sums_and_availability(client: Client) 
     assert (await client.get("/v1/availability", params={**span, "zone": "az1"}))[1][0]["good"] == 2
     async with client.session.get(f"{client.base}/v1/totals", params={**span, "kind": "cells"}) as answer:
         totals = Totals.decode(await answer.read())
-    assert [(key.zone, key.endpoint) for key in totals.keys] == [("az1", "standard")]
+    assert [(key.zone, key.check) for key in totals.keys] == [("az1", "standard")]
     async with client.session.get(f"{client.base}/v1/totals", params={**span, "kind": "latency"}) as answer:
         totals = Totals.decode(await answer.read())
-    assert [(key.table, counts) for key, counts in zip(totals.keys, totals.counts.T.tolist(), strict=True)] == [
+    assert [(key.resource, counts) for key, counts in zip(totals.keys, totals.counts.T.tolist(), strict=True)] == [
         ("canary", [0, 1, 1, *(0,) * 10])
     ]
     assert (await client.get("/v1/totals", params=span))[0] == 400

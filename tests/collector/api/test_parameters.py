@@ -4,7 +4,7 @@ import pytest
 
 from collector.api import parameters as query
 from collector.api.parameters import QueryError
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 
 
 def test_a_full_interval_query_is_understood() -> None:
@@ -12,7 +12,7 @@ def test_a_full_interval_query_is_understood() -> None:
     parsed = query.parse_intervals(
         {"start": "0", "end": "300", "vantage": "canary", "by": "zone,endpoint,operation", "version": "2"}
     )
-    assert parsed == query.IntervalQuery(0.0, 300.0, Vantage.CANARY, ("zone", "endpoint"), 2)
+    assert parsed == query.IntervalQuery(0.0, 300.0, Source.CANARY, ("zone", "endpoint"), 2)
 
 
 def test_limits_are_clamped() -> None:

@@ -14,7 +14,7 @@ from collector.config import CollectorConfig
 from collector.ledger import housekeeping
 from collector.ledger.file import LedgerError
 from fivenines_core.wire import codec
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.collector.samples import Client, make_batch, make_health, running
 from tests.ports import free_port
 from tests.timing import at_once
@@ -34,7 +34,7 @@ async def test_a_batch_is_stored_once_and_appears_in_feed_and_ledger(client: Cli
         (entry,) = codec.decode_feed(await answer.read())
     assert (entry.cursor, entry.host, entry.readings, entry.health) == (1, batch.host, batch.readings, (batch.health,))
     (row,) = await client.rows()
-    assert (row.version, row.counts, row.recused) == (0, {Outcome.SUCCESS: 2, Outcome.UNREACHABLE: 1}, False)
+    assert (row.version, row.counts, row.untrusted) == (0, {Outcome.SUCCESS: 2, Outcome.UNREACHABLE: 1}, False)
     _, failures = await client.get(f"/v1/failures?start=0&end={time.time() + 5}&limit=5")
     assert failures[0]["observation"]["reason"] == "connect_refused"
     assert (await client.get("/ready")) == (200, {"ready": True})

@@ -42,7 +42,7 @@ async def ledger_of(client: Client, *, at_least: int) -> dict[tuple[str, str], d
     while True:
         found: dict[tuple[str, str], dict[str, int]] = {}
         for row in await client.rows(vantage="customer", by="table"):
-            counts = found.setdefault((row.series.table, row.series.level.value), {})
+            counts = found.setdefault((row.series.resource, row.series.level.value), {})
             for outcome, count in row.counts.items():
                 counts[outcome.value] = counts.get(outcome.value, 0) + count
         if sum(sum(counts.values()) for counts in found.values()) >= at_least or time.monotonic() > deadline:

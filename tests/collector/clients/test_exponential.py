@@ -17,8 +17,8 @@ from opentelemetry.sdk.metrics.view import ExponentialBucketHistogramAggregation
 from collector.clients import otlp, payloads
 from collector.clients.payloads import JSON, PROTOBUF
 from collector.clients.streams import StreamTracker
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.latency_limit import buckets_within
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SERVER = "http.server.request.duration"
 

@@ -65,7 +65,7 @@ def test_only_a_5xx_or_a_lost_response_is_the_services_failure(metric, attribute
 @pytest.mark.parametrize("host", ["api", "fd00::1"])
 def test_a_failure_without_a_port_counts_for_the_only_service_at_its_host(host):
     found = dimensions(OLDER_METRIC, {"net.peer.name": host})
-    assert (found.table, found.outcome) == ("api/requests", "unreachable")
+    assert (found.resource, found.outcome) == ("api/requests", "unreachable")
 
 
 @pytest.mark.parametrize(
@@ -93,7 +93,7 @@ def test_a_failure_that_may_be_of_another_service_is_not_counted(attributes):
 )
 def test_a_request_to_dynamodb_needs_a_status_to_be_good_but_an_sdk_call_does_not(metric, attributes, outcome):
     found = dimensions(metric, {"server.address": "db", **attributes})
-    assert (found.endpoint, found.outcome) == ("store", outcome)
+    assert (found.check, found.outcome) == ("store", outcome)
 
 
 def as_attributes(values):
@@ -151,5 +151,5 @@ async def test_clients_beyond_the_limit_still_count_for_the_service(config_of):
         now = int(time.time())
         for name in ("web", "batch"):
             await export(client, now, {500: (now - 120, 4)}, name=name)
-        found = [(each.series.host, each.series.table, each.covered_seconds) for each in await readings_of(client)]
+        found = [(each.series.host, each.series.resource, each.covered_seconds) for each in await readings_of(client)]
     assert found == [("web", "api/requests", 120), ("other", "api/requests", 120)]

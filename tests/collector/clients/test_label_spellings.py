@@ -22,4 +22,4 @@ def test_an_operation_is_known_in_any_case(word: str, meant: str) -> None:
     (metric,) = otlp_json.read(json.dumps({"resourceMetrics": [{"scopeMetrics": [scope]}]}).encode("utf-8-sig"))
     meaning = otlp.dimensions_of(metric, metric.points[0], CustomersConfig())
     assert isinstance(meaning, PointDimensions)
-    assert (meaning.operation, meaning.table) == (meant, "orders")
+    assert (meaning.operation, meaning.resource) == (meant, "orders")

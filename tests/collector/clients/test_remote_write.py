@@ -16,7 +16,7 @@ from collector.clients.remote_write import STALE
 from collector.config import CollectorConfig
 from collector.config.customers import CounterRule, CustomerConfig, CustomersConfig
 from collector.export import message
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.collector.clients.programs import ledger_of
 from tests.collector.samples import Client, running
 from tests.dashboards.peers import prometheus

@@ -9,8 +9,8 @@ from collector.clients.streams import StreamTracker
 from collector.config.customers import CounterRule, CustomersConfig
 from collector.export.message import field
 from collector.ingest.submission import LastPoint
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.latency_limit import buckets_within
-from fivenines_core.wire.observation import Outcome
 
 STARTED_AT = 1_800_000_000
 """When the collector begins, in seconds."""

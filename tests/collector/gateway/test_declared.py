@@ -6,9 +6,9 @@ from collector.gateway import declared
 from collector.gateway.declared import DeclaredLocations
 from collector.gateway.folder import GatewayFolder
 from fivenines.backup import restore_config
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.join_token import JoinToken
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from tests.collector.gateway.centre import Centre, until
 from tests.ports import free_port
 
@@ -20,7 +20,9 @@ def token(secret):
 
 
 def ticket():
-    return "".join(each.detail for each in TROUBLES.reports() if each.kind is TroubleKind.TOKENS_UNUSABLE)
+    return "".join(
+        each.detail for each in INTERNAL_PROBLEMS.reports() if each.kind is InternalProblemKind.TOKENS_UNUSABLE
+    )
 
 
 class Gateway:
@@ -54,7 +56,7 @@ class Gateway:
 @pytest.fixture
 def gateway(tmp_path):
     yield Gateway(tmp_path)
-    TROUBLES.reset()
+    INTERNAL_PROBLEMS.reset()
 
 
 def test_a_changed_file_revokes_the_old_token(gateway):

@@ -13,7 +13,7 @@ from fivenines.config import parse
 from fivenines.config.assignments import assignment_for
 from fivenines_core.wire import codec
 from fivenines_core.wire.assignment import AssignedProbe
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome
 from fivenines_core.wire.series import Reading, Unobserved
 from tests.collector.gateway.centre import Centre, until
 from tests.collector.samples import make_batch, make_failure, make_health, make_series
@@ -30,13 +30,13 @@ canary:
 
 
 def reading(name, table=None, operation=CHECK):
-    names, now = {"endpoint": name, "table": table or name, "operation": operation}, time.time()
+    names, now = {"check": name, "resource": table or name, "operation": operation}, time.time()
     failures = (make_failure(now, **names),)
     return Reading(series=make_series(**names), at=int(now), counts={Outcome.UNREACHABLE: 1}, failures=failures)
 
 
 def unobserved(name, operation=CHECK):
-    return Unobserved(endpoint=name, connection=Connection.FRESH, operation=operation, at=1, count=1, reason="late")
+    return Unobserved(check=name, connection=Connection.FRESH, operation=operation, at=1, count=1, reason="late")
 
 
 async def stored(client):
@@ -51,7 +51,7 @@ def given():
 
 OWN = (reading("home", "shop"), reading("db", "orders/items", WRITE), reading("db", "orders/from-a-variable", WRITE))
 OWN_BATCH = make_batch(readings=OWN, unobserved=(unobserved("home"), unobserved("db", WRITE)), health=make_health(1))
-WARNING = make_failure(1, endpoint="blog", table="blog", operation=CHECK, outcome=Outcome.SUCCESS)
+WARNING = make_failure(1, check="blog", resource="blog", operation=CHECK, outcome=Outcome.SUCCESS)
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import pytest
 from aiohttp import web
+from msgspec import structs
 
 from collector.config.gateway import GatewayConfig
 from collector.gateway.boards import ConfirmationRelay
@@ -17,8 +18,8 @@ from collector.gateway.ownership import foreign_part, read_outline
 from fivenines_core.io.listener import listening
 from fivenines_core.model.join_token import pin_of
 from fivenines_core.wire import codec
+from fivenines_core.wire.categories import Connection, OperationClass, Source
 from fivenines_core.wire.confirmation import ConfirmationRequest
-from fivenines_core.wire.observation import Connection, OperationClass, Vantage
 from tests.collector.gateway.centre import Centre
 from tests.collector.samples import make_batch, make_failure, make_health, make_series, running
 from tests.ports import free_port
@@ -64,8 +65,8 @@ async def test_a_batch_is_stored_once_and_only_the_collector_rejects_one(centre,
         make_batch(host="az1-canary-canary-1"),
         batch_with(zone="az2"),
         batch_with(host="az2-canary-1", zone="az1"),
-        batch_with(vantage=Vantage.SERVER),
-        make_batch(health=replace(make_health(1), zone="az2")),
+        batch_with(source=Source.SERVER),
+        make_batch(health=structs.replace(make_health(1), zone="az2")),
         make_batch(health=make_health(1, host="az1-canary-2")),
     ],
 )
@@ -149,7 +150,7 @@ async def test_a_location_gets_only_the_confirmation_requests_of_its_checks(cent
     after = (await centre.get("/v1/asks", secret))[1]["after"]
     poll = asyncio.create_task(centre.get("/v1/asks", secret, after=after, wait=30))
     for sequence, check in enumerate(("private", "shop"), 1):
-        failure = make_failure(time.time() + 60, endpoint=check, table=check, operation=OperationClass.CHECK)
+        failure = make_failure(time.time() + 60, check=check, resource=check, operation=OperationClass.CHECK)
         reading = replace(make_batch().readings[0], failures=(failure,))
         await centre.post(make_batch(sequence, readings=(reading,)), failing)
     _, page = await poll
@@ -160,7 +161,7 @@ async def test_a_location_gets_only_the_confirmation_requests_of_its_checks(cent
 def test_confirmation_requests_come_in_pages_and_expire():
     now = 0.0
     relay, kind = ConfirmationRelay(lambda: now), {"operation": OperationClass.CHECK, "connection": Connection.FRESH}
-    relay.add([ConfirmationRequest(number=n, at=0, zone="a", host="h", endpoint="shop", **kind) for n in range(1500)])
+    relay.add([ConfirmationRequest(number=n, at=0, zone="a", host="h", check="shop", **kind) for n in range(1500)])
     first = relay.list_after(0, {"shop"})
     assert [request.number for request in (*first.asks, *relay.list_after(first.after, {"shop"}).asks)] == [
         *range(1500)

@@ -12,8 +12,8 @@ from collector.history.storage import open_storage
 from collector.history.writing import ChainPosition, HistoryWriter, SealedTable
 from collector.ledger import columns
 from collector.ledger.columns import RowKey
+from fivenines_core.wire.categories import Level, OperationClass, Source
 from fivenines_core.wire.counts import WIDTH, CountVector
-from fivenines_core.wire.observation import Level, OperationClass, Vantage
 from fivenines_core.wire.series import Series
 from tests.collector.samples import make_series
 
@@ -23,8 +23,8 @@ SERIES: list[Series] = [
     make_series(
         f"{zone}-canary-1",
         zone=zone,
-        table=table,
-        endpoint=endpoint,
+        resource=table,
+        check=endpoint,
         operation=operation,
     )
     for zone in ("az1", "az2")
@@ -32,9 +32,9 @@ SERIES: list[Series] = [
     for endpoint in ("standard", None)
     for operation in (OperationClass.WRITE, OperationClass.STRONG_READ)
 ] + [
-    make_series("n1", zone="az1", vantage=Vantage.SERVER, table="orders", node=node, router="r1", connection=None)
+    make_series("n1", zone="az1", source=Source.SERVER, resource="orders", node=node, address="r1", connection=None)
     for node in (None, "n1")
-] + [make_series("shop", zone="", vantage=Vantage.CUSTOMER, table="orders", level=Level.CALL)]  # fmt: skip
+] + [make_series("shop", zone="", source=Source.CUSTOMER, resource="orders", level=Level.CALL)]  # fmt: skip
 
 
 def rows_of_interval(rng: random.Random, share: float = 0.8) -> dict[RowKey, CountVector]:

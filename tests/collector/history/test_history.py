@@ -23,7 +23,7 @@ from collector.history.storage import open_storage
 from collector.ledger import columns
 from collector.ledger.arrow_arrays import split_dictionary_column
 from collector.ledger.file import HistoryUnavailable
-from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.totals import Totals, merge_totals
 from tests.collector.history.history_samples import DAY, SERIES, GrowingHistory, rows_of_interval, sealed
 from tests.collector.history.totals import expected, sums_of
@@ -105,9 +105,9 @@ def test_duckdb_and_pandas_read_it_as_documented(tmp_path: Path, monkeypatch: py
     for rows in known.values():
         for (number, flags), tally in rows.items():
             one = SERIES[number - 1]
-            if not flags and one.vantage is Vantage.CANARY:
-                sums[one.zone, one.table, "good"] += tally[0]
-                sums[one.zone, one.table, "bad"] += sum(tally[1:5])
+            if not flags and one.source is Source.CANARY:
+                sums[one.zone, one.resource, "good"] += tally[0]
+                sums[one.zone, one.resource, "bad"] += sum(tally[1:5])
     monkeypatch.chdir(tmp_path)
     places = sorted({(zone, table) for zone, table, _ in sums})
     wanted = [(*place, sums[*place, "good"], sums[*place, "bad"]) for place in places]

@@ -17,7 +17,7 @@ from collector.history.reading import History
 from collector.history.retention import open_history
 from collector.ledger.exclusion import Exclusion
 from collector.queries.ledger import LedgerReader
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.history.history_samples import DAY, SERIES
 from tests.collector.ledger.ledger_samples import compute_availability

@@ -9,8 +9,8 @@ import pytest
 from collector.ingest import batch as ingest
 from collector.ingest.batch import Accepted, Duplicate, RejectedError, RejectionReason
 from fivenines_core.wire import codec
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH
-from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_health, make_series
 
@@ -119,10 +119,10 @@ def test_invalid_bytes_are_rejected_with_a_reason(text: bytes, reason: Rejection
         (
             {
                 "readings": tuple(
-                    Reading(series=make_series(vantage=v), at=int(NOW), counts={Outcome.SUCCESS: 1}) for v in Vantage
+                    Reading(series=make_series(source=v), at=int(NOW), counts={Outcome.SUCCESS: 1}) for v in Source
                 )
             },
-            RejectionReason.MIXED_VANTAGES,
+            RejectionReason.MIXED_SOURCES,
         ),
     ],
 )

@@ -5,10 +5,10 @@ import time
 from cfa.feeds.collector_client import CollectorClient
 from collector.ingest import overload
 from collector.ingest.overload import OVER_SECONDS, REMOVED_SECONDS, Overloads
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from fivenines_core.wire.series import Reading, Unobserved
-from fivenines_core.wire.troubles import TroubleKind
 from tests.collector.samples import make_batch, make_health, make_series
 
 
@@ -17,9 +17,9 @@ def batch(lost=(), results=(), reason="host_lag", sequence=1, **changes):
     common = {"connection": Connection.FRESH, "operation": OperationClass.CHECK, "at": now, "count": 1}
     return make_batch(
         sequence,
-        unobserved=tuple(Unobserved(endpoint=name, reason=reason, **common) for name in lost),
+        unobserved=tuple(Unobserved(check=name, reason=reason, **common) for name in lost),
         readings=tuple(
-            Reading(series=make_series(endpoint=name), at=now, counts={Outcome.SUCCESS: 1}) for name in results
+            Reading(series=make_series(check=name), at=now, counts={Outcome.SUCCESS: 1}) for name in results
         ),
         **changes,
     )
@@ -48,7 +48,7 @@ def test_a_removed_check_does_not_keep_its_host_overloaded():
 
 
 def test_a_rare_check_and_one_of_an_untrusted_host_are_overloads_too():
-    overloads, health = Overloads(), make_health(0.0, recused=True)
+    overloads, health = Overloads(), make_health(0.0, untrusted=True)
     steps = [(batch(["daily"], health=health), 0), (batch(), 80_000), (batch(["daily"], health=health), 86_400)]
     assert [overloads.step(*step) for step in steps] == [None, None, True]
 
@@ -58,15 +58,17 @@ async def test_the_collector_reports_the_trouble_and_its_end(client, monkeypatch
     monkeypatch.setattr(overload, "OVER_SECONDS", 0.0)
     for number, (sent, is_over) in enumerate([({"lost": ["a"]}, False), ({"results": ["a"]}, True)], 1):
         await client.post(batch(sequence=number, **sent))
-        reports = [(t.component, t.is_over) for t in TROUBLES.reports() if t.kind is TroubleKind.OVERLOADED]
+        reports = [
+            (t.component, t.is_over) for t in INTERNAL_PROBLEMS.reports() if t.kind is InternalProblemKind.OVERLOADED
+        ]
         assert reports == [("canary az1-canary-1", is_over)]
 
 
 async def test_an_older_engine_gets_no_kind_of_trouble_that_would_make_it_refuse_the_whole_list(client):
-    TROUBLES.report(TroubleKind.OVERLOADED, "canary az1-canary-1", "no CPU")
-    TROUBLES.report(TroubleKind.OUT_OF_FILES, "canary az1-canary-1", "no files")
+    INTERNAL_PROBLEMS.report(InternalProblemKind.OVERLOADED, "canary az1-canary-1", "no CPU")
+    INTERNAL_PROBLEMS.report(InternalProblemKind.OUT_OF_FILES, "canary az1-canary-1", "no files")
     kinds = {trouble["kind"] for trouble in (await client.get("/v1/troubles"))[1]}
     assert kinds & {"out_of_files", "overloaded"} == {"out_of_files"}
     engine = CollectorClient(client.base)
-    assert {trouble.kind for trouble in await engine.troubles()} >= {"out_of_files", "overloaded"}
+    assert {trouble.kind for trouble in await engine.problems()} >= {"out_of_files", "overloaded"}
     await engine.close()

@@ -19,7 +19,7 @@ from collector.ingest.server_outcome import (
     select_traceable_failures,
 )
 from collector.scrape import server_outcomes as joiner
-from fivenines_core.wire.observation import Level, Outcome
+from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_failure, make_series, running
 from tests.ports import free_port
@@ -28,7 +28,7 @@ AT = 1000.0
 
 
 def fate(found: list[RouterRequest] | None, *, since: float = 0.0, total_ms: float = 2000.0) -> ServerOutcome:
-    one = make_failure(AT, request_id="mine", router="az1-router-1", total_ms=total_ms)
+    one = make_failure(AT, request_id="mine", address="az1-router-1", total_ms=total_ms)
     return classify_request(one, None if found is None else RouterReport(since, tuple(found)))[0]
 
 
@@ -70,12 +70,12 @@ def test_an_invalid_response_is_not_read_as_not_seen(body: bytes) -> None:
 
 def test_only_single_attempts_that_were_sent_are_looked_up() -> None:
     """Calls, customers' requests, and attempts without a valid id or a router are skipped."""
-    named: dict[str, Any] = {"request_id": "ab-12", "router": "r"}
+    named: dict[str, Any] = {"request_id": "ab-12", "address": "r"}
     failures = (
         make_failure(AT, **named),
-        make_failure(AT, router="r"),
+        make_failure(AT, address="r"),
         make_failure(AT, request_id="x"),
-        make_failure(AT, request_id="a&b=,", router="r"),
+        make_failure(AT, request_id="a&b=,", address="r"),
     )
     reading = Reading(series=make_series(), at=1000, counts={Outcome.TIMEOUT: 4}, failures=failures)
     call = Reading(series=make_series(level=Level.CALL), at=1000, counts={Outcome.TIMEOUT: 1}, failures=failures[:1])
@@ -118,7 +118,7 @@ async def test_a_failure_is_shown_with_its_routers_outcome(
     )
     router.found = [{"id": "failed", "at": now, "status": 500, "error": "InternalServerError", "duration_ms": 3.5}]
     failures = tuple(
-        make_failure(now + i / 1000, request_id=name, router=where, total_ms=500.0)
+        make_failure(now + i / 1000, request_id=name, address=where, total_ms=500.0)
         for i, (name, where) in enumerate(
             [("failed", "az1-router-1"), ("lost", "az1-router-1"), ("dead", "az1-router-2"), (None, "az1-router-1")]
         )

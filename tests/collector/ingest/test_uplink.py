@@ -12,8 +12,8 @@ from collector.ingest.uplink import NO_UPLINK, UplinkFilter
 from collector.ledger import uplink_restore
 from collector.ledger.ledger import Ledger
 from collector.process import Ports
+from fivenines_core.wire.categories import Level, OperationClass, Outcome
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_failure, make_health, make_series, running
 from tests.ports import free_port
@@ -27,7 +27,7 @@ Probe = Callable[[str, str, int], Outcome]
 
 def reading(zone: str, check: str, second: int, outcome: Outcome, level: Level = Level.ATTEMPT) -> Reading:
     at = START + second
-    names = {"operation": OperationClass.CHECK, "table": check, "endpoint": check}
+    names = {"operation": OperationClass.CHECK, "resource": check, "check": check}
     failures = () if outcome is Outcome.SUCCESS else (make_failure(at + 0.1, outcome=outcome, **names),)
     series = make_series(f"{zone}-canary-1", partition=None, level=level, **names)
     return Reading(series=series, at=at, counts={outcome: 1}, failures=failures)
@@ -163,7 +163,7 @@ async def test_ledger_feed_and_metrics_agree(tmp_path: Path) -> None:
 def without(batches: Iterator[Batch], check: str, zones: Sequence[str], after: int = 0) -> Iterator[Batch]:
     """Yield the batches of a fleet in which ``zones`` do not run ``check`` from the second ``after`` on."""
     for batch in batches:
-        kept = [each for each in batch.readings if each.series.endpoint != check or each.at < START + after]
+        kept = [each for each in batch.readings if each.series.check != check or each.at < START + after]
         yield replace(batch, readings=tuple(kept)) if batch.zone in zones else batch
 
 

@@ -9,8 +9,8 @@ from collections import Counter
 from collector.ledger import columns
 from collector.ledger.availability import Availability, combine_partial_counts, sum_partial_counts
 from collector.ledger.file import database_path
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import counts_of
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import Totals
 from tests.collector.samples import make_batch, make_health, make_series

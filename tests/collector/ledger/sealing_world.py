@@ -14,9 +14,9 @@ from collector.ingest.metrics import Metrics
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter
 from collector.queries.ledger import LedgerReader
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.history.history_samples import DAY, SERIES
 from tests.collector.samples import make_batch
@@ -61,7 +61,7 @@ class World:
 
     async def rows(self, **filters: Any) -> list[IntervalRow]:
         """All intervals there are."""
-        known = {"vantage": None, "by": None, "version": None, **filters}
+        known = {"source": None, "by": None, "version": None, **filters}
         lists = self.reader.intervals(0, DAY + 900_000, **known)
         return sorted((row for rows in [one async for one in lists] for row in rows), key=_order)
 

@@ -9,13 +9,13 @@ from collector.ledger.exclusion import Exclusion
 from collector.ledger.past_counts import PastCounts
 from collector.ledger.writer import StorageUnavailableError
 from collector.verify import verify
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import Reading, Series
 from tests.collector.history.history_samples import DAY
 from tests.collector.ledger.ledger_samples import no_writes, query, stored_counts
 from tests.collector.ledger.sealing_world import World
 
-ACME = Series(vantage=Vantage.SERVER, host="host", zone="", operation=OperationClass.CHECK, table="shop/acme")
+ACME = Series(source=Source.SERVER, host="host", zone="", operation=OperationClass.CHECK, resource="shop/acme")
 BOOKMARK = Bookmark("shop/log", "owed", b"less")
 
 

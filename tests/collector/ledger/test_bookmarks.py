@@ -13,7 +13,7 @@ from collector.ledger.writer import LedgerWriter
 from collector.verify import verify
 from fivenines.commands.shared.ledger_offline import repair_offline
 from fivenines_core.model.renames import Renames
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.collector.ledger.ledger_samples import START, kill, no_writes, query, stored_counts, success
 from tests.promises.services_stack import unpack
 

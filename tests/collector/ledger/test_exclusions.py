@@ -23,10 +23,11 @@ from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import LedgerReader
 from fivenines_core.wire import codec
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import WIDTH
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
+from fivenines_core.wire.stored_names import stored_value
 from tests.collector.samples import make_batch, make_series
 
 NOW = 1_764_000_000
@@ -46,7 +47,7 @@ async def reader(tmp_path: Path, ledger: Ledger) -> AsyncIterator[LedgerReader]:
 
 
 async def rows_of(reader: LedgerReader, version: int | None = None) -> list[IntervalRow]:
-    lists = reader.intervals(0, NOW + 90_000, vantage=None, by=("zone",), version=version)
+    lists = reader.intervals(0, NOW + 90_000, source=None, by=("zone",), version=version)
     return [row async for rows in lists for row in rows]
 
 
@@ -255,7 +256,7 @@ def test_a_ledger_of_the_first_schema_is_upgraded(tmp_path: Path) -> None:
         )
         for statement in old:
             database.execute(statement)
-        known = [getattr(make_series(), name) for name in schema.SERIES_COLUMNS if name != "level"]
+        known = [stored_value(make_series(), name) for name in schema.SERIES_COLUMNS if name != "level"]
         database.execute(f"INSERT INTO series VALUES (1, {', '.join('?' * len(known))})", known)
         body = columns.pack({(1, 0): (5, *[0] * (WIDTH - 1))})
         database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?)", (NOW, NOW + 900.0, body, body))

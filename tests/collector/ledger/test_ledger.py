@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
 from collector.config import CollectorConfig
 from collector.ingest.batch import Duplicate
@@ -18,8 +19,8 @@ from collector.ledger.housekeeping import delete_expired
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import LedgerReader
 from fivenines_core.wire import codec
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Unobserved
 from tests.collector.samples import make_batch, make_health, make_series
 
@@ -43,7 +44,7 @@ def ledger(tmp_path: Path) -> Iterator[Ledger]:
 async def rows_of(
     reader: LedgerReader, version: int | None = None, by: tuple[str, ...] | None = None
 ) -> list[codec.IntervalRow]:
-    lists = reader.intervals(0, NOW + 9000, vantage=None, by=by, version=version)
+    lists = reader.intervals(0, NOW + 9000, source=None, by=by, version=version)
     return [row async for rows in lists for row in rows]
 
 
@@ -97,24 +98,23 @@ async def test_rolled_up_rows_add_up_the_same_before_and_after_sealing(ledger: L
 async def test_the_summary_gives_the_figures_of_the_whole(ledger: Ledger, reader: LedgerReader) -> None:
     """What is read from the short form equals what is added up from every series, for clients and for servers."""
     nodes = [
-        make_series(host=f"az{z}-canary-1", node=f"n-{n}", endpoint=e)
+        make_series(host=f"az{z}-canary-1", node=f"n-{n}", check=e)
         for z in (1, 2)
         for n in (1, 2)
         for e in ("fips", "standard")
     ]
     nodes += [
-        make_series(host="az1-node-1", vantage=Vantage.SERVER, node="az1-node-1", partition=f"p-{n}") for n in range(3)
+        make_series(host="az1-node-1", source=Source.SERVER, node="az1-node-1", partition=f"p-{n}") for n in range(3)
     ]
     readings = tuple(Reading(series=s, at=int(NOW), counts={Outcome.SUCCESS: i + 1}) for i, s in enumerate(nodes))
     ledger.apply([ScrapeSubmission(zone="", readings=readings)], at=NOW)
     ledger.seal(at=NOW + 900, after_seconds=600, reopened=True)
     short = {
-        (r.series.vantage, r.series.endpoint): r.counts[Outcome.SUCCESS]
-        for r in await rows_of(reader, by=("endpoint",))
+        (r.series.source, r.series.check): r.counts[Outcome.SUCCESS] for r in await rows_of(reader, by=("endpoint",))
     }
-    whole: dict[tuple[Vantage, str | None], int] = {}
+    whole: dict[tuple[Source, str | None], int] = {}
     for row in await rows_of(reader):
-        key = (row.series.vantage, row.series.endpoint)
+        key = (row.series.source, row.series.check)
         whole[key] = whole.get(key, 0) + row.counts[Outcome.SUCCESS]
     assert short == whole
     assert {r.series.host for r in await rows_of(reader, by=("host",))} == {s.host for s in nodes}
@@ -122,28 +122,28 @@ async def test_the_summary_gives_the_figures_of_the_whole(ledger: Ledger, reader
 
 async def test_an_untrusted_host_is_counted_separately(ledger: Ledger, reader: LedgerReader) -> None:
     """The flag also covers batches without a health report for a minute, and ends with its recovery."""
-    ledger.apply([make_batch(1, at=NOW, health=make_health(NOW, recused=True, reasons=("clock",)))], at=NOW)
+    ledger.apply([make_batch(1, at=NOW, health=make_health(NOW, untrusted=True, reasons=("clock",)))], at=NOW)
     ledger.apply([make_batch(2, at=NOW + 30)], at=NOW + 30)
     ledger.apply([make_batch(3, at=NOW + 60, health=make_health(NOW + 60))], at=NOW + 60)
-    assert {r.recused: r.counts[Outcome.SUCCESS] for r in await rows_of(reader)} == {True: 4, False: 2}
-    assert [(s.recused, s.reasons) for s in await reader.canaries.health_spans(0, NOW + 100)] == [
+    assert {r.untrusted: r.counts[Outcome.SUCCESS] for r in await rows_of(reader)} == {True: 4, False: 2}
+    assert [(s.untrusted, s.reasons) for s in await reader.canaries.health_spans(0, NOW + 100)] == [
         (True, ("clock",)),
         (False, ()),
     ]
-    assert {f.recused for f in await reader.canaries.failures(0, NOW + 100, 10)} == {True, False}
+    assert {f.untrusted for f in await reader.canaries.failures(0, NOW + 100, 10)} == {True, False}
 
 
 async def test_the_checks_of_an_untrusted_host_count(ledger: Ledger, reader: LedgerReader) -> None:
     (table,) = make_batch(at=NOW).readings
-    check = replace(table, series=replace(table.series, operation=OperationClass.CHECK))
-    ledger.apply([make_batch(at=NOW, readings=(table, check), health=make_health(NOW, recused=True))], at=NOW)
-    assert {row.series.operation: row.recused for row in await rows_of(reader)} == {"write": True, "check": False}
+    check = replace(table, series=structs.replace(table.series, operation=OperationClass.CHECK))
+    ledger.apply([make_batch(at=NOW, readings=(table, check), health=make_health(NOW, untrusted=True))], at=NOW)
+    assert {row.series.operation: row.untrusted for row in await rows_of(reader)} == {"write": True, "check": False}
 
 
 async def test_unobserved_probes_are_added_up_by_interval(ledger: Ledger, reader: LedgerReader) -> None:
     """What was not asked is in the ledger too, by cell and reason."""
     missing = Unobserved(
-        endpoint="fips",
+        check="fips",
         connection=Connection.POOLED,
         operation=OperationClass.WRITE,
         at=int(NOW) + 7,
@@ -253,11 +253,11 @@ def test_a_five_minute_interval_of_ten_thousand_series_is_small(ledger: Ledger, 
 async def test_scrapes_enter_the_same_feed(ledger: Ledger, reader: LedgerReader) -> None:
     """Server readings are entries of the host "collector", ordered with all others."""
     probed = make_batch(at=NOW).readings[0]
-    scraped = replace(probed, series=replace(probed.series, vantage=Vantage.SERVER))
+    scraped = replace(probed, series=structs.replace(probed.series, source=Source.SERVER))
     ledger.apply([make_batch(1, at=NOW), ScrapeSubmission(zone="az1", readings=(scraped,))], at=NOW)
     _, entries = await reader.feed.read(1, 10)
     (entry,) = codec.decode_feed(b"[" + b",".join(entries) + b"]")
-    assert (entry.cursor, entry.host, entry.vantage) == (2, "collector", "server")
+    assert (entry.cursor, entry.host, entry.source) == (2, "collector", "server")
 
 
 def test_the_feed_is_stored_compressed(ledger: Ledger) -> None:
@@ -306,12 +306,12 @@ async def test_the_first_query_of_a_replaced_file_uses_its_series(
 ) -> None:
     """Both files give their only series the same id."""
     for table in ("orders", "sessions"):
-        reading = Reading(series=make_series(table=table), at=int(NOW), counts={Outcome.SUCCESS: 1})
+        reading = Reading(series=make_series(resource=table), at=int(NOW), counts={Outcome.SUCCESS: 1})
         with closing(Ledger(tmp_path / table)) as ledger:
             ledger.apply([make_batch(1, at=NOW, readings=(reading,))], at=NOW)
         database_path(tmp_path / table).replace(database_path(tmp_path))
         if query == "intervals":
-            tables = {row.series.table for row in await rows_of(reader)}
+            tables = {row.series.resource for row in await rows_of(reader)}
         else:
-            tables = {key.table for key in (await reader.totals("tables", NOW, NOW + 300)).keys}
+            tables = {key.resource for key in (await reader.totals("tables", NOW, NOW + 300)).keys}
         assert tables == {table}

@@ -22,8 +22,8 @@ from collector.ledger.pacing import MANY_HOSTS, WAIT_SECONDS, CommitPacer
 from collector.ledger.running_totals import ExportTotals
 from collector.ledger.write_thread import WriterStatus, WriteThread
 from collector.ledger.writer import LedgerWriter
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_series, running
 from tests.ports import free_port
@@ -32,7 +32,7 @@ START = 1_764_000_000
 
 
 def results(sequence=1, *, host="az1-canary-1", outcome=Outcome.SUCCESS, checks=1, at=START):
-    readings = [Reading(series=make_series(host, endpoint=f"e{n}"), at=at, counts={outcome: 1}) for n in range(checks)]
+    readings = [Reading(series=make_series(host, check=f"e{n}"), at=at, counts={outcome: 1}) for n in range(checks)]
     return make_batch(sequence, at, host=host, readings=tuple(readings))
 
 
@@ -128,7 +128,7 @@ async def test_a_backlog_that_keeps_arriving_is_sealed_once_a_round(tmp_path: Pa
         registry = ledger.series_registry
         summaries = [registry.get(number) for number in registry.map_to_summary_ids()[1:26]]
     assert versions == [1]
-    assert [(series.host, series.endpoint) for series in summaries] == [("", f"e{n}") for n in range(25)]
+    assert [(series.host, series.check) for series in summaries] == [("", f"e{n}") for n in range(25)]
 
 
 def test_reaching_the_limit_of_the_metrics_is_logged_once(caplog):

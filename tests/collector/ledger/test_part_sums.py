@@ -9,9 +9,9 @@ from collector.ledger import journal, pending
 from collector.ledger.ledger import Ledger
 from collector.ledger.running_totals import ExportTotals, cell_samples
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import encode_readings
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series
 from tests.collector.ledger.ledger_samples import START, kill, no_writes, query
 
@@ -21,9 +21,9 @@ BY_PART = "SELECT start, [table], n0, n1, n7 FROM running JOIN series ON series.
 
 def scrape(at, tenants=("acme", "elm"), version=None):
     """Return a scrape in which each tenant has five fast successes, and the last also a failure."""
-    where = {"host": "web", "zone": "az1", "table": "api", "software_version": version}
+    where = {"host": "web", "zone": "az1", "resource": "api", "software_version": version}
     parts = PartReadings(
-        series=Series(vantage=Vantage.SERVER, operation=OperationClass.CHECK, **where),
+        series=Series(source=Source.SERVER, operation=OperationClass.CHECK, **where),
         at=at,
         counts={Outcome.SUCCESS: dict.fromkeys(tenants, 5), Outcome.SERVER_FAULT: {tenants[-1]: 1}},
         latency=dict.fromkeys(tenants, (5,) + (0,) * 12),
@@ -105,4 +105,4 @@ def test_a_reader_of_an_older_release_gets_a_reading_for_each_part():
 
 def test_counts_from_before_a_rename_belong_to_the_new_name():
     entry = Renames({"api": "shop"}).entry(build_feed_entry(scrape(FIRST), cursor=1, received_at=FIRST))
-    assert [reading.series.table for reading in entry.expanded().readings] == ["shop/acme", "shop/elm"]
+    assert [reading.series.resource for reading in entry.expanded().readings] == ["shop/acme", "shop/elm"]

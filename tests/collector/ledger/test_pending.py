@@ -14,7 +14,7 @@ from collector.ledger.file import LedgerError
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import LedgerReader
 from collector.verify import verify
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.collector.ledger.ledger_samples import START, kill, no_writes, query, stored_counts, success
 from tests.collector.samples import make_batch, running
 

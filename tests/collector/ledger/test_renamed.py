@@ -8,7 +8,7 @@ from collector.ledger.exclusion import Exclusion
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import LedgerReader
 from fivenines_core.model.renames import Renames
-from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.history.history_samples import DAY
 from tests.collector.ledger.sealing_world import World
@@ -20,14 +20,14 @@ STORED += [("shop", OperationClass.WRITE)]
 
 
 def readings(at):
-    series = (make_series(table=table, operation=operation) for table, operation in STORED)
+    series = (make_series(resource=table, operation=operation) for table, operation in STORED)
     return [Reading(series=own, at=at, counts={Outcome.SUCCESS: 10**index}) for index, own in enumerate(series)]
 
 
 def sums(totals):
     by_key = {}
     for number, count in zip(totals.key.tolist(), totals.counts.sum(axis=0).tolist(), strict=True):
-        key = (totals.keys[number].table, totals.keys[number].excluded)
+        key = (totals.keys[number].resource, totals.keys[number].excluded)
         by_key[key] = by_key.get(key, 0) + count
     return by_key
 

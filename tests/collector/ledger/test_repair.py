@@ -21,8 +21,8 @@ from collector.queries.ledger import LedgerReader
 from collector.verify import verify
 from fivenines.commands.reporting.ledger import ledger as commands
 from fivenines.commands.shared.ledger_offline import repair_offline
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.ledger.ledger_samples import START, kill, query, stored_counts, success
 from tests.collector.samples import make_batch, make_failure, make_series, running
@@ -38,8 +38,7 @@ def original(tmp_path_factory):
         for number in range(1, 41):
             at = START + 300 * number
             readings = [
-                Reading(series=make_series(endpoint=f"e{n}"), at=int(at), counts={Outcome.SUCCESS: n})
-                for n in range(80)
+                Reading(series=make_series(check=f"e{n}"), at=int(at), counts={Outcome.SUCCESS: n}) for n in range(80)
             ]
             batch = make_batch(number, at=at)
             ledger.apply([success(number, at=at, readings=(*readings, *batch.readings))], at=at, relaxed=True)
@@ -133,7 +132,7 @@ async def test_a_running_collector_repairs_itself(config_of, monkeypatch, is_fou
         assert (await client.get("/v1/feed"))[0] == 200
         assert (await client.post(make_batch(2)))[0] == 200
         assert len((await client.get("/v1/feed?after=1"))[1]) == 1
-        while not any(trouble.kind == "data_damaged" for trouble in TROUBLES.reports()):
+        while not any(trouble.kind == "data_damaged" for trouble in INTERNAL_PROBLEMS.reports()):
             await asyncio.sleep(0.02)
         assert sum(sum(row.counts.values()) for row in await client.rows()) == 4
         assert len((await client.get("/v1/feed"))[1]) == 2
@@ -176,7 +175,7 @@ async def test_the_file_shrinks_once_there_is_room_for_it(original, tmp_path, mo
         await writer.close()
     assert query(folder, "PRAGMA auto_vacuum") == [(2,)]
     assert stored_counts(folder) == stored_counts(original)
-    assert [trouble for trouble in TROUBLES.reports() if not trouble.is_over] == []
+    assert [trouble for trouble in INTERNAL_PROBLEMS.reports() if not trouble.is_over] == []
     assert verify([(folder, None)]).findings == []
 
 
@@ -223,7 +222,7 @@ async def test_a_damaged_ledger_on_a_full_disk_serves_the_feed_and_is_repaired_l
         writer, reader = LedgerWriter(ledger), LedgerReader(folder, feed_tail=ledger.feed_tail)
         keeper = upkeep.FileUpkeep(ledger, writer, time.time)
         await keeper.run_round(0)
-        assert ["free space" in each.detail for each in TROUBLES.reports() if not each.is_over] == [True]
+        assert ["free space" in each.detail for each in INTERNAL_PROBLEMS.reports() if not each.is_over] == [True]
         await writer.submit(make_batch(42, at=START + 12_002), relaxed=True)
         assert len((await reader.feed.read(41, 10))[1]) == 1
         monkeypatch.setattr(rebuild, "SPARE_BYTES", usual)

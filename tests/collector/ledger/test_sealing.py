@@ -22,7 +22,7 @@ from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import HistoryUnavailable, database_path
 from collector.ledger.housekeeping import delete_expired
 from collector.queries.ledger import LedgerReader
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import KINDS, merge_totals
 from tests.collector.history.history_samples import DAY, SERIES

@@ -9,6 +9,7 @@ from functools import partial
 
 import numpy as np
 import pytest
+from msgspec import structs
 
 from collector.ingest.submission import ScrapeSubmission
 from collector.ledger import rebuild, slot_tables
@@ -21,8 +22,8 @@ from collector.ledger.slot_tables import QUIET_SECONDS, QuietIntervals
 from collector.queries.ledger import LedgerReader
 from collector.verify import verify
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.totals import KINDS, merge_totals
 from tests.collector.history.history_samples import DAY
@@ -30,7 +31,7 @@ from tests.collector.ledger.ledger_samples import query
 from tests.collector.ledger.sealing_world import World
 from tests.promises.services_stack import unpack
 
-API = Series(vantage=Vantage.SERVER, host="host", zone="", operation=OperationClass.CHECK, table="api")
+API = Series(source=Source.SERVER, host="host", zone="", operation=OperationClass.CHECK, resource="api")
 END = DAY + 7_200
 
 
@@ -53,7 +54,7 @@ FAILING = sample(200, 210, good={"big": 1_000}, failed={"acme": 2})
 def cells(totals):
     totals = merge_totals([totals])
     return {
-        (totals.keys[key].table, start - DAY): {
+        (totals.keys[key].resource, start - DAY): {
             name: count for name, count in zip(KINDS[totals.kind], counts, strict=True) if count
         }
         for key, start, counts in zip(totals.key, totals.start.tolist(), totals.counts.T.tolist(), strict=True)
@@ -131,7 +132,7 @@ def test_a_sample_is_spread_over_its_time_and_booked_where_it_ends():
     }
 
 
-@pytest.mark.parametrize("series", [replace(API, vantage=Vantage.CANARY), replace(API, node="n1")])
+@pytest.mark.parametrize("series", [structs.replace(API, source=Source.CANARY), structs.replace(API, node="n1")])
 def test_only_real_requests_have_slots(series):
     assert expected(replace(FAILING, series=series)) == {}
 
@@ -207,7 +208,7 @@ async def test_the_past_meets_the_first_live_interval(world):
 
 
 async def test_slots_follow_a_rename(world, tmp_path):
-    await count(world, replace(FAILING, series=replace(API, table="old")), FAILING)
+    await count(world, replace(FAILING, series=structs.replace(API, resource="old")), FAILING)
     with contextlib.closing(LedgerReader(tmp_path, renames=Renames({"old": "api"}))) as reader:
         assert cells(await reader.totals("slots", DAY, END)) == expected(FAILING, FAILING)
 
@@ -238,7 +239,7 @@ async def test_the_history_has_the_newest_slots(world, tmp_path):
 
 
 async def test_hosts_name_the_failing_client_wherever_its_counts_are(world):
-    client = replace(API, vantage=Vantage.CUSTOMER, host="laptop", zone="az1")
+    client = structs.replace(API, source=Source.CUSTOMER, host="laptop", zone="az1")
     await count(world, HEALTHY, sample(0, 10, {"acme": 1}, {"acme": 2}, client))
     answers = [await world.reader.totals("hosts", DAY, END)]
     for move in (world.seal, world.keep):

@@ -1,9 +1,9 @@
 """The software version travels in the feed and is no dimension of the ledger."""
 
-from dataclasses import replace
 from pathlib import Path
 
 import msgspec
+from msgspec import structs
 
 from collector.config import ScrapeTarget
 from collector.ledger.ledger import Ledger
@@ -25,10 +25,10 @@ def page(version: str, start: float) -> str:
 def test_versions_of_a_series_are_one_row_of_the_ledger(tmp_path: Path) -> None:
     """Counts of two versions are added up at rest; the feed keeps them apart."""
     old, new = (
-        Reading(series=replace(make_series(), software_version=v), at=1_764_000_000, counts={"success": n})  # type: ignore[dict-item]
+        Reading(series=structs.replace(make_series(), software_version=v), at=1_764_000_000, counts={"success": n})  # type: ignore[dict-item]
         for v, n in (("2.0.0", 3), ("2.1.0", 4))
     )
-    rows = collect((old, new), recused=False)
+    rows = collect((old, new), untrusted=False)
     assert [key.series for key in rows] == [make_series()]
     assert [tally[0] for tally in rows.values()] == [7]
     ledger = Ledger(tmp_path)

@@ -9,7 +9,7 @@ from collector.config.logs import LoggedRequests
 from collector.logs.following import start_at_the_end
 from collector.logs.live_lines import FileLines, PushedLines
 from fivenines_core.model.spans import union
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.collector.logs.sample_lines import line
 
 BEGIN = 1_709_546_400

@@ -11,7 +11,7 @@ from collector.logs import time_limit
 from collector.logs.lines.parsing import LogParser
 from collector.logs.lines.streams import Block
 from collector.logs.local_times import LocalTimes
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from tests.collector.logs.stored_log import BEGIN, LATE_SECONDS, Pushed, lines, once
 
 SLOW_PATTERN = "(a+)+b"

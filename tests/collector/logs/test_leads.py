@@ -120,12 +120,12 @@ def test_a_million_invented_paths_and_addresses_cost_bounded_memory_and_hide_no_
         text = "".join(template.format(str(each).translate(LETTERS), *each.to_bytes(3)) for each in numbers)
         counted = log.push(text + lines("acme", now, status=502, path="/cart") * 1_000, now).submission
         assert max(len(tally.rows) for tally in counted.tallies) <= ROWS_MAX
-        vantage = counted.by_part[0].series.vantage
+        source = counted.by_part[0].series.source
         counts = {"by_part": counted.by_part, "tallies": counted.tallies}
-        recent.ingest(FeedEntry(cursor=batch, received_at=now, host="", zone="", vantage=vantage, **counts), now)
+        recent.ingest(FeedEntry(cursor=batch, received_at=now, host="", zone="", source=source, **counts), now)
         if batch in (19, 99):
             gc.collect()
             objects.append(sys.getallocatedblocks())
     assert objects[1] - objects[0] < 40_000, "that is one object for twenty of the paths in between"
-    (routes,) = recent.leads("shop", vantage, (BEGIN, now), lambda _part: True).fields
+    (routes,) = recent.leads("shop", source, (BEGIN, now), lambda _part: True).fields
     assert routes.values[0].value == "/cart"

@@ -21,7 +21,7 @@ from collector.logs.worker import Worker
 from collector.past import reading
 from collector.past.reading import LedgerAccess, PastReading
 from fivenines_core.model.renames import NO_RENAMES
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import FeedEntry
 from tests.collector.ledger.sealing_world import World
 from tests.collector.logs.stored_log import BEGIN, LATE_SECONDS, StoredLog, append, compress, copy, lines, once, rename
@@ -49,7 +49,7 @@ def past_in(*patterns):
     counts = past.counts(CUT - DAY, CUT)
     requests = Counter()
     for _, index, good, failed in counts.rows.tolist():
-        requests[counts.series[index].table.removeprefix("shop/")] += good + failed
+        requests[counts.series[index].resource.removeprefix("shop/")] += good + failed
     return requests
 
 
@@ -153,9 +153,9 @@ class Shop:
         await self.until(lambda state: not state.is_reading_past)
         await self.world.writer.commit_pending()
         requests = Counter()
-        async for rows in self.world.reader.intervals(CUT - 3 * DAY, CUT + DAY, vantage=None, by=None, version=None):
+        async for rows in self.world.reader.intervals(CUT - 3 * DAY, CUT + DAY, source=None, by=None, version=None):
             for row in rows:
-                requests[row.series.table.removeprefix("shop/")] += sum(row.counts.values())
+                requests[row.series.resource.removeprefix("shop/")] += sum(row.counts.values())
         return requests
 
 

@@ -21,7 +21,7 @@ def past_of(log, **settings):
 
 def rows_of(past):
     """Return the seconds after ``SINCE``, the table, and the good and failed requests."""
-    return sorted((start - SINCE, past.series[index].table, *sums) for start, index, *sums in past.rows.tolist())
+    return sorted((start - SINCE, past.series[index].resource, *sums) for start, index, *sums in past.rows.tolist())
 
 
 def test_the_past_is_summed_by_interval_and_only_intervals_with_requests_are_watched(path, follow):
@@ -37,7 +37,7 @@ def test_the_past_is_summed_by_interval_and_only_intervals_with_requests_are_wat
 def test_the_past_has_the_slots_that_a_contract_needs(path, follow, share, tables):
     append(path, lines("a b", SINCE) * 99 + lines("a", SINCE + 59, status=503))
     slots = past_of(follow(path), kept_share=share).slots
-    assert {slots.keys[key].table for key in slots.key} == tables
+    assert {slots.keys[key].resource for key in slots.key} == tables
 
 
 @pytest.mark.parametrize("rotate", [copy, rename, copytruncate, lambda path: compress(rename(path))])

@@ -52,7 +52,7 @@ async def answer_to(client, body, headers=None, to="shop"):
 async def stored(client):
     requests = Counter()
     for row in await client.rows():
-        requests[row.series.table] += sum(row.counts.values())
+        requests[row.series.resource] += sum(row.counts.values())
     return requests
 
 
@@ -92,7 +92,7 @@ async def test_the_address_must_name_one_pushed_log(collector, path):
     async with collector([SHOP, SHOP | {"counted_by": "servers"}, {"service": "filed", "files": [path]}]) as client:
         for to, status in {"nobody": 404, "filed": 404, "shop": 400, "shop?source=servers": 200}.items():
             assert (await post(client, batch("a"), to=to)).status == status
-        assert [row.series.vantage for row in await client.rows()] == ["server"]
+        assert [row.series.source for row in await client.rows()] == ["server"]
 
 
 @pytest.mark.slow

@@ -14,9 +14,9 @@ from collector.past.plan import StoredCounts
 from collector.past.reading import LedgerAccess, PastReading, PastSource, PastUnreadableError
 from fivenines_core.model.renames import NO_RENAMES
 from fivenines_core.model.spans import length, union
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
 from fivenines_core.wire.totals import sum_rows
 from tests.collector.ledger.sealing_world import World
@@ -27,15 +27,15 @@ NOW = MONDAY + HOUR + 100
 RULE = VerdictRule(objective=0.9999)
 
 
-def series_of(vantage=Vantage.SERVER, table="shop/acme"):
-    return Series(vantage=vantage, host="host", zone="", operation=OperationClass.CHECK, table=table)
+def series_of(source=Source.SERVER, table="shop/acme"):
+    return Series(source=source, host="host", zone="", operation=OperationClass.CHECK, resource=table)
 
 
 class History:
     """Gives an hour at a time, which begins with an outage. It fails once, after ``fails_after`` reads."""
 
-    def __init__(self, vantage, fails_after):
-        self.series = series_of(vantage)
+    def __init__(self, source, fails_after):
+        self.series = series_of(source)
         self.fails_after = fails_after
         self.spans = []
         self.kept_since = 0
@@ -71,18 +71,18 @@ async def count(world, at, outcome=Outcome.SUCCESS, **series):
     await world.writer.submit(ScrapeSubmission(zone="", readings=(counted,)))
 
 
-async def read_past(world, hours, vantage=Vantage.SERVER, *, now=NOW, fails_after=None):
+async def read_past(world, hours, source=Source.SERVER, *, now=NOW, fails_after=None):
     """Start a source as the collector does, and return the times that it reads."""
-    name = f"shop/{vantage}"
+    name = f"shop/{source}"
     bookmarks = Bookmarks(world.writer, world.ledger.read_bookmarks(), {name, "shop"}, NO_RENAMES)
     config = world.config.model_copy(update={"verdicts": {"shop": RULE}})
-    history = History(vantage, fails_after)
+    history = History(source, fails_after)
     ledger = LedgerAccess(config, world.writer, world.reader, bookmarks, lambda: now)
-    counted_by = "servers" if vantage is Vantage.SERVER else "clients"
+    counted_by = "servers" if source is Source.SERVER else "clients"
     past = PastReading(PastSource(name, "shop", counted_by, hours * HOUR), history, ledger)
     if not bookmarks.of(name):
         await bookmarks.store(ScrapeSubmission(zone="", bookmarks=(await past.beginning(NOW),)))
-        await count(world, NOW + 1, vantage=vantage)
+        await count(world, NOW + 1, source=source)
     was_unfinished = past.is_unfinished
     await past.run()
     assert (was_unfinished, past.is_unfinished) == (bool(history.spans), False)
@@ -104,26 +104,26 @@ async def test_reading_goes_on_where_it_has_failed(world, monkeypatch):
 
 async def test_only_the_time_that_the_same_source_has_counted_is_left_alone(world):
     await count(world, MONDAY + 310)
-    await count(world, MONDAY + 900, vantage=Vantage.CUSTOMER)
+    await count(world, MONDAY + 900, source=Source.CUSTOMER)
     await count(world, MONDAY + 1200, table="mail/acme")
     await count(world, NOW - 10)
     assert await read_past(world, 1) == [(MONDAY, MONDAY + 300), (MONDAY + 600, MONDAY + HOUR)]
 
 
 async def test_a_finished_week_with_a_verdict_is_left_alone(world):
-    await count(world, MONDAY - 3 * DAY, Outcome.SERVER_FAULT, vantage=Vantage.CUSTOMER)
+    await count(world, MONDAY - 3 * DAY, Outcome.SERVER_FAULT, source=Source.CUSTOMER)
     assert await read_past(world, 2) == [(MONDAY, NOW)]
 
 
 @pytest.mark.parametrize(("later", "since"), [(60, MONDAY - HOUR), (2 * DAY, MONDAY)])
 async def test_a_verdict_from_one_sources_past_keeps_out_the_others_only_after_a_day(world, later, since):
     await read_past(world, 2)
-    assert await read_past(world, 2, Vantage.CUSTOMER, now=NOW + later) == [(since, NOW)]
+    assert await read_past(world, 2, Source.CUSTOMER, now=NOW + later) == [(since, NOW)]
 
 
 async def test_an_empty_beginning_is_read_again_once_it_has_data(world):
     bookmarks = Bookmarks(world.writer, [], {"shop/thanos", "shop"}, NO_RENAMES)
-    history = History(Vantage.SERVER, fails_after=None)
+    history = History(Source.SERVER, fails_after=None)
     history.kept_since = MONDAY
     ledger = LedgerAccess(world.config, world.writer, world.reader, bookmarks, lambda: NOW)
     past = PastReading(PastSource("shop/thanos", "shop", "servers", 3 * HOUR), history, ledger)
@@ -143,7 +143,7 @@ async def test_an_empty_beginning_is_read_again_once_it_has_data(world):
 
 
 def judged(probed_since, rule=RULE):
-    probes = series_of(Vantage.CANARY, "shop")
+    probes = series_of(Source.CANARY, "shop")
     starts = range(probed_since, NOW, HOUR)
     stored = StoredCounts("shop")
     rows = [IntervalRow(series=probes, start=start, version=1, counts={Outcome.SUCCESS: 1}) for start in starts]

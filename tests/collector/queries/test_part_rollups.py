@@ -11,6 +11,7 @@ from collector.ledger.exclusion import Exclusion
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import LedgerReader
 from collector.queries.rollup_file import FILE_NAME
+from fivenines_core.wire.stored_names import stored_value
 from fivenines_core.wire.totals import KINDS
 from tests.collector.tenant_ledger import HOUR, TENANTS, write_tenants
 
@@ -29,7 +30,7 @@ def reader(tmp_path):
 def requests_by(totals, name="table"):
     sums = Counter()
     for key, count in zip(totals.key.tolist(), totals.counts.sum(axis=0).tolist(), strict=True):
-        sums[getattr(totals.keys[key], name)] += count
+        sums[stored_value(totals.keys[key], name)] += count
     return sums
 
 

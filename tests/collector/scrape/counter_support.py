@@ -22,6 +22,6 @@ async def sums(client: Client) -> dict[str, dict[str, int]]:
     found: dict[str, dict[str, int]] = {}
     for row in await client.rows(vantage="server"):
         for outcome, count in row.counts.items():
-            part = found.setdefault(row.series.table, {})
+            part = found.setdefault(row.series.resource, {})
             part[outcome.value] = part.get(outcome.value, 0) + count
     return found

@@ -23,7 +23,7 @@ from collector.scrape.scraper import Scraper
 from fivenines.config import parse
 from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
 from fivenines_core.model.renames import NO_RENAMES
-from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.series import FeedEntry, ScrapeState
 
 TARGET = "api/pods.test:9090"
@@ -71,7 +71,7 @@ class Feed:
         cursor = len(self.entries) + 1
         self.entries.append(
             FeedEntry(
-                cursor=cursor, received_at=EPOCH, host="", zone="", vantage=Vantage.SERVER, by_part=submission.by_part
+                cursor=cursor, received_at=EPOCH, host="", zone="", source=Source.SERVER, by_part=submission.by_part
             )
         )
 

@@ -29,7 +29,7 @@ class Ledger:
         if is_written:
             result.commit()
             for reading in readings_of(result):
-                part = self.counts.setdefault(reading.series.table, {})
+                part = self.counts.setdefault(reading.series.resource, {})
                 for outcome, count in reading.counts.items():
                     part[outcome.value] = part.get(outcome.value, 0) + count
         return result

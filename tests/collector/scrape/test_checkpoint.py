@@ -9,7 +9,7 @@ from collector.scrape.parts import ServiceParts
 from collector.scrape.service_reader import ServiceReader
 from fivenines.config import parse
 from fivenines_core.model.renames import NO_RENAMES
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry
 
 START = 1_800_000_000
@@ -38,7 +38,7 @@ class _Collector:
             page = f'process_start_time_seconds {started_at}\nrequests_total{{code="500"}} {5000 + second}\n'
             result = self.reader.read(page, START + second)
             result = result.confirm([page]) if result.confirm else result
-            fields = {"host": "", "zone": "", "vantage": Vantage.SERVER, "by_part": result.by_part}
+            fields = {"host": "", "zone": "", "source": Source.SERVER, "by_part": result.by_part}
             self.feed.append(FeedEntry(cursor=len(self.feed) + 1, received_at=START + second, **fields))
             result.commit()
             await self.files.save_if_due(self.reader, second)

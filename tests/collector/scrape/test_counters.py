@@ -5,7 +5,7 @@ import pytest
 from collector.config import ScrapeTarget
 from collector.scrape import deltas, exposition
 from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, NotMetricsError, ScrapedPage
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 
 ROUTER = ScrapeTarget(name="az1-router-1", zone="az1", role="router", url="http://127.0.0.1/metrics")
 NODE = ScrapeTarget(name="az1-node-1", zone="az1", role="node", url="http://127.0.0.1/metrics")
@@ -97,13 +97,13 @@ def test_routers_and_nodes_are_different_series() -> None:
     node = deltas.series_of('x{table="t",partition="p",operation="strong_read",outcome="server_fault"}', NODE)
     assert router is not None
     assert node is not None
-    assert (router[0].vantage, router[0].router, router[0].endpoint, router[0].node) == (
-        Vantage.SERVER,
+    assert (router[0].source, router[0].address, router[0].check, router[0].node) == (
+        Source.SERVER,
         ROUTER.name,
         "fips",
         None,
     )
-    assert (node[0].node, node[0].node_zone, node[0].partition, node[0].router) == (NODE.name, "az1", "p", None)
+    assert (node[0].node, node[0].node_zone, node[0].partition, node[0].address) == (NODE.name, "az1", "p", None)
     assert (node[0].operation, node[1]) == (OperationClass.STRONG_READ, Outcome.SERVER_FAULT)
 
 

@@ -2,15 +2,17 @@
 
 import pytest
 
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from tests.collector.scrape.pod_cluster import Pod, old_pods, settings
 
 ONLY_500 = 'code="500"'
 
 
 def reports():
-    return [trouble for trouble in TROUBLES.reports() if trouble.kind is TroubleKind.FAILURES_COUNT_AS_GOOD]
+    return [
+        trouble for trouble in INTERNAL_PROBLEMS.reports() if trouble.kind is InternalProblemKind.FAILURES_COUNT_AS_GOOD
+    ]
 
 
 @pytest.fixture

@@ -3,10 +3,10 @@
 import numpy as np
 
 from collector.scrape.lead_schedule import LeadSchedule
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import PartReadings, Series
 
-SERIES = Series(vantage=Vantage.SERVER, host="a", zone="", operation=OperationClass.CHECK, table="api")
+SERIES = Series(source=Source.SERVER, host="a", zone="", operation=OperationClass.CHECK, resource="api")
 
 
 def tallied_seconds(failing_seconds):

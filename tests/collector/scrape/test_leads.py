@@ -8,6 +8,7 @@ import aiohttp
 import msgspec
 import numpy as np
 import pytest
+from msgspec import structs
 
 from collector.ingest.submission import ScrapeSubmission, build_feed_entry
 from collector.leads.tallying import Tallying
@@ -67,7 +68,7 @@ class Engine(Story):
         entry = build_feed_entry(
             replace(submission, by_part=by_part), cursor=self._cursor, received_at=now + self._shift
         )
-        self._plan(self.evaluator.step(replace(entry, tallies=submission.tallies)))
+        self._plan(self.evaluator.step(structs.replace(entry, tallies=submission.tallies)))
 
     def first_page(self):
         """Return the text of the first page."""

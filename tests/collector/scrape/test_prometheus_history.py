@@ -144,7 +144,7 @@ def test_the_first_failures_after_a_restart_get_the_slots_of_their_scrape(earlie
 def test_healthy_parts_have_slots_only_where_another_range_may_add_failures():
     failing = series(range(0, 2_100, 100), "500", every=60)
     slots = read(failing, series(range(21), every=60, tenant="globex"), until=1200).slots
-    is_healthy = [slots.keys[key].table == "shop/globex" for key in slots.key]
+    is_healthy = [slots.keys[key].resource == "shop/globex" for key in slots.key]
     assert slots.start[is_healthy].tolist() == [START, START + 900]
 
 

@@ -28,8 +28,8 @@ from collector.scrape.network import Network
 from collector.scrape.prometheus_past import PrometheusHistory
 from collector.scrape.websockets import OPENED, RESETS, STILL_OPEN
 from collector.verify import verify
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.slots import FAILED_SLOTS, GOOD_SLOTS
 from fivenines_core.wire.totals import merge_totals

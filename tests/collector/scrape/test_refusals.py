@@ -7,7 +7,7 @@ import pytest
 from collector.scrape.checkpoint import added, without_stored
 from collector.scrape.error_counter import undivided, without_errors
 from collector.scrape.exposition import labels_of
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.collector.scrape.prometheus_samples import response, through_prometheus
 from tests.collector.scrape.service_ledger import scraped
 

@@ -13,8 +13,8 @@ from collector.scrape.parts import ServiceParts
 from collector.scrape.replicas import BURST_PAGES, INDISTINCT, STEADY_PAGES
 from collector.scrape.service_reader import ServiceReader
 from fivenines.commands.checking.check_counters import check_counters
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from tests.collector.samples import running
 from tests.collector.scrape.counter_support import sums, watched
 from tests.collector.scrape.replica_servers import START, Replica, application, haproxy, serving, until
@@ -170,12 +170,14 @@ async def test_twins_get_a_ticket_and_fail_the_preflight(config_of):
         assert result.problem == INDISTINCT
         assert "each replica's own address" in result.message
         async with running(config) as client:
-            ticket = (TroubleKind.REPLICAS_INDISTINCT, f"server shop/127.0.0.1:{port}", False)
-            await until(lambda: ticket in [(t.kind, t.component, t.is_over) for t in TROUBLES.reports()])
+            ticket = (InternalProblemKind.REPLICAS_INDISTINCT, f"server shop/127.0.0.1:{port}", False)
+            await until(lambda: ticket in [(t.kind, t.component, t.is_over) for t in INTERNAL_PROBLEMS.reports()])
             assert (await client.get("/v1/targets"))[1][0]["detail"] == INDISTINCT
             assert await sums(client) == {}
     async with running(config_of()):  # the address is no longer configured
-        await until(lambda: (*ticket[:2], True) in [(t.kind, t.component, t.is_over) for t in TROUBLES.reports()])
+        await until(
+            lambda: (*ticket[:2], True) in [(t.kind, t.component, t.is_over) for t in INTERNAL_PROBLEMS.reports()]
+        )
 
 
 @pytest.mark.peer("haproxy")

@@ -63,7 +63,7 @@ async def test_growth_of_two_replicas_reaches_feed_and_ledger(
         two.serve("200", 4, route="/search")
         entries = await eventually(client, lambda entries: sum(counted(entries).values()) >= 63)
         series = {r.series for entry in entries for r in entry.readings}
-        assert {(s.host, s.zone, s.table) for s in series} == {
+        assert {(s.host, s.zone, s.resource) for s in series} == {
             (f"shop/127.0.0.1:{one.port}", "az1", "shop/checkout"),
             (f"shop/127.0.0.1:{one.port}", "az1", "shop/health"),
             (f"shop/127.0.0.1:{two.port}", "az2", "shop/search"),

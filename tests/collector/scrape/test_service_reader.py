@@ -2,7 +2,7 @@
 
 import pytest
 
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.traffic import DEFAULT_PARTS_MAX
 from tests.collector.scrape.service_ledger import Ledger, readings_of
 
@@ -31,7 +31,7 @@ def test_readings_name_server_and_zone() -> None:
     ledger.read(page({("/", 200): 1}))
     (reading,) = readings_of(ledger.read(page({("/", 200): 2})))
     series = reading.series
-    assert (series.vantage, series.host, series.zone, series.table, series.operation) == (
+    assert (series.source, series.host, series.zone, series.resource, series.operation) == (
         "server", "shop/10.0.1.5:9090", "az1", "shop/requests", "check",
     )  # fmt: skip
 

@@ -4,8 +4,8 @@ import msgspec
 import pytest
 
 from collector.scrape.statuses import STATUS_LENGTH_MAX, STATUSES_MAX, status_of
+from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.codec import encode_readings
-from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 from tests.collector.scrape.service_ledger import scraped
 
@@ -45,7 +45,7 @@ def test_only_the_commonest_statuses_are_kept_but_all_failures_count():
 @pytest.mark.parametrize("code", [200, 503])
 def test_the_feed_has_statuses_only_for_failures(code):
     parts = scraped({f'route="a",code="{code}"': 1})
-    entry = FeedEntry(cursor=1, received_at=1.0, host="", zone="", vantage=Vantage.SERVER, by_part=(parts,))
+    entry = FeedEntry(cursor=1, received_at=1.0, host="", zone="", source=Source.SERVER, by_part=(parts,))
     encoded = encode_readings(entry)
     assert (b"statuses" in encoded) == (code == 503)
     assert msgspec.json.decode(encoded, type=FeedEntry) == entry

@@ -8,7 +8,7 @@ import pytest
 
 from collector.config import CollectorConfig, ScrapeTarget
 from collector.scrape import scraper as servers
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import FeedEntry
 from tests.collector.samples import running
 from tests.collector.scrape.fake_server import FakeServer, counted, entries_of, eventually, states_of
@@ -41,12 +41,12 @@ async def test_growth_since_the_first_scrape_becomes_readings(config_of: Callabl
         entries = await entries_of(client)
         assert counted(entries) == {Outcome.SUCCESS: 10, Outcome.SERVER_FAULT: 2}
         reading = next(r for e in entries for r in e.readings)
-        assert (reading.series.router, reading.series.router_zone, reading.series.endpoint) == (
+        assert (reading.series.address, reading.series.address_zone, reading.series.check) == (
             "az1-router-1",
             "az1",
             "standard",
         )
-        assert {(e.host, e.vantage) for e in entries} == {("collector", "server")}
+        assert {(e.host, e.source) for e in entries} == {("collector", "server")}
         rows = await client.rows(vantage="server")
         assert sum(r.counts[Outcome.SUCCESS] for r in rows if Outcome.SUCCESS in r.counts) == 10
 

@@ -128,7 +128,7 @@ def test_a_services_name_is_text(url: str, service: str, seen: list[float]) -> N
     assert Reader(url, NOW, service).shown("three-vantages", "Canaries") == seen
 
 
-def test_vantages_disagree_only_where_both_have_counted(url: str) -> None:
+def test_sources_disagree_only_where_both_have_counted(url: str) -> None:
     """Servers that count no failure miss the canaries' 10 %; without servers' counts there is no figure."""
     assert Reader(url, NOW, "a.b").shown("three-vantages", "Failures that servers do not see") == [0.1]
     assert Reader(url, NOW, "a-b").shown("three-vantages", "Failures that servers do not see") == []

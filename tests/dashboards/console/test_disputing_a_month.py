@@ -43,8 +43,8 @@ async def download_table(place):
 
 
 def xml_of(workbook):
-    with zipfile.ZipFile(io.BytesIO(workbook)) as book:
-        return b"".join(map(book.read, book.namelist()))
+    with zipfile.ZipFile(io.BytesIO(workbook)) as calculator:
+        return b"".join(map(calculator.read, calculator.namelist()))
 
 
 async def find_the_minutes(page):

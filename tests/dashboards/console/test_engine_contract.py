@@ -9,7 +9,7 @@ import pytest
 from msgspec import inspect
 
 from cfa.config import CfaConfig
-from cfa.detectors.rules import troubles
+from cfa.detectors.rules import internal_problems
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import Mute
@@ -18,8 +18,8 @@ from fivenines.commands.display.views import incident_table, incident_text, rend
 from fivenines_core.wire import api_incidents, api_monitoring, api_reports, api_services
 from fivenines_core.wire.api_reading import read as read_as
 from fivenines_core.wire.api_status import Status
+from fivenines_core.wire.internal_problems import InternalProblem, InternalProblemKind
 from fivenines_core.wire.series import ScrapeState
-from fivenines_core.wire.troubles import Trouble, TroubleKind
 from tests.cfa import world
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.detectors.fleet.centre import Centre
@@ -90,9 +90,11 @@ def flapping() -> Story:
 
 
 def trouble_incidents() -> list[Incident]:
-    reports = [Trouble(kind, "collector", "it failed", START) for kind in TroubleKind]
+    reports = [InternalProblem(kind, "collector", "it failed", START) for kind in InternalProblemKind]
     return list(
-        {e.incident.id: e.incident for e in troubles.evaluate(reports, [], now=START, watched_since=0)}.values()
+        {
+            e.incident.id: e.incident for e in internal_problems.evaluate(reports, [], now=START, watched_since=0)
+        }.values()
     )
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import MessageContext
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.canary.running.fake_stack import free_ports
 from tests.canary.running.fake_stack import running as canary
 from tests.canary.web_server import redirect, server, short

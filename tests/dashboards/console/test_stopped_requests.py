@@ -31,9 +31,9 @@ def test_graphs_have_a_gap_where_requests_stopped(silent):
     story.silent = ()
     situation = story.flow(450).situation()
     stop = list(range(7, 13))
-    for source, line in source_lines(story.evaluator, situation.book, "api", STEPS).items():
+    for source, line in source_lines(story.evaluator, situation.calculator, "api", STEPS).items():
         assert _gaps(line) == (stop if source in silent else [])
-    of_tenant = part_graph(situation.parts_of("api"), "acme", STEPS, stopped_times(situation.book, "api"))
+    of_tenant = part_graph(situation.parts_of("api"), "acme", STEPS, stopped_times(situation.calculator, "api"))
     assert _gaps(of_tenant.uptime) == (stop if "servers" in silent else [])
 
 
@@ -41,7 +41,7 @@ def test_graphs_have_a_gap_where_requests_stopped(silent):
 def test_the_gap_ends_when_a_stop_is_resolved_by_hand():
     story = ShownStop().stop(200)
     story.act("resolve", story.incident_id)
-    assert stopped_times(story.stop(60).book(), "api") == [pytest.approx((START + 40, START + 240), abs=11)]
+    assert stopped_times(story.stop(60).calculator(), "api") == [pytest.approx((START + 40, START + 240), abs=11)]
 
 
 @pytest.mark.slow
@@ -53,8 +53,8 @@ def test_a_stop_is_no_part_of_a_later_outage_while_the_ledger_is_out_of_reach():
 
 @pytest.mark.slow
 def test_a_reports_graph_has_the_gap_and_no_downtime():
-    book = ShownStop().stop(300).flow(100).situation().book
-    _, servers = source_histories(book, "api", int(START), int(START) + 400)
+    calculator = ShownStop().stop(300).flow(100).situation().calculator
+    _, servers = source_histories(calculator, "api", int(START), int(START) + 400)
     assert (servers.downtime_seconds, len(_gaps(servers.steps)) * servers.step_seconds) == (0, 300)
 
 

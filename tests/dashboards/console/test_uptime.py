@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig, Objectives
 from cfa.engine.evaluator import Evaluator
@@ -12,7 +13,8 @@ from cfa.services.history import with_uptime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
 from fivenines_core.wire.api_history import Graph
 from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT
-from fivenines_core.wire.observation import Observation, Outcome
+from fivenines_core.wire.categories import Outcome
+from fivenines_core.wire.observation import Observation
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.detectors.jobs.story import NIGHTLY, JobStory
 from tests.cfa.service_world import feed
@@ -39,10 +41,10 @@ def board_of(evaluator: Evaluator, later: float = 0.0) -> ServiceBoard:
 
 def with_certificate(entry, expires_at, reason="ok"):
     reading = entry.readings[0]
-    same = {name: getattr(reading.series, name) for name in ("endpoint", "connection", "operation", "table")}
+    same = {name: getattr(reading.series, name) for name in ("check", "connection", "operation", "resource")}
     attributes = {CERTIFICATE_EXPIRES_AT: str(expires_at)}
     result = Observation(at=reading.at, outcome=Outcome.SUCCESS, reason=reason, attributes=attributes, **same)
-    return replace(entry, readings=(replace(reading, failures=(result,)),))
+    return structs.replace(entry, readings=(replace(reading, failures=(result,)),))
 
 
 TWICE = {*range(3, 11), *range(30, 38)}
@@ -55,7 +57,7 @@ def test_a_service_whose_incident_is_held_open_is_healthy_only_while_it_succeeds
     row = board.row(0)
     assert (row.state, len(row.incidents)) == ("ok", 1)
     assert row.since == row.recovered_at == pytest.approx(START + 38, abs=1)
-    graph = with_uptime(Graph(), board.book.timeline("shop"), range(int(START) - 20, int(START) + 60, 10))
+    graph = with_uptime(Graph(), board.calculator.timeline("shop"), range(int(START) - 20, int(START) + 60, 10))
     assert (graph.uptime[0], graph.uptime[-1]) == (None, 1.0)
     assert sum(filter(None, graph.downtime_seconds)) == row.downtime_seconds == pytest.approx(16, abs=2)
     silent, again = board_of(evaluator, 120).row(0), board_of(watch(probes(60, {*TWICE, *range(55, 60)}))).row(0)

@@ -62,7 +62,7 @@ def test_a_probed_cell_that_has_never_responded_is_red() -> None:
     """Nothing failed either: a table may be missing, or the canary's key."""
     state = known("well")
     assert state.status is not None
-    silent = Cell(zone="az1", endpoint="carts", operation="write", connection="fresh", unobserved=30)
+    silent = Cell(zone="az1", check="carts", operation="write", connection="fresh", unobserved=30)
     status = msgspec.structs.replace(state.status, matrix=[*state.status.matrix, silent], ready=False)
     shown = banner.choose_banner(status, None, ())
     assert (shown.mood, shown.title) == ("failing", "carts has never responded")
@@ -125,7 +125,7 @@ def test_a_ticket_is_not_called_an_incident_that_pages() -> None:
 )  # fmt: skip
 def test_unobserved_data_is_never_green(good: int, bad: int, verdict: str) -> None:
     """A tile or window is green only with results and the verdict ok. A tile is also green with a few successes alone."""
-    cell = Cell(zone="az1", endpoint="fips", operation="write", connection="fresh", verdict=verdict, good=good, bad=bad)
+    cell = Cell(zone="az1", check="fips", operation="write", connection="fresh", verdict=verdict, good=good, bad=bad)
     window = Window(good=good, bad=bad, verdict=verdict)
     green = good + bad > 0 and verdict == "ok"
     assert (matrix.build_tile(cell).verdict == "ok") == (
@@ -136,17 +136,17 @@ def test_unobserved_data_is_never_green(good: int, bad: int, verdict: str) -> No
 
 def test_an_unknown_cell_is_unobserved() -> None:
     """A hole in the matrix is hatched, not missing."""
-    table = matrix.build_matrix([c for c in known("well").status.matrix if (c.zone, c.endpoint) != ("az1", "fips")])  # type: ignore[union-attr]
-    card = next(card for card in table.rows[0].cards if card.endpoint == "fips")
+    table = matrix.build_matrix([c for c in known("well").status.matrix if (c.zone, c.check) != ("az1", "fips")])  # type: ignore[union-attr]
+    card = next(card for card in table.rows[0].cards if card.check == "fips")
     assert {tile.verdict for line in card.lines for tile in line.tiles} == {"unobserved"}
 
 
 def test_cells_that_are_not_planned_are_not_shown_as_unobserved() -> None:
     """A check has one line, and neither it nor the store's endpoints are missed where they have no place."""
     store = known("well").status.matrix  # type: ignore[union-attr]
-    shop = Cell(zone="az1", endpoint="shop", operation="check", connection="fresh", verdict="ok", good=9, bad=0)
+    shop = Cell(zone="az1", check="shop", operation="check", connection="fresh", verdict="ok", good=9, bad=0)
     row = matrix.build_matrix([*store, shop]).rows[0]
-    card = next(card for card in row.cards if card.endpoint == "shop")
+    card = next(card for card in row.cards if card.check == "shop")
     assert [(line.name, [tile.verdict for tile in line.tiles]) for line in card.lines] == [
         ("check", ["ok", "unprobed"])
     ]

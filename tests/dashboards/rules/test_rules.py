@@ -11,7 +11,7 @@ import yaml
 from dashboards.rules.alerting import threshold
 from dashboards.rules.build import GENERATED, build, render_files
 from dashboards.rules.policy import BAD, BURNS, OBJECTIVES
-from fivenines_core.wire.observation import BAD as BAD_OUTCOMES
+from fivenines_core.wire.categories import BAD as BAD_OUTCOMES
 from tests.dashboards.peers import program
 
 TESTS = sorted(name for name in render_files() if name.endswith(".test.yaml"))

@@ -28,7 +28,7 @@ from collector.ledger.ledger import Ledger
 from fivenines import analysis
 from fivenines.cli import app
 from fivenines.config import load
-from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.series import Reading, Unobserved
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.reports.components import started
@@ -47,16 +47,16 @@ SERVICES = {
     "idle": {},
 }
 CHECKS = [
-    make_series(host, operation=OperationClass.CHECK, table=table, endpoint=check, partition=None, level=level)
+    make_series(host, operation=OperationClass.CHECK, resource=table, check=check, partition=None, level=level)
     for host in ("az1-canary-1", "az2-canary-1")
     for table, check in (("shop", "shop/home"), ("shop", "shop/cart"), ("db", "db"))
     for level in (Level.ATTEMPT, Level.CONFIRM)
 ]
 OTHERS = [
-    make_series(table="orders"),
-    make_series(table="shop/checkout", vantage=Vantage.SERVER, endpoint=None, router="r1"),
-    make_series(table="shop/checkout", vantage=Vantage.SERVER, endpoint=None, node="n1"),
-    make_series(table="shop/checkout", vantage=Vantage.CUSTOMER, level=Level.CALL),
+    make_series(resource="orders"),
+    make_series(resource="shop/checkout", source=Source.SERVER, check=None, address="r1"),
+    make_series(resource="shop/checkout", source=Source.SERVER, check=None, node="n1"),
+    make_series(resource="shop/checkout", source=Source.CUSTOMER, level=Level.CALL),
 ]
 
 
@@ -77,7 +77,7 @@ async def fill_ledger(folder: Path) -> None:
 
     await world.ingest(readings(MIDNIGHT - 300, MIDNIGHT + 900, MIDNIGHT + 9000, MIDNIGHT + DAY - 1))
     missed = Unobserved(
-        endpoint="db",
+        check="db",
         connection=Connection.FRESH,
         operation=OperationClass.CHECK,
         at=MIDNIGHT + 5000,
@@ -86,7 +86,7 @@ async def fill_ledger(folder: Path) -> None:
     )
     untrusted = {
         "readings": tuple(readings(MIDNIGHT + 600)),
-        "health": make_health(at=MIDNIGHT + 600, recused=True),
+        "health": make_health(at=MIDNIGHT + 600, untrusted=True),
         "unobserved": (missed,),
     }
     await world.writer.submit(make_batch(1, at=MIDNIGHT + 600, boot="other", **untrusted))
@@ -194,7 +194,7 @@ def counts(frame: pd.DataFrame, name: str) -> dict:
 @pytest.mark.slow
 def test_the_frames_have_the_totals_of_the_report(live) -> None:
     report, found, _ = live
-    assert report.provenance.recused_rows
+    assert report.provenance.untrusted_rows
     assert report.provenance.excluded_attempts
     assert any(line.unobserved for line in report.coverage)
     totals = {
@@ -215,7 +215,7 @@ def test_the_frames_have_the_totals_of_the_report(live) -> None:
         shown = [
             one
             for one in report.figures
-            if one.scope_kind == kind and one.view == ("requests" if one.vantage == "server" else "customer")
+            if one.scope_kind == kind and one.view == ("requests" if one.source == "server" else "customer")
         ]
         assert counts(found[name], name) == {(one.scope, one.source): (one.n, one.bad) for one in shown}
 

@@ -9,7 +9,7 @@ from fivenines.backup.schedule import BackupSchedule, Outcome, run_job
 from fivenines.config import ConfigError, load, parse
 from fivenines.config.origin import Purpose
 from fivenines_core.io.buckets import connect_to_bucket
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from tests.s3_server import s3_server
 
 DAY = 86400
@@ -29,7 +29,7 @@ class World:
 
     def restart(self):
         """Start a new process on the same folder."""
-        TROUBLES.reset()
+        INTERNAL_PROBLEMS.reset()
         self.schedule = BackupSchedule(lambda: self.config, self.job, lambda: self.now)
 
     async def job(self, _config):
@@ -43,7 +43,7 @@ class World:
         """Return the number of runs so far, and the open trouble."""
         self.now += seconds
         await self.schedule.step()
-        (report,) = TROUBLES.reports()
+        (report,) = INTERNAL_PROBLEMS.reports()
         return self.runs, None if report.is_over else report.detail
 
 

@@ -9,8 +9,8 @@ from fivenines.config import ConfigError, load
 from fivenines.embedded.config_files import SECTIONS, destination_problems, find_problems
 from fivenines.embedded.reload_socket import ReloadRequest
 from fivenines.embedded.reloading import Reloader
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from tests.fivenines.recording_runner import RecordingRunner
 
 
@@ -107,10 +107,10 @@ async def test_a_reload_does_not_restart_an_engine_that_works_from_memory(files)
     reloader = Reloader(files("include: d/*.yaml", d_a="services: {a: 'tcp://a:1'}"), Path("etc/main.yaml"))
     files("include: d/*.yaml", d_b="services: {b: 'tcp://b:1'}")
     runner = RecordingRunner({"cfa"})
-    TROUBLES.report(TroubleKind.CANNOT_STORE, state_file.COMPONENT, "the disk is full")
+    INTERNAL_PROBLEMS.report(InternalProblemKind.CANNOT_STORE, state_file.COMPONENT, "the disk is full")
     outcome = await reloader._handle_request(runner, ReloadRequest())
     assert ("the disk is full" in outcome.problems[0], runner.started) == (True, {})
-    TROUBLES.clear(TroubleKind.CANNOT_STORE, state_file.COMPONENT)
+    INTERNAL_PROBLEMS.clear(InternalProblemKind.CANNOT_STORE, state_file.COMPONENT)
     assert (await reloader._handle_request(runner, ReloadRequest())).restarted
 
 

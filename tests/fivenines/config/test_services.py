@@ -228,7 +228,7 @@ notify: {webhook: "http://127.0.0.1:9000/"}
     routes = Routes.from_config(cfa.destinations, cfa.routes)
 
     def recipients(*tables: str) -> set[str]:
-        return set(routes.destinations_for(incident(scope={}, blast_radius=BlastRadius(tables=tables)), "page"))
+        return set(routes.destinations_for(incident(scope={}, blast_radius=BlastRadius(resources=tables)), "page"))
 
     assert recipients("shop") == recipients("shop/checkout") == {"log", "webhook", "shop-webhook"}
     assert recipients("carts/canary") == {"log", "webhook", "carts-webhook"}

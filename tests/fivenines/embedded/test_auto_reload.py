@@ -11,8 +11,8 @@ from fivenines.embedded import reloading
 from fivenines.embedded.auto_reload import AutoReload
 from fivenines.embedded.reload_socket import ReloadRequest
 from fivenines.embedded.reloading import Reloader
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
 from tests.fivenines.recording_runner import RecordingRunner
 
 SHOP = "services:\n  shop: tcp://shop:1\n"
@@ -51,7 +51,7 @@ class Centre:
 
 
 def ticket():
-    reports = (report for report in TROUBLES.reports() if report.kind is TroubleKind.RELOAD_REJECTED)
+    reports = (report for report in INTERNAL_PROBLEMS.reports() if report.kind is InternalProblemKind.RELOAD_REJECTED)
     return next((report.detail for report in reports if not report.is_over), None)
 
 

@@ -13,7 +13,7 @@ from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.logs import MAX_REPEATS, REPEAT_SECONDS, LogFile, RepeatLimit
 from fivenines.practice.demo.supervisor import Supervisor
 from fivenines_core.io import restarts
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 
 
 def line(text, at=0.0):
@@ -118,7 +118,7 @@ async def test_a_component_that_dies_is_restarted_and_reported(monkeypatch):
             await components.starts.get()
             components.errors.put_nowait(KeyError("bug"))
         await components.starts.get()
-    assert [(r.kind, r.component, r.detail) for r in TROUBLES.reports()] == [
+    assert [(r.kind, r.component, r.detail) for r in INTERNAL_PROBLEMS.reports()] == [
         ("component_failed", "collector", "KeyError: 'bug'")
     ]
 

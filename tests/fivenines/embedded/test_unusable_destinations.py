@@ -9,13 +9,13 @@ import pytest
 
 from fivenines.config import parse
 from fivenines.embedded import unusable_destinations
-from fivenines_core.io.troubles import TroubleBoard
+from fivenines_core.io.internal_problems import InternalProblemBoard
 from tests.ports import free_port
 
 
 async def test_a_missing_file_is_reported_until_it_is_there(tmp_path, monkeypatch):
-    board, printed = TroubleBoard(), []
-    monkeypatch.setattr(unusable_destinations, "TROUBLES", board)
+    board, printed = InternalProblemBoard(), []
+    monkeypatch.setattr(unusable_destinations, "INTERNAL_PROBLEMS", board)
     monkeypatch.setattr(unusable_destinations, "RECHECK_SECONDS", 0)
     config = parse(f"notify: {{slack: {tmp_path}/slack}}", "a.yaml")
     reloader = SimpleNamespace(config=config, announce=lambda text, **_: printed.append(text))

@@ -65,7 +65,7 @@ def test_canaries_probe_their_own_region_and_global_tables_have_five_nines() -> 
     west = stacks("cfa: {objectives: {tables: {sessions: 0.999}}}")[1][0]
     assert {one.host for one in west.canary.endpoints} == {"dynamodb.west.fivenines.test"}
     assert [table.other_regions for table in tables(west.canary)] == [[], ["east"], ["east"]]
-    assert {cell.endpoint for cell in cells(west.canary) if cell.operation == "query"} == {"standard"}
+    assert {cell.check for cell in cells(west.canary) if cell.operation == "query"} == {"standard"}
     objectives = [west.cfa.objectives.tables.get(name) for name in ("global", "orders", "sessions", "canary")]
     assert objectives == [0.99999, 0.99999, 0.999, None]
 

@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 
 from collector.ledger import columns, rollup
 from fivenines_core.wire import counts as merge
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import EMPTY, WIDTH, CountVector, LedgerKey
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_series
 
@@ -43,12 +43,12 @@ def test_merge_is_associative_and_commutative_with_a_neutral_element(
 @given(st.lists(readings, max_size=20), st.randoms(use_true_random=False))
 def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Reading], rng: random.Random) -> None:
     """Readings shuffled and cut into batches anywhere give the ledger of one batch."""
-    whole = merge.collect(given_readings, recused=False)
+    whole = merge.collect(given_readings, untrusted=False)
     shuffled = rng.sample(given_readings, len(given_readings))
     cut = rng.randint(0, len(shuffled))
     pieces: dict[LedgerKey, CountVector] = {}
     for piece in (shuffled[:cut], shuffled[cut:]):
-        for key, tally in merge.collect(piece, recused=False).items():
+        for key, tally in merge.collect(piece, untrusted=False).items():
             pieces[key] = merge.merge(pieces.get(key, EMPTY), tally)
     assert pieces == whole
 
@@ -57,8 +57,8 @@ def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Readi
 @given(readings)
 def test_a_tally_gives_back_the_readings_counts(reading: Reading) -> None:
     """Only zeros are dropped between a reading and its row."""
-    ((key, tally),) = merge.collect([reading], recused=True).items()
-    assert key == LedgerKey(interval_of(reading.at), reading.series, recused=True)
+    ((key, tally),) = merge.collect([reading], untrusted=True).items()
+    assert key == LedgerKey(interval_of(reading.at), reading.series, untrusted=True)
     assert merge.counts_of(tally) == {outcome: n for outcome, n in reading.counts.items() if n}
     assert merge.latency_of(tally) == (reading.latency if any(reading.latency) else ())
 
@@ -92,14 +92,14 @@ def test_rollups_equal_a_plain_sum(given_rows: dict[columns.RowKey, CountVector]
         for number in range(1, 51)
     }
     expected: dict[tuple[str, int], CountVector] = {}
-    for (number, recused), tally in given_rows.items():
-        key = (names[number].zone, recused)
+    for (number, untrusted), tally in given_rows.items():
+        key = (names[number].zone, untrusted)
         expected[key] = merge.merge(expected.get(key, EMPTY), tally)
     grouping = rollup.SeriesGrouping(("zone",))
     grouping.update({number: names[number] for number in range(1, 20)})
     grouping.update(names)
     rolled = grouping.roll_up(columns.unpack_table(columns.pack(given_rows)))
-    assert {(grouping.names[group].zone, recused): tally for (group, recused), tally in rolled.items()} == expected
+    assert {(grouping.names[group].zone, untrusted): tally for (group, untrusted), tally in rolled.items()} == expected
 
 
 def test_damaged_columns_are_noticed() -> None:

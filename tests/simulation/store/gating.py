@@ -14,9 +14,10 @@ from cfa.statistics.versions import SLOT_SECONDS, VersionHistory
 from cluster.faults.fault import Fault
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from fivenines.practice.simulated_store.world import TABLE, World
-from fivenines_core.wire import observation
+from fivenines_core.wire import categories
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.counts import BUCKETS
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry, Reading, Series
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.simulation.store.clients import SLOTS, SimulatedClient
 
 ZONE = "az1"
@@ -69,17 +70,17 @@ async def _poll_gate(world: World, client: SimulatedClient) -> GateResponse:
 
 async def _probe(world: World, client: SimulatedClient, zone: str, history: VersionHistory) -> None:
     """Send one read through a zone, and add its outcome and latency to the gate's history as a canary would."""
-    began, vantage = world.wall_clock(), observation.Vantage.CANARY
+    began, source = world.wall_clock(), categories.Source.CANARY
     read = await client.perform(OperationKind.READ, f"probe {int(began)}", SLOTS[0], zone)
     good = read.outcome is OperationOutcome.OK
     at = world.wall_clock()
     bucket = bisect_left(LATENCY_BOUNDS_MS, (at - began) * 1000)
     series = Series(
-        vantage=vantage, host=zone, zone=zone, operation=observation.OperationClass.STRONG_READ, table=TABLE,
+        source=source, host=zone, zone=zone, operation=categories.OperationClass.STRONG_READ, resource=TABLE,
         software_version="new" if zone == ZONE else "old",
     )  # fmt: skip
-    counts = {observation.Outcome.SUCCESS if good else observation.Outcome.SERVER_FAULT: 1}
+    counts = {categories.Outcome.SUCCESS if good else categories.Outcome.SERVER_FAULT: 1}
     # A histogram that holds this one read, or nothing if it failed.
     latency = tuple(int(good and index == bucket) for index in range(BUCKETS))
     reading = Reading(series=series, at=int(began), counts=counts, latency=latency)
-    history.ingest(FeedEntry(cursor=0, received_at=at, host=zone, zone=zone, vantage=vantage, readings=(reading,)), at)
+    history.ingest(FeedEntry(cursor=0, received_at=at, host=zone, zone=zone, source=source, readings=(reading,)), at)

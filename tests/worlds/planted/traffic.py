@@ -46,7 +46,7 @@ FAULTS = {
     ),
     "traffic_relapse_is_news_at_once": Fault(
         "cfa.alerts.traffic.coverage:Coverage._has_lasted",
-        "self.recovered_at.get(failure.subject, NEVER)",
+        "self.recovered_at.get(failure.series, NEVER)",
         "self.recovered_at.get(failure.part, NEVER)",
     ),
     "traffic_one_tenants_route_swallows_anothers_page": Fault(

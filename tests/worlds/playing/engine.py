@@ -17,8 +17,8 @@ from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.refusal import refusal
 from cfa.delivery.sending.build import build_destinations
+from cfa.engine.internal_problems import InternalProblemMonitor
 from cfa.engine.past_volumes import PastVolumeReader
-from cfa.engine.troubles import TroubleMonitor
 from cfa.feeds.collector_client import CollectorClient
 from cfa.pagerduty.connection import ApiConnection, Response
 from cfa.process import Ports, build
@@ -27,8 +27,8 @@ from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
 from dashboards.console.incident import silence_scope
 from fivenines.embedded.removed import with_removed
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.responses import RequestRejected
-from fivenines_core.io.troubles import TROUBLES
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.ping import Ping
 from tests.worlds.playing.processes import Process
@@ -80,9 +80,9 @@ def totals_come_from(ledger):
     return patch.multiple(CollectorClient, totals=ledger.totals, excluded_times=ledger.excluded_times)
 
 
-def _trouble_monitor(engine, committer) -> TroubleMonitor:
-    return TroubleMonitor(
-        TROUBLES,
+def _trouble_monitor(engine, committer) -> InternalProblemMonitor:
+    return InternalProblemMonitor(
+        INTERNAL_PROBLEMS,
         [],
         committer,
         time.time,
@@ -116,7 +116,7 @@ class EngineProcess(Process):
         ports = Ports(
             collectors=collectors,
             destinations=build_destinations,
-            troubles=self._background_tasks,
+            internal_problems=self._background_tasks,
             clock=time.time,
             monotonic=time.monotonic,
         )
@@ -204,8 +204,8 @@ class EngineProcess(Process):
         uptime = self._built.api.services.uptime
         if self.is_running and self._unpaused.is_set():
             await uptime.record(time.time())  # this reads the maintenance windows, as a request for the figures does
-        book = uptime.book()
-        timeline, period = book.timeline(service), (book.record.since, book.at)
+        calculator = uptime.calculator()
+        timeline, period = calculator.timeline(service), (calculator.record.since, calculator.at)
         stretches = [(start - epoch, end - epoch, share) for start, end, share in timeline.stretches(*period)]
         figures = timeline.uptime(*period, OBJECTIVE)
         return Downtime(
@@ -213,7 +213,7 @@ class EngineProcess(Process):
             stretches,
             figures.watched_seconds,
             figures.uptime,
-            period_seconds=book.at - book.record.since,
+            period_seconds=calculator.at - calculator.record.since,
             verdict=figures.uptime_verdict,
         )
 

@@ -172,13 +172,13 @@ class _IdleTicker(selfcheck.LagTicker):
 class _QuietHost(CanaryHost):
     """A host that reports an unchanged health less often, because each report costs the engine a step."""
 
-    _reported_at, _was_recused = -math.inf, False
+    _reported_at, _was_untrusted = -math.inf, False
 
     def _health(self):
         is_due = time.monotonic() - self._reported_at >= IDLE_REPORT_SECONDS - 0.01
-        if not (is_due or self.selfcheck.recused or self._was_recused) or not (health := super()._health()):
+        if not (is_due or self.selfcheck.untrusted or self._was_untrusted) or not (health := super()._health()):
             return None
-        self._reported_at, self._was_recused = time.monotonic(), health.recused
+        self._reported_at, self._was_untrusted = time.monotonic(), health.untrusted
         return health
 
 

@@ -6,7 +6,7 @@ A whole world of this size would take minutes, so the counts go straight to the 
 import numpy as np
 import pytest
 
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, PartReadings, Series
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START
@@ -39,9 +39,9 @@ class ThousandTenants(Story):
             failed = self._random.binomial(requests, share)
             counts = {Outcome.SUCCESS: _by_tenant(requests - failed), Outcome.SERVER_FAULT: _by_tenant(failed)}
             self._probe(SCRAPE_SECONDS - 3, share)
-            self._count(Vantage.SERVER, counts)
+            self._count(Source.SERVER, counts)
             self._probe(3, share)
-            self._count(Vantage.CUSTOMER, counts)
+            self._count(Source.CUSTOMER, counts)
 
     def _probe(self, seconds: int, share: float) -> None:
         for _ in range(seconds):
@@ -50,11 +50,11 @@ class ThousandTenants(Story):
                 self.act("acknowledge", self.pages()[0].incident.id)
                 self._acknowledges = False
 
-    def _count(self, vantage: Vantage, counts: dict) -> None:
+    def _count(self, source: Source, counts: dict) -> None:
         at = int(START) + self.second
-        series = Series(vantage=vantage, host="web", zone="az1", operation=OperationClass.CHECK, table="api")
+        series = Series(source=source, host="web", zone="az1", operation=OperationClass.CHECK, resource="api")
         parts = PartReadings(series=series, at=at, counts=counts, covered_seconds=SCRAPE_SECONDS)
-        entry = FeedEntry(cursor=0, received_at=at + 0.4, host="collector", zone="", vantage=vantage, by_part=(parts,))
+        entry = FeedEntry(cursor=0, received_at=at + 0.4, host="collector", zone="", source=source, by_part=(parts,))
         self._plan(self.evaluator.step(entry))
 
 

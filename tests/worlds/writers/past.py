@@ -1,11 +1,11 @@
 """The week before a world, for a fleet that has one. It stands in the ledger as if it had been read from a log."""
 
 from collector.ingest.submission import ScrapeSubmission
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
-from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import Series, TrafficTimes
-from fivenines_core.wire.traffic import VANTAGE_OF
+from fivenines_core.wire.traffic import SOURCE_BY_NAME
 from tests.worlds.world import Service, World
 from tests.worlds.writers.load import Load
 
@@ -19,8 +19,8 @@ def past_rows(world: World) -> list[IntervalRow]:
     rows = []
     for service in _with_past(world):
         rate = Load(world, service).good[:SAMPLED_SECONDS].sum() / SAMPLED_SECONDS
-        vantage = VANTAGE_OF[service.fleet.source]
-        series = Series(vantage=vantage, host="past", zone="", operation=OperationClass.CHECK, table=service.name)
+        source = SOURCE_BY_NAME[service.fleet.source]
+        series = Series(source=source, host="past", zone="", operation=OperationClass.CHECK, resource=service.name)
         for start in range(interval_of(world.epoch - PAST_SECONDS), int(world.epoch), INTERVAL_SECONDS):
             requests = round(rate * min(INTERVAL_SECONDS, world.epoch - start))
             rows.append(IntervalRow(series=series, start=start, version=1, counts={Outcome.SUCCESS: requests}))

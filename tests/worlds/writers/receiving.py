@@ -18,7 +18,7 @@ from collector.logs import followed_log, log_past, pushed_log
 from collector.logs.live_lines import FileLines
 from collector.logs.wiring import AccessLogs
 from collector.past.reading import LedgerAccess
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.renames import Renames
 from tests.worlds.playing.probing import Collector
 from tests.worlds.playing.processes import Process
@@ -66,7 +66,7 @@ def logs_in_virtual_time():
         patch.multiple(followed_log, Worker=_InlineWorker),
         patch.multiple(log_past, PastReading=_NoPast),
         patch.multiple(pushed_log, Worker=_InlineWorker),
-        patch.multiple(TROUBLES, _clock=time.time, _reports={}),
+        patch.multiple(INTERNAL_PROBLEMS, _clock=time.time, _reports={}),
     ):
         yield
 
@@ -113,7 +113,7 @@ class ReceiverProcess(Process):
     async def stop(self) -> None:
         """Stop, and forget all that is not stored."""
         await self._cancel()
-        TROUBLES.reset()
+        INTERNAL_PROBLEMS.reset()
 
     kill = stop
 

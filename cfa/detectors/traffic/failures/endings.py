@@ -52,7 +52,7 @@ def end_reason(part: str, failure: OpenFailure, source: SourceTraffic, tick: Tic
 
 def _has_gone_quiet(part: str, failure: OpenFailure, source: SourceTraffic, tick: Tick) -> bool:
     """Return whether a failing part has made no requests for long, unless the others' are missing too."""
-    history = source.subjects.history
+    history = source.tracked.history
     counts = tick.table.select(history.columns[part])
     requested_at = counts.until[counts.requests > counts.refused].max(initial=failure.failed_at)
     usual_pause = (failure.failed_by - failure.began_after) / max(1.0, failure.counted.requests)

@@ -14,8 +14,8 @@ from msgspec.structs import replace
 from cfa.detectors.traffic.failures import course
 from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.search import Search
-from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
+from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.detectors.traffic.model.thresholds import LATE_SECONDS, TELLING_FAILURES
 from cfa.statistics.paging_limits import DOWN_SHARE, SHORTEST, WINDOWS, serious_share
@@ -27,7 +27,7 @@ Outage = dict[str, OpenFailure]
 """The failures of one outage, by subject."""
 
 
-def late_outages(subjects: Subjects, late_since: float, tick: Tick) -> list[Outage]:
+def late_outages(tracked: TrackedParts, late_since: float, tick: Tick) -> list[Outage]:
     """Return the outages after ``late_since`` that are over, the oldest first, and settle them.
 
     This clears ``subjects.late_since``, unless an outage may still go on, or a backlog may bring more.
@@ -41,7 +41,7 @@ def late_outages(subjects: Subjects, late_since: float, tick: Tick) -> list[Outa
     later_outage_at = tick.end
     search_count = 0
     has_settled = False
-    for end in sorted(set(_ends_of_failing(subjects, late_since, tick)), reverse=True):
+    for end in sorted(set(_ends_of_failing(tracked, late_since, tick)), reverse=True):
         if end > later_outage_at:  # it belongs to the outage that was just found
             continue
         if search_count >= MAX_SEARCHES:
@@ -52,46 +52,46 @@ def late_outages(subjects: Subjects, late_since: float, tick: Tick) -> list[Outa
             break
         search_count += 1
         # The failures of the later outage must not continue this one.
-        outage = _outage_at(end, subjects, tick.up_to(later_outage_at))
+        outage = _outage_at(end, tracked, tick.up_to(later_outage_at))
         if not outage:
             continue
         later_outage_at = min(failure.traced_to for failure in outage.values())
         if all(failure.have_errors_ceased for failure in outage.values()):
             # One writer's backlog may add to an outage that another's has shown already.
-            if not all(subjects.settled.touches(part, failure.padded_span) for part, failure in outage.items()):
+            if not all(tracked.settled.touches(part, failure.padded_span) for part, failure in outage.items()):
                 outages.insert(0, outage)
-            subjects.settle(outage)
+            tracked.settle(outage)
             has_settled = True
         else:
             is_all_judged = False
-    subjects.late_since = None if is_all_judged else max(late_since, tick.end - LATE_SECONDS)
+    tracked.late_since = None if is_all_judged else max(late_since, tick.end - LATE_SECONDS)
     return outages
 
 
-def _outage_at(end: float, subjects: Subjects, tick: Tick) -> Outage:
+def _outage_at(end: float, tracked: TrackedParts, tick: Tick) -> Outage:
     """Return the new failures that the paging rule finds at a past time, followed through the counts after it."""
-    past = replace(subjects, failures=dict(subjects.failures), suspects={})
+    past = replace(tracked, failures=dict(tracked.failures), suspects={})
     if WHOLE in past.failures:  # a search changes it, and the past must not change an open failure
         past.failures[WHOLE] = deepcopy(past.failures[WHOLE])
     Search(past, tick.up_to(end), is_over=True).run()
-    outage = {part: failure for part, failure in past.failures.items() if part not in subjects.failures}
+    outage = {part: failure for part, failure in past.failures.items() if part not in tracked.failures}
     in_whole = past.in_whole(tick.table)
     for part, failure in outage.items():
         course.follow(failure, past.counts_of(part, tick.table, in_whole), tick)
     return outage
 
 
-def _ends_of_failing(subjects: Subjects, late_since: float, tick: Tick) -> Iterator[float]:
+def _ends_of_failing(tracked: TrackedParts, late_since: float, tick: Tick) -> Iterator[float]:
     """Yield the times at which the whole, or a part, stopped failing more than is healthy.
 
     Each subject has a bucket. A count adds its *surplus*: the failed requests beyond a healthy share, which is negative
     for a good count. The subject fails while its bucket is full, and has stopped when that is half empty again.
     """
     table = tick.table.rows(tick.table.until > late_since)
-    whole = table.together(subjects.in_whole(tick.table))
+    whole = table.together(tracked.in_whole(tick.table))
     # Half of a limit counts as healthy. For the whole, it is that of the second window, which needs the fewest failures.
     healthy_share = serious_share(tick.policy.allowed, WINDOWS[SHORTEST + 1].seconds) / 2
-    is_judged = ~subjects.history.mask(subjects.failures) & (table.failed.sum(axis=0) >= TELLING_FAILURES)
+    is_judged = ~tracked.history.mask(tracked.failures) & (table.failed.sum(axis=0) >= TELLING_FAILURES)
     of_parts = table.failed[:, is_judged] - DOWN_SHARE / 2 * table.requests[:, is_judged]
     surpluses = np.column_stack([whole.failed - healthy_share * whole.requests, of_parts])
 

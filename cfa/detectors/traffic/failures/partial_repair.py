@@ -12,8 +12,8 @@ import numpy as np
 from cfa.detectors.traffic.failures.course import Quiet
 from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import PagingRule
-from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
+from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import CountTable, RequestSums
 from cfa.detectors.traffic.model.report import WHOLE
@@ -24,7 +24,7 @@ from fivenines_core.model.spans import Span
 _HOUR_SECONDS = WINDOWS[HOUR].seconds
 
 
-def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, subjects: Subjects, tick: Tick) -> None:
+def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, tracked: TrackedParts, tick: Tick) -> None:
     """Judge the failed requests that a subject still has after it seems to have recovered."""
     quiet = Quiet(failure, counts, tick)
     if not quiet.sums.failed:
@@ -33,12 +33,12 @@ def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, subjec
     def limit_met(span: Span, further_failures: float = 0.0) -> float | None:
         """Return the highest limit at which the subject would page after an hour like ``span``, or None if none."""
         everything = _kept_up(tick.table.together(), span)
-        rule = PagingRule(tick.policy, everything, subjects.usual_share(WHOLE), end=_HOUR_SECONDS)
+        rule = PagingRule(tick.policy, everything, tracked.usual_share(WHOLE), end=_HOUR_SECONDS)
         hour = _kept_up(counts, span, further_failures)
         if part == WHOLE:
             verdicts = rule.judge_whole(hour)
         else:
-            verdicts = rule.judge_parts(hour.as_column(), np.array([subjects.usual_share(part)]))
+            verdicts = rule.judge_parts(hour.as_column(), np.array([tracked.usual_share(part)]))
         return float(verdicts.limit[verdicts.is_met].max()) if verdicts.is_met.any() else None
 
     # A repair has brought the share down to a tenth. Just after it, the failed requests may be too few only by chance.

@@ -17,11 +17,11 @@ from cfa.statistics.counting import good_and_bad, is_counted
 from cfa.statistics.paging_limits import DEAD_SHARE, NEVER_USUAL_SHARE
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.spans import Span
-from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.categories import Level, Source
 from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
-_SOURCES: dict[Vantage, TrafficSource] = {Vantage.SERVER: "servers", Vantage.CUSTOMER: "clients"}
+_SOURCES: dict[Source, TrafficSource] = {Source.SERVER: "servers", Source.CUSTOMER: "clients"}
 _ByPart = dict[str, tuple[int, int]]
 """Each part's requests, and those of them that failed."""
 
@@ -30,7 +30,7 @@ class PastFailure(NamedTuple):
     """A time in which a source saw a part fail, or the ``WHOLE`` service."""
 
     source: EvidenceSource
-    subject: str
+    part: str
     span: Span
 
 
@@ -66,12 +66,12 @@ class PastCounts:
         calls: dict[tuple[str, TrafficSource], _ByPart] = defaultdict(dict)
         for key, own_good, own_bad in zip(totals.keys, good, bad, strict=True):
             has_requests = is_counted(key) and own_good + own_bad > 0
-            if key.part is None or key.vantage not in _SOURCES or not has_requests:
+            if key.part is None or key.source not in _SOURCES or not has_requests:
                 continue
             part = self._renames.of(key.part)
             if part.service in self._sources:
                 by_source = calls if key.level is Level.CALL else attempts
-                by_part = by_source[part.service, _SOURCES[key.vantage]]
+                by_part = by_source[part.service, _SOURCES[key.source]]
                 requests, failed = by_part.get(part.name, (0, 0))
                 by_part[part.name] = (requests + own_good + own_bad, failed + own_bad)
         # Where clients count their single attempts, their whole calls only repeat those.
@@ -125,12 +125,12 @@ class _HalfHours:
 def _in_outages(starts: Array, columns: Mapping[str, int], outages: Sequence[PastFailure]) -> Array:
     """Return for each half hour and part whether an outage of that part, or of the whole service, overlaps it."""
     is_in_outage = np.zeros((len(starts), len(columns)), bool)
-    for _, subject, (since, until) in outages:
+    for _, part, (since, until) in outages:
         is_touched = (starts < until) & (since < starts + HALF_HOUR_SECONDS)
-        if subject == WHOLE:
+        if part == WHOLE:
             is_in_outage[is_touched] = True
-        elif subject in columns:
-            is_in_outage[is_touched, columns[subject]] = True
+        elif part in columns:
+            is_in_outage[is_touched, columns[part]] = True
     return is_in_outage
 
 

@@ -19,8 +19,8 @@ from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import LEAST_FAILURES, PagingRule, Verdicts
 from cfa.detectors.traffic.failures.splitting import parts_leaving_whole
 from cfa.detectors.traffic.failures.standing_out import Candidates
-from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
+from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
 from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.detectors.traffic.model.thresholds import TELLING_FAILURES
@@ -51,20 +51,20 @@ class Search:
     With ``is_over``, the table is that of a time that has passed, so a failure need not go on.
     """
 
-    def __init__(self, subjects: Subjects, tick: Tick, *, is_over: bool = False) -> None:
-        self._subjects = subjects
-        self._history = subjects.history
+    def __init__(self, tracked: TrackedParts, tick: Tick, *, is_over: bool = False) -> None:
+        self._tracked = tracked
+        self._history = tracked.history
         self._tick = tick
         self._is_over = is_over
         self._end = tick.end
         self._aligned = tick.aligned(tick.table, self._end)
         """The counts that the rule judges. Those of a writer that is a little behind are moved up to the end."""
-        self._rule = PagingRule(tick.policy, self._aligned.together(), subjects.usual_share(WHOLE), self._end)
-        self._in_whole = subjects.in_whole(tick.table)
+        self._rule = PagingRule(tick.policy, self._aligned.together(), tracked.usual_share(WHOLE), self._end)
+        self._in_whole = tracked.in_whole(tick.table)
 
     def run(self) -> None:
         """Judge the parts that stand out, then the whole without them, and then the other parts."""
-        failures = self._subjects.failures
+        failures = self._tracked.failures
         # These subjects are not in the whole's failure. A part that gets a failure later on must be taken out of that.
         outside_whole = set(failures)
         candidates = self._failing_parts()
@@ -73,7 +73,7 @@ class Search:
         for candidate in candidates:
             if candidate.stands_out:
                 self._open(candidate)
-        self._in_whole = self._subjects.in_whole(self._tick.table)
+        self._in_whole = self._tracked.in_whole(self._tick.table)
 
         # 2. What is left of the service may fail too. A new failure of the whole has never included those parts.
         of_whole = self._aligned.together(self._in_whole)
@@ -86,11 +86,11 @@ class Search:
         alike = [each for each in candidates if not each.stands_out and each.is_met.any()]
         if whole := failures.get(WHOLE):
             whole.parts.update(each.part for each in alike if each.part not in whole.spared)
-            for part in parts_leaving_whole(whole, self._subjects, self._tick):
+            for part in parts_leaving_whole(whole, self._tracked, self._tick):
                 self._split_off(part, whole)
             if departed := failures.keys() - outside_whole:
                 self._take_out_of_whole(whole, departed)
-        elif WHOLE not in self._subjects.suspects:
+        elif WHOLE not in self._tracked.suspects:
             for candidate in alike:
                 if WHOLE not in failures:  # an earlier candidate may have opened it
                     self._open(self._or_whole(candidate, of_whole))
@@ -102,11 +102,11 @@ class Search:
         has_enough = table.between(self._end - WINDOWS[HOUR].seconds, inf).failed >= LEAST_FAILURES
         has_just_failed = table.between(self._end - WINDOWS[SHORTEST].seconds, inf).failed > 0
         # ``UNSPLIT`` is the only part of a service that is not divided, and is judged as the whole.
-        is_tested = has_enough & has_just_failed & ~self._history.mask([*self._subjects.failures, UNSPLIT])
+        is_tested = has_enough & has_just_failed & ~self._history.mask([*self._tracked.failures, UNSPLIT])
         if not is_tested.any():
             return []
         parts = self._history.parts_in(is_tested)
-        usual = np.array([self._subjects.usual_share(part) for part in parts])
+        usual = np.array([self._tracked.usual_share(part) for part in parts])
         verdicts = self._rule.judge_parts(table.select(is_tested), usual)
         indexes = np.flatnonzero(verdicts.is_met.any(axis=0) | verdicts.is_suspected).tolist()
         return self._compared([_candidate(parts[index], verdicts, index) for index in indexes])
@@ -121,8 +121,8 @@ class Search:
         stands_out, of_others = compared.compare(since, self._end)
         of_others[~stands_out] = 0.0
         # A muted part always gets its own failure, so that its mute can apply to it.
-        stands_out |= self._history.mask(self._subjects.muted)[columns]
-        if whole := self._subjects.failures.get(WHOLE):
+        stands_out |= self._history.mask(self._tracked.muted)[columns]
+        if whole := self._tracked.failures.get(WHOLE):
             # A part that worked during the whole's failure, and fails only now, stands out too. If four shards of five
             # are down and the fifth follows, that is news, although it is no worse than they are.
             has_shared_it = self._history.mask(whole.parts)[columns]
@@ -161,7 +161,7 @@ class Search:
                 return
         if candidate.is_suspected and (suspect := self._dated(candidate, counts, SHORTEST)):
             course.follow(suspect, counts, self._tick)
-            self._subjects.suspects[candidate.part] = suspect
+            self._tracked.suspects[candidate.part] = suspect
 
     def _has_lasted(self, failure: OpenFailure, counts: CountTable) -> bool:
         seconds = lasted_seconds(failure, counts, self._tick)
@@ -172,11 +172,11 @@ class Search:
             return False
         # A backlog may bring an outage together with its end. That pages nobody, and is left to ``late_outages``.
         course.follow(failure, counts, self._tick)
-        return failure.is_failing or not self._subjects.late_since
+        return failure.is_failing or not self._tracked.late_since
 
     def _dated(self, candidate: _FailingCandidate, counts: CountTable, window: int) -> OpenFailure | None:
         """Return a new failure with its start and totals. It has ``failed_at`` only if the new counts fail too."""
-        usual_share = float(np.nan_to_num(self._subjects.usual_share(candidate.part)))
+        usual_share = float(np.nan_to_num(self._tracked.usual_share(candidate.part)))
         failure = OpenFailure(found_at=self._tick.at, limit=float(candidate.limits[window]), usual_share=usual_share)
         if not date(failure, counts, self._earliest_start(window), candidate.of_others):
             return None
@@ -196,23 +196,23 @@ class Search:
 
     def _add(self, part: str, failure: OpenFailure) -> None:
         counts = self._counts_of(part)
-        if self._subjects.late_since:
-            date_by_late_counts(failure, counts, self._subjects.late_since)
+        if self._tracked.late_since:
+            date_by_late_counts(failure, counts, self._tracked.late_since)
         trace_back(failure, counts)
-        self._subjects.note_rates_before(part, failure, self._tick.table)
+        self._tracked.note_rates_before(part, failure, self._tick.table)
         course.follow(failure, counts, self._tick)
-        self._subjects.failures[part] = failure
-        self._subjects.suspects.pop(part, None)
+        self._tracked.failures[part] = failure
+        self._tracked.suspects.pop(part, None)
 
     def _counts_of(self, part: str) -> CountTable:
-        return self._subjects.counts_of(part, self._tick.table, self._in_whole)
+        return self._tracked.counts_of(part, self._tick.table, self._in_whole)
 
     # --- Parts that leave a failure of the whole ---
 
     def _split_off(self, part: str, whole: OpenFailure) -> None:
         """Give a part a failure of its own, which takes over the state of the whole's."""
         counts = self._counts_of(part)
-        usual_share = self._subjects.usual_share(part)
+        usual_share = self._tracked.usual_share(part)
         limits = self._rule.judge_parts(counts.as_column(), np.array([usual_share])).limit
         # The limit is at most the part's own share, or its new failure could count as healthy at once.
         limit = min(float(limits[SHORTEST, 0]), float(counts.between(whole.began_after, inf).share))
@@ -223,8 +223,8 @@ class Search:
 
     def _take_out_of_whole(self, whole: OpenFailure, departed: set[str]) -> None:
         """Take parts out of a failure of the whole. If nothing is left of it, it was theirs all along."""
-        failures = self._subjects.failures
-        self._in_whole = self._subjects.in_whole(self._tick.table)
+        failures = self._tracked.failures
+        self._in_whole = self._tracked.in_whole(self._tick.table)
         counts = self._counts_of(WHOLE)
         rest = counts.rows(whole.covers(counts)).total()
         does_rest_fail = rest.failed >= TELLING_FAILURES and rest.share > whole.healthy_share

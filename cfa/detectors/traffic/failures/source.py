@@ -22,8 +22,8 @@ from cfa.detectors.traffic.failures.paging_rule import LEAST_FAILURES, Policy
 from cfa.detectors.traffic.failures.partial_repair import follow_remainder
 from cfa.detectors.traffic.failures.search import Search
 from cfa.detectors.traffic.failures.splitting import spared_parts
-from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
+from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import CountTable, Origin, RequestSums
 from cfa.detectors.traffic.model.report import WHOLE
@@ -43,7 +43,7 @@ KEPT_SAMPLE_LENGTHS = 9
 class SourceTraffic(msgspec.Struct, kw_only=True):
     """One source of one service."""
 
-    subjects: Subjects = msgspec.field(default_factory=Subjects)
+    tracked: TrackedParts = msgspec.field(name="subjects", default_factory=TrackedParts)
     writers: Writers = msgspec.field(default_factory=Writers)
     sample_lengths: list[float] = []
     """For each of the latest ticks, the seconds that its longest count covers."""
@@ -64,17 +64,17 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     @property
     def failures(self) -> dict[str, OpenFailure]:
         """The open failures and the suspects, by subject."""
-        return self.subjects.suspects | self.subjects.failures
+        return self.tracked.suspects | self.tracked.failures
 
     @property
     def has_failures(self) -> bool:
         """True if it has an open failure or a suspect."""
-        return bool(self.subjects.failures or self.subjects.suspects)
+        return bool(self.tracked.failures or self.tracked.suspects)
 
     @property
     def knows_parts(self) -> bool:
         """True if it tells tenants or routes apart."""
-        return bool(self.part_label) or any(part != UNSPLIT for part in self.subjects.history.columns)
+        return bool(self.part_label) or any(part != UNSPLIT for part in self.tracked.history.columns)
 
     @property
     def may_have_parts(self) -> bool:
@@ -121,48 +121,48 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
         # Counts by the old setting may still arrive, so the parts are discarded at every tick for a short while.
         if now - self.split_at > RELABEL_SECONDS:
             return
-        subjects = self.subjects
-        if subjects.failures and WHOLE not in subjects.failures:
-            worst = max(subjects.failures.values(), key=lambda failure: failure.counted.failed)
+        tracked = self.tracked
+        if tracked.failures and WHOLE not in tracked.failures:
+            worst = max(tracked.failures.values(), key=lambda failure: failure.counted.failed)
             # Restate it as a share of all requests. If that is below the limit, it can no longer be followed.
-            everything = subjects.history.totals().between(worst.began_after, worst.failed_by)
+            everything = tracked.history.totals().between(worst.began_after, worst.failed_by)
             worst.counted = RequestSums(max(worst.counted.requests, everything.requests), worst.counted.failed)
             worst.recent_share = float(worst.counted.share)
             worst.limit = float(serious_share(policy.allowed, WINDOWS[SHORTEST].seconds))
             worst.is_out_of_sight = worst.recent_share < worst.limit
-            subjects.failures[WHOLE] = worst
+            tracked.failures[WHOLE] = worst
         # The empty mask forgets all parts, because their names may come from the old setting.
-        subjects.keep_parts(subjects.history.mask([]))
+        tracked.keep_parts(tracked.history.mask([]))
 
     # --- Counts ---
 
     def add_late(self, counts: SampleCounts, origin: Origin) -> None:
         """Add a count that is too old to page or to end anything. It still shows when an outage began."""
         since, until = counts.covered
-        if self.subjects.history.until - until >= DAY_SECONDS:
+        if self.tracked.history.until - until >= DAY_SECONDS:
             return
-        self.subjects.history.add(counts, origin, is_late=True)
+        self.tracked.history.add(counts, origin, is_late=True)
         if counts.failures:
             self._note_late_failures(since)
 
     def _note_late_failures(self, since: float) -> None:
-        self.subjects.late_since = min(since, self.subjects.late_since or inf)
+        self.tracked.late_since = min(since, self.tracked.late_since or inf)
 
     def take_counts(self, now: float) -> CountTable | None:
         """Begin a tick, and return the counts that have arrived for it, if any."""
-        history = self.subjects.history
+        history = self.tracked.history
         arrived = history.take_arriving() if history.arriving else None
         self.writers.follow_silences(history, now)
         if arrived is None or not arrived.requests.any():
             if now - self.requested_at >= VANISHED_SECONDS:
-                self.subjects.suspects = {}
+                self.tracked.suspects = {}
             return None
         self.requested_at = now
         if (arrived.requests > arrived.failed).any():
             self.succeeded_at = now
         lengths = arrived.until - arrived.since
         self.sample_lengths = [*self.sample_lengths, float(lengths.max())][-KEPT_SAMPLE_LENGTHS:]
-        self.subjects.runs.add(arrived, history)
+        self.tracked.runs.add(arrived, history)
         self._follow_versions(arrived, now)
         # A rare delivery, or a count that spans missed samples, may bring a whole outage together with its end.
         may_be_over = (arrived.until < history.until - thresholds.QUIET_SECONDS) | (lengths > GAP_SECONDS)
@@ -173,55 +173,55 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     def _follow_versions(self, arrived: CountTable, now: float) -> None:
         new = {origin.version for origin in arrived.origins} - self.versions.keys()
         if new:
-            in_use = {count.origin.version for count in self.subjects.history.counts}
+            in_use = {count.origin.version for count in self.tracked.history.counts}
             self.versions = {version: self.versions.get(version, now) for version in sorted(in_use)}
 
     def needs_judging(self, arrived: CountTable | None) -> bool:
         """Return whether anything fails, or enough requests have failed for a search to find something."""
-        subjects = self.subjects
-        if self.has_failures or subjects.standing or subjects.late_since:
+        tracked = self.tracked
+        if self.has_failures or tracked.standing or tracked.late_since:
             return True
         if arrived is None or not arrived.failed.any():
             return False
-        return subjects.history.failed_since(subjects.history.until - WINDOWS[HOUR].seconds) >= LEAST_FAILURES
+        return tracked.history.failed_since(tracked.history.until - WINDOWS[HOUR].seconds) >= LEAST_FAILURES
 
     def judge(self, tick: Tick) -> None:
         """Follow the open failures, and look for new ones among the counts that have arrived."""
-        subjects = self.subjects
+        tracked = self.tracked
         self._follow_failures(tick)
         if self.requested_at != tick.at:  # no requests have arrived for this tick
             return
-        subjects.suspects = {}
-        Search(subjects, tick).run()
-        in_whole = subjects.in_whole(tick.table)
-        for part, failure in subjects.failures.items():
+        tracked.suspects = {}
+        Search(tracked, tick).run()
+        in_whole = tracked.in_whole(tick.table)
+        for part, failure in tracked.failures.items():
             if not failure.is_due and failure.failed_at == tick.at:
-                seconds = lasted_seconds(failure, subjects.counts_of(part, tick.table, in_whole), tick)
+                seconds = lasted_seconds(failure, tracked.counts_of(part, tick.table, in_whole), tick)
                 failure.is_due = seconds >= tick.policy.wait_seconds
 
     def _follow_failures(self, tick: Tick) -> None:
-        subjects = self.subjects
-        in_whole = subjects.in_whole(tick.table)
+        tracked = self.tracked
+        in_whole = tracked.in_whole(tick.table)
         # While a subject has a new failure on top of its standing one, its counts belong to the new one.
-        for part, failure in (subjects.standing | subjects.failures).items():
-            counts = subjects.counts_of(part, tick.table, in_whole)
+        for part, failure in (tracked.standing | tracked.failures).items():
+            counts = tracked.counts_of(part, tick.table, in_whole)
             course.follow(failure, counts, tick)
             # What is left of a part's failure belongs to that of the whole, if there is one.
-            rejoins_whole = part != WHOLE and WHOLE in subjects.failures
-            if failure.is_due and part in subjects.failures and not rejoins_whole:
-                follow_remainder(part, failure, counts, subjects, tick)
-        if whole := subjects.failures.get(WHOLE):
-            whole.spared = set(subjects.history.parts_in(spared_parts(whole, tick)))
+            rejoins_whole = part != WHOLE and WHOLE in tracked.failures
+            if failure.is_due and part in tracked.failures and not rejoins_whole:
+                follow_remainder(part, failure, counts, tracked, tick)
+        if whole := tracked.failures.get(WHOLE):
+            whole.spared = set(tracked.history.parts_in(spared_parts(whole, tick)))
             whole.parts -= whole.spared
 
-        recovered = {part: failure for part, failure in subjects.standing.items() if failure.have_errors_ceased}
-        subjects.settle(recovered)
+        recovered = {part: failure for part, failure in tracked.standing.items() if failure.have_errors_ceased}
+        tracked.settle(recovered)
         for part in recovered:
-            subjects.record_end(part, subjects.standing.pop(part))
+            tracked.record_end(part, tracked.standing.pop(part))
 
     def end_failures(self, reasons: Mapping[str, str]) -> None:
         """Forget the failures of some subjects, which have ended for these reasons."""
-        subjects = self.subjects
+        tracked = self.tracked
         failures = self.failures
         ended = {part: failures[part] for part in reasons}
         dealt_with = {}
@@ -230,14 +230,14 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             was_too_short = reasons[part] == RECOVERED and not failure.is_due
             if not was_too_short and reasons[part] != STANDING_ERRORS:
                 dealt_with[part] = failure
-        subjects.settle(dealt_with)
+        tracked.settle(dealt_with)
         for part, failure in ended.items():
-            subjects.failures.pop(part, None)
-            subjects.suspects.pop(part, None)
+            tracked.failures.pop(part, None)
+            tracked.suspects.pop(part, None)
             if reasons[part] == STANDING_ERRORS:
-                subjects.standing[part] = failure
+                tracked.standing[part] = failure
             elif reasons[part] in (RECOVERED, NO_RECENT_RESULTS):
-                subjects.record_end(part, failure)
+                tracked.record_end(part, failure)
 
 
 Sources = Mapping[TrafficSource, SourceTraffic]

@@ -5,8 +5,8 @@ from math import inf, log
 import numpy as np
 
 from cfa.detectors.traffic.failures.failure import OpenFailure
-from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
+from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums
 from cfa.statistics.paging_limits import SHORTEST, WINDOWS
@@ -15,15 +15,15 @@ from cfa.statistics.shares import evidence_of_difference
 MIN_FAILURES_TO_OUTLAST = 2
 
 
-def parts_leaving_whole(whole: OpenFailure, subjects: Subjects, tick: Tick) -> list[str]:
+def parts_leaving_whole(whole: OpenFailure, tracked: TrackedParts, tick: Tick) -> list[str]:
     """Return the parts that have been muted, that account for the whole's failure, or that have not recovered with it."""
     table = tick.table
-    mask = subjects.history.mask
-    in_whole = subjects.in_whole(table)
-    is_leaving = mask(subjects.muted) & _is_failure(table.between(whole.began_after, inf), whole)
+    mask = tracked.history.mask
+    in_whole = tracked.in_whole(table)
+    is_leaving = mask(tracked.muted) & _is_failure(table.between(whole.began_after, inf), whole)
 
     # Two small tenants may make the whole meet the rule while each is still only a suspect.
-    is_suspected = mask(subjects.suspects)
+    is_suspected = mask(tracked.suspects)
     if is_suspected.any():
         others = table.together(in_whole & ~is_suspected).between(whole.began_after, whole.failed_by)
         if not _is_failure(others, whole):
@@ -32,7 +32,7 @@ def parts_leaving_whole(whole: OpenFailure, subjects: Subjects, tick: Tick) -> l
     if whole.have_errors_ceased:
         is_leaving |= mask(whole.parts) & _have_failed_after(whole, table, in_whole)
         is_leaving |= _have_given_up(whole, table, in_whole)
-    return subjects.history.parts_in(is_leaving & ~mask(subjects.failures))
+    return tracked.history.parts_in(is_leaving & ~mask(tracked.failures))
 
 
 def spared_parts(whole: OpenFailure, tick: Tick) -> Array:

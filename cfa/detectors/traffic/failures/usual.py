@@ -22,35 +22,35 @@ class UsualShares(msgspec.Struct):
     above_zero: dict[str, float] = {}
     """The medians. Most are zero, and are left out."""
 
-    def of(self, subject: str) -> float:
+    def of(self, part: str) -> float:
         """Return a subject's usual share, or NaN before its second half hour."""
-        is_known = len(self.half_hours.get(subject, b"")) >= LEAST_HALF_HOURS * _SHARE_TYPE.itemsize
-        return self.above_zero.get(subject, 0.0) if is_known else nan
+        is_known = len(self.half_hours.get(part, b"")) >= LEAST_HALF_HOURS * _SHARE_TYPE.itemsize
+        return self.above_zero.get(part, 0.0) if is_known else nan
 
-    def learn(self, subject: str, shares: Iterable[float]) -> None:
+    def learn(self, part: str, shares: Iterable[float]) -> None:
         """Add the shares of a subject's next half hours."""
-        self._set(subject, [*self._shares(subject), *shares])
+        self._set(part, [*self._shares(part), *shares])
 
     def adopt(self, other: "UsualShares") -> None:
         """Take over the half hours of the subjects that have no usual share here."""
-        for subject, half_hours in other.half_hours.items():
-            if half_hours and isnan(self.of(subject)):
-                self.half_hours[subject] = half_hours
-                if subject in other.above_zero:
-                    self.above_zero[subject] = other.above_zero[subject]
+        for part, half_hours in other.half_hours.items():
+            if half_hours and isnan(self.of(part)):
+                self.half_hours[part] = half_hours
+                if part in other.above_zero:
+                    self.above_zero[part] = other.above_zero[part]
 
-    def forget(self, subject: str) -> None:
+    def forget(self, part: str) -> None:
         """Forget a subject."""
-        self.half_hours.pop(subject, None)
-        self.above_zero.pop(subject, None)
+        self.half_hours.pop(part, None)
+        self.above_zero.pop(part, None)
 
-    def _shares(self, subject: str) -> list[float]:
-        shares: list[float] = np.frombuffer(self.half_hours.get(subject, b""), _SHARE_TYPE).tolist()
+    def _shares(self, part: str) -> list[float]:
+        shares: list[float] = np.frombuffer(self.half_hours.get(part, b""), _SHARE_TYPE).tolist()
         return shares
 
-    def _set(self, subject: str, shares: list[float]) -> None:
+    def _set(self, part: str, shares: list[float]) -> None:
         shares = shares[-KEPT_HALF_HOURS:]
-        self.half_hours[subject] = np.array(shares, _SHARE_TYPE).tobytes()
-        self.above_zero.pop(subject, None)
+        self.half_hours[part] = np.array(shares, _SHARE_TYPE).tobytes()
+        self.above_zero.pop(part, None)
         if len(shares) >= LEAST_HALF_HOURS and (median := median_low(shares)):
-            self.above_zero[subject] = median
+            self.above_zero[part] = median

@@ -107,7 +107,7 @@ def _places_at(servers: Judged, failures: Sequence[TrafficFailure]) -> Places | 
     if not own:
         return None
     part = max(own, key=lambda failure: failure.share_of_all).part
-    return Places(part, servers.failures[part], servers.source.subjects, servers.tick)
+    return Places(part, servers.failures[part], servers.source.tracked, servers.tick)
 
 
 def _newer_version(servers: SourceTraffic, version: str) -> str | None:
@@ -120,13 +120,13 @@ def _newer_version(servers: SourceTraffic, version: str) -> str | None:
 
 def _share_at(source: SourceTraffic, seen: TrafficFailure) -> float | None:
     """Return the share that another source counts of a failure: zero if it sees nothing, and None if it cannot tell."""
-    history = source.subjects.history
+    history = source.tracked.history
     if history.until < seen.began_by:
         return None
-    table = source.subjects.unsettled()
+    table = source.tracked.unsettled()
     everything = table.together().between(*seen.shown_time)
     part = seen.part if seen.part in history.columns else WHOLE
-    failed = source.subjects.counts_of(part, table, source.subjects.in_whole(table)).between(*seen.shown_time).failed
+    failed = source.tracked.counts_of(part, table, source.tracked.in_whole(table)).between(*seen.shown_time).failed
     # This source would have counted ``expected`` failures if it saw the same as the worst source.
     expected = seen.share_of_all * everything.requests
     if failed >= max(MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION * expected):
@@ -153,7 +153,7 @@ def _parts_with_most_failures(general: TrafficFailure, judged: Judged) -> list[F
     """Return the parts that a general failure has hit most often. By share, small parts would lead by chance."""
     _, failed_by = general.last_count
     sums = judged.tick.aligned(judged.tick.table, failed_by).between(*general.shown_time)
-    history = judged.source.subjects.history
+    history = judged.source.tracked.history
     failed = np.where(judged.in_whole & ~history.mask([UNSPLIT]), sums.failed, 0)
     names = list(history.columns)
     most_failed = np.argsort(-failed)[:MAX_WORST_PARTS].tolist()
@@ -165,7 +165,7 @@ def _commonest_status(failures: Sequence[TrafficFailure], judged: JudgedSources)
     statuses = Counter[str]()
     for name, each in judged.items():
         own = [failure for failure in failures if failure.source == name]
-        history = each.source.subjects.history
+        history = each.source.tracked.history
         is_included = history.mask(failure.part for failure in own)
         if any(failure.part == WHOLE for failure in own):
             is_included |= each.in_whole

@@ -40,17 +40,17 @@ def follow_echo(echo: Echo | None, source: SourceTraffic, level: Level, other: S
     whole = source.failures[WHOLE]
     if source.part_label == other.part_label:  # it would see those parts fail itself
         return None
-    if general := other.subjects.failures.get(WHOLE):  # both sources see the whole service fail
+    if general := other.tracked.failures.get(WHOLE):  # both sources see the whole service fail
         if echo:
             _reset_start(whole, min(echo.until, general.traced_to))
         return None
     if echo is None:
-        parts = tuple(other.subjects.failures or sorted(other.subjects.suspects.keys() - {WHOLE}))
+        parts = tuple(other.tracked.failures or sorted(other.tracked.suspects.keys() - {WHOLE}))
         is_explained = parts and not _has_surplus(source, other, level.since, level.until, standard_errors=1)
         return Echo(parts, level.until) if is_explained else None
 
     # A slower source still shows a failure that the other has seen end.
-    parts = tuple(other.subjects.failures) or echo.parts
+    parts = tuple(other.tracked.failures) or echo.parts
     # The time since ``echo.until`` is undecided. If its later half has no surplus, the echo moves on to its middle.
     # Otherwise the echo stays where it is, and that time grows until the surplus has lasted and is beyond chance.
     seconds = level.until - echo.until
@@ -76,10 +76,10 @@ def _has_surplus(source: SourceTraffic, other: SourceTraffic, since: float, unti
 
     The difference must be more than a healthy share, more than the tolerance, and more than ``standard_errors``.
     """
-    requests, failures = source.subjects.history.totals().between(since, until)
+    requests, failures = source.tracked.history.totals().between(since, until)
     if not requests:
         return False
-    other_until = other.subjects.history.until
+    other_until = other.tracked.history.until
     lag_seconds = max(0.0, until - min(other.writers.awaited(other_until).values(), default=other_until))
     is_other_unread = lag_seconds > 2 * other.sample_seconds + TICK_SECONDS
     if is_other_unread:
@@ -87,7 +87,7 @@ def _has_surplus(source: SourceTraffic, other: SourceTraffic, since: float, unti
         tolerance = UNREAD_TOLERANCE
     else:
         # If the other source is the slower one, its latest counts stand for the same time.
-        other_requests, other_failures = other.subjects.history.totals().between(
+        other_requests, other_failures = other.tracked.history.totals().between(
             since - lag_seconds, until - lag_seconds
         )
         explained = min(1.0, other_failures / other_requests) if other_requests else 0.0
@@ -100,9 +100,9 @@ def _has_surplus(source: SourceTraffic, other: SourceTraffic, since: float, unti
 
 def _last_known_share(source: SourceTraffic) -> float:
     """Return the failed share of all requests before a source's counts stopped, and since its latest failure began."""
-    starts = [failure.began_after for failure in source.subjects.failures.values() if failure.is_failing]
+    starts = [failure.began_after for failure in source.tracked.failures.values() if failure.is_failing]
     if not starts:
         return 0.0
-    history = source.subjects.history
+    history = source.tracked.history
     since = max(history.until - LAST_KNOWN_SECONDS, *starts)
     return float(history.totals().between(since, history.until).share)

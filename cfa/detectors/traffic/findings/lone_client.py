@@ -43,17 +43,17 @@ class LoneClient(msgspec.Struct):
         """Keep its latest requests from the others' judgement, unless it has become too large to be alone."""
         if not self.failures or self.name is None:
             return
-        history = clients.subjects.history
+        history = clients.tracked.history
         latest = history.totals()
         failed = latest.rows(is_own_problem(latest, self.name)).between(history.until - GROWN_SECONDS, inf).failed
         self.has_grown = failed > LONE_CLIENT_SHARE * latest.between(history.until - GROWN_SECONDS, inf).requests
-        own_times = [time for time in clients.subjects.settled.times if time.lone_client == self.name]
+        own_times = [time for time in clients.tracked.settled.times if time.lone_client == self.name]
         if own_times and not self.has_grown:
             own_times[-1].until = history.until
 
     def own_tick(self, clients: SourceTraffic, tick: Tick) -> Tick:
         """Return a tick of the clients in which only this one's requests fail."""
-        table = clients.subjects.history.table()
+        table = clients.tracked.history.table()
         table.failed[table.of_origins(lambda origin: origin.client != self.name)] = 0
         return tick._replace(table=table)
 
@@ -66,19 +66,19 @@ class LoneClient(msgspec.Struct):
             self._take_due_failures(clients)
         if clients is None or tick is None or not self.failures:
             return None
-        if any(part != WHOLE and part not in clients.subjects.history.columns for part in self.failures):
+        if any(part != WHOLE and part not in clients.tracked.history.columns for part in self.failures):
             # A new ``part`` setting no longer counts its parts. If it goes on failing, that is found anew.
             self.failures = {WHOLE: next(iter(self.failures.values()))}
             self.failures[WHOLE].is_out_of_sight = True
         own = self.own_tick(clients, tick)
-        all_parts = ~clients.subjects.history.mask([])
+        all_parts = ~clients.tracked.history.mask([])
         for part, failure in self.failures.items():
-            course.follow(failure, clients.subjects.counts_of(part, own.table, all_parts), own)
+            course.follow(failure, clients.tracked.counts_of(part, own.table, all_parts), own)
         return own
 
     def _take_due_failures(self, clients: SourceTraffic | None) -> None:
         """Move the clients' failures here, once one is due that was not due before this client was suspected."""
-        failures = clients.subjects.failures if clients else {}
+        failures = clients.tracked.failures if clients else {}
         due = {part for part, failure in failures.items() if failure.is_due}
         if self.name:  # while a client is suspected, no further part counts as earlier
             self.earlier_parts = self.earlier_parts & due
@@ -87,9 +87,9 @@ class LoneClient(msgspec.Struct):
         if clients is None or self.name is None or not due - self.earlier_parts:
             return
         self.failures = {part: failures.pop(part) for part in sorted(failures.keys() - self.earlier_parts)}
-        clients.subjects.suspects = {}
+        clients.tracked.suspects = {}
         since = min(failure.traced_to for failure in self.failures.values())
-        clients.subjects.settled.times.append(Settled(since, clients.subjects.history.until, lone_client=self.name))
+        clients.tracked.settled.times.append(Settled(since, clients.tracked.history.until, lone_client=self.name))
 
 
 def _failing_alone(sources: Sources, tick: Tick) -> str | None:
@@ -102,12 +102,12 @@ def _failing_alone(sources: Sources, tick: Tick) -> str | None:
         return None
     if servers := sources.get("servers"):
         # Among many tenants, one or another is often suspected for a moment.
-        failing = servers.subjects.failures.keys() - servers.subjects.muted
-        if failing or WHOLE in servers.subjects.suspects:
+        failing = servers.tracked.failures.keys() - servers.tracked.muted
+        if failing or WHOLE in servers.tracked.suspects:
             return None
 
     part, failure = max(clients.failures.items(), key=lambda item: (item[1].failed_by, item[1].counted.failed))
-    places = Places(part, failure, clients.subjects, tick)
+    places = Places(part, failure, clients.tracked, tick)
     # Failures that the service has answered are no client's own, so they count under no name.
     client = places.concentration(lambda origin: "" if origin.was_answered else origin.client)
     if client is None:

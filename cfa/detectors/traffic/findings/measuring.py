@@ -8,7 +8,7 @@ from cfa.detectors.traffic.failures.source import SourceTraffic
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.findings.level import level_of, shown_time
 from cfa.detectors.traffic.model.count_table import CountTable
-from cfa.detectors.traffic.model.report import WHOLE, SubjectKind, TrafficFailure, TrafficSubject
+from cfa.detectors.traffic.model.report import WHOLE, SeriesKind, TrafficFailure, TrafficSeries
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.shares import share_of
 from fivenines_core.model.spans import Span
@@ -24,24 +24,24 @@ class Judged:
         source: SourceTraffic,
         tick: Tick,
         failures: Mapping[str, OpenFailure],
-        kind: SubjectKind = "requests",
+        kind: SeriesKind = "requests",
     ) -> None:
         self.name = name
         self.source = source
         self.tick = tick
         self.failures = failures
         self.kind = kind
-        subjects = source.subjects
+        tracked = source.tracked
         # A part that is only suspected still counts in the whole.
-        own_failures = [part for part in failures if part not in subjects.suspects]
-        self.in_whole = subjects.in_whole(tick.table) & ~subjects.history.mask(own_failures)
+        own_failures = [part for part in failures if part not in tracked.suspects]
+        self.in_whole = tracked.in_whole(tick.table) & ~tracked.history.mask(own_failures)
         self._everything = tick.table.together()
         # The whole lacks the failed requests of muted parts, so their other requests must not dilute it.
-        self._unmuted = tick.table.together(~subjects.history.mask(subjects.muted))
+        self._unmuted = tick.table.together(~tracked.history.mask(tracked.muted))
 
     def counts_of(self, part: str) -> CountTable:
         """Return the counts of a part, or of the whole."""
-        return self.source.subjects.counts_of(part, self.tick.table, self.in_whole)
+        return self.source.tracked.counts_of(part, self.tick.table, self.in_whole)
 
     def measure(self, part: str) -> TrafficFailure:
         """Return what the source knows of a failure by itself."""
@@ -54,7 +54,7 @@ class Judged:
         all_requests = tick.aligned(self._unmuted if part == WHOLE else self._everything, failure.failed_by)
         lateness = _lateness(failure, tick)
         return TrafficFailure(
-            subject=TrafficSubject(self.name, part, self.kind),
+            series=TrafficSeries(self.name, part, self.kind),
             is_due=failure.is_due,
             first_count=failure.first_count,
             last_count=failure.last_count,

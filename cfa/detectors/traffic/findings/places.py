@@ -3,8 +3,8 @@
 from collections.abc import Callable
 
 from cfa.detectors.traffic.failures.failure import OpenFailure
-from cfa.detectors.traffic.failures.subjects import Subjects
 from cfa.detectors.traffic.failures.tick import Tick
+from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
 from cfa.detectors.traffic.findings.level import level_time
 from cfa.detectors.traffic.model.count_table import Origin, RequestSums, sum_of
 from cfa.detectors.traffic.model.report import WHOLE
@@ -19,9 +19,9 @@ class Places:
     A *place* is whatever ``name_of`` returns for a count's origin: its zone, its version or its client.
     """
 
-    def __init__(self, part: str, failure: OpenFailure, subjects: Subjects, tick: Tick) -> None:
-        aside = (subjects.set_aside() | subjects.muted) - {part}
-        self._counts = tick.aligned(tick.table.together(~subjects.history.mask(aside)), failure.failed_by)
+    def __init__(self, part: str, failure: OpenFailure, tracked: TrackedParts, tick: Tick) -> None:
+        aside = (tracked.set_aside() | tracked.muted) - {part}
+        self._counts = tick.aligned(tick.table.together(~tracked.history.mask(aside)), failure.failed_by)
         self._span = level_time(failure, self._counts, failure.failed_by, tick)
         # The counts mix all parts, so the threshold of a single failing part would not fit.
         self.healthy_share = failure.healthy_share if part == WHOLE else MAX_BACKGROUND_SHARE

@@ -20,7 +20,7 @@ from cfa.detectors.traffic.findings.lone_client import LoneClient
 from cfa.detectors.traffic.findings.measuring import Judged
 from cfa.detectors.traffic.findings.page_time import review_page_time
 from cfa.detectors.traffic.findings.standing import moves_to_ticket
-from cfa.detectors.traffic.model.report import WHOLE, PageTime, TrafficFailure, TrafficReport, TrafficSubject
+from cfa.detectors.traffic.model.report import WHOLE, PageTime, TrafficFailure, TrafficReport, TrafficSeries
 from cfa.detectors.traffic.stops.finding import Stops
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED
@@ -70,13 +70,13 @@ class Reporter(NamedTuple):
         if stop:
             failures.append(stop.as_failure(sources))
 
-        def review(subject: TrafficSubject, span: Span, delivered: set[str]) -> PageTime:
-            if subject.kind != "requests":
+        def review(series: TrafficSeries, span: Span, delivered: set[str]) -> PageTime:
+            if series.kind != "requests":
                 return PageTime({}, set())
-            own = judged[subject.source]
-            return review_page_time(own.counts_of(subject.part), own.tick, span, delivered)
+            own = judged[series.source]
+            return review_page_time(own.counts_of(series.part), own.tick, span, delivered)
 
-        wholes = [source.subjects.failures.get(WHOLE) for source in sources.values()]
+        wholes = [source.tracked.failures.get(WHOLE) for source in sources.values()]
         return TrafficReport(
             failures=(*failures, *tickets),
             parts_failing_alike={part for whole in wholes if whole for part in whole.parts},
@@ -88,7 +88,7 @@ class Reporter(NamedTuple):
         )
 
     def _failures_of(self, judged: Judged) -> Iterator[TrafficFailure]:
-        muted = {part for each in self.sources.values() for part in each.subjects.muted}
+        muted = {part for each in self.sources.values() for part in each.tracked.muted}
         for part in judged.failures:
             # The end of an echo gives the failure a new start, so this comes before it is measured.
             echo_of = self._follow_echo(judged) if part == WHOLE and judged.kind == "requests" else ()
@@ -127,16 +127,16 @@ class Reporter(NamedTuple):
         if was_removed:
             return NO_LONGER_WATCHED
         if judged.kind == "requests":  # a lone client's failure is a ticket already
-            if part in source.subjects.suspects:
+            if part in source.tracked.suspects:
                 return GOES_ON
-            if moves_to_ticket(part, failure, source.subjects, judged.tick.at):
+            if moves_to_ticket(part, failure, source.tracked, judged.tick.at):
                 return STANDING_ERRORS
         return end_reason(part, failure, source, judged.tick, has_stop=self.stops.stop is not None)
 
 
 def report_late_outage(judged: Judged, sources: Sources) -> TrafficReport:
     """Describe an outage that was over before its counts arrived."""
-    muted = judged.source.subjects.muted
+    muted = judged.source.tracked.muted
     failures = [
         structs.replace(judged.measure(part), is_due=True, is_muted=part in muted, end_reason=LEARNED_LATE)
         for part in judged.failures

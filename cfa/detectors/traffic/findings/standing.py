@@ -16,7 +16,7 @@ from cfa.detectors.traffic.counts.history import DAY_SECONDS
 from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import Policy
 from cfa.detectors.traffic.failures.source import Sources, SourceTraffic
-from cfa.detectors.traffic.failures.subjects import Subjects
+from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import RequestSums
 from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, StandingReport
@@ -34,7 +34,7 @@ class _Errors(NamedTuple):
     """One subject's standing errors."""
 
     source: TrafficSource
-    subject: str
+    part: str
     failed: int
     share: float
     since: float
@@ -52,10 +52,10 @@ class StandingErrors(msgspec.Struct):
 
     def review(self, sources: Sources, policy: Policy, now: float) -> StandingReport | None:
         """Return the standing errors, or None if nothing new can be said about them now."""
-        moved_count = sum(len(source.subjects.standing) for source in sources.values())
+        moved_count = sum(len(source.tracked.standing) for source in sources.values())
         is_due = now - self.reviewed_at >= REVIEW_SECONDS or moved_count != self.moved_count
         # The failed requests of an outage cannot be told from those that are always there until it is settled.
-        if not is_due or any(WHOLE in each.failures or each.subjects.late_since for each in sources.values()):
+        if not is_due or any(WHOLE in each.failures or each.tracked.late_since for each in sources.values()):
             return None
         self.first_reviewed_at = self.first_reviewed_at or now
         self.reviewed_at = now
@@ -64,13 +64,13 @@ class StandingErrors(msgspec.Struct):
         is_undecided = False  # true if it is too early to say that there are no standing errors
         for name, source in sources.items():
             known = self.found_at.get(name, {})
-            errors = {each.subject: each for each in _errors_of(name, source, known, policy, now)}
+            errors = {each.part: each for each in _errors_of(name, source, known, policy, now)}
             # A known subject cannot be judged while it has an open failure or is muted, so it keeps its ``found_at``.
-            undecided = known.keys() & (source.failures.keys() | source.subjects.muted)
+            undecided = known.keys() & (source.failures.keys() | source.tracked.muted)
             is_undecided |= bool(undecided or errors) or self._lacks_counts(source, policy, now)
-            self.found_at[name] = {subject: known.get(subject, now) for subject in sorted(errors.keys() | undecided)}
-            for subject, each in errors.items():
-                if now - self.found_at[name][subject] >= _wait_seconds(each, source.subjects):
+            self.found_at[name] = {part: known.get(part, now) for part in sorted(errors.keys() | undecided)}
+            for part, each in errors.items():
+                if now - self.found_at[name][part] >= _wait_seconds(each, source.tracked):
                     listed.append(each)
         if listed:
             return _report(listed, sources, now)._replace(moved_count=moved_count)
@@ -84,19 +84,19 @@ class StandingErrors(msgspec.Struct):
 
         An outage, a new ``part`` setting or an upgrade discards counts, and the ticket may have rested on those.
         """
-        dropped_at = max(source.subjects.whole_failed_at, source.split_at)
+        dropped_at = max(source.tracked.whole_failed_at, source.split_at)
         is_first_review = now == self.first_reviewed_at
         if now - dropped_at < HOUR_SECONDS or is_first_review:
             return True
         is_first_hour = now - self.first_reviewed_at < HOUR_SECONDS
-        return is_first_hour and bool(_overall(source.subjects, now).share > policy.allowed)
+        return is_first_hour and bool(_overall(source.tracked, now).share > policy.allowed)
 
 
-def _wait_seconds(errors: _Errors, subjects: Subjects) -> float:
+def _wait_seconds(errors: _Errors, tracked: TrackedParts) -> float:
     """Return for how long errors must have been found before the ticket lists them."""
-    if errors.subject in subjects.standing:
+    if errors.part in tracked.standing:
         return 0.0
-    has_just_died = errors.is_dead and subjects.usual.of(errors.subject) < NEVER_USUAL_SHARE
+    has_just_died = errors.is_dead and tracked.usual.of(errors.part) < NEVER_USUAL_SHARE
     return thresholds.NEWLY_DEAD_WAIT_SECONDS if has_just_died else thresholds.STANDING_WAIT_SECONDS
 
 
@@ -107,31 +107,35 @@ def _errors_of(
 
     Of several for one subject, the last describes it best. ``known`` says when earlier reviews found each subject.
     """
-    subjects = source.subjects
-    left_out = source.failures.keys() | subjects.muted
-    if subjects.history.failed_since(now - DAY_SECONDS) >= thresholds.STANDING_FAILURES / 2:
+    tracked = source.tracked
+    left_out = source.failures.keys() | tracked.muted
+    if tracked.history.failed_since(now - DAY_SECONDS) >= thresholds.STANDING_FAILURES / 2:
         yield from _errors_of_day(name, source, known, policy, now)
-    for part, run in subjects.runs.by_part.items():
+    for part, run in tracked.runs.by_part.items():
         if run.is_dead and now - run.at < DAY_SECONDS and part not in left_out:
-            subject = WHOLE if part == UNSPLIT else part
-            yield _Errors(name, subject, failed=run.count, share=1.0, since=known.get(subject, run.at), is_dead=True)
-    for subject, failure in subjects.standing.items():
+            part_or_whole = WHOLE if part == UNSPLIT else part
+            yield _Errors(
+                name, part_or_whole, failed=run.count, share=1.0, since=known.get(part_or_whole, run.at), is_dead=True
+            )
+    for part_or_whole, failure in tracked.standing.items():
         counted = failure.counted
         if now - failure.failed_by < DAY_SECONDS:
             is_dead = failure.recent_share >= DEAD_SHARE and counted.failed >= DEAD_FAILURES
-            yield _Errors(name, subject, round(counted.failed), float(counted.share), failure.began_after, is_dead)
+            yield _Errors(
+                name, part_or_whole, round(counted.failed), float(counted.share), failure.began_after, is_dead
+            )
 
 
 def _errors_of_day(
     name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
 ) -> Iterator[_Errors]:
     """Yield the subjects with too many failed requests in the last day. The ``known`` ones have lower limits."""
-    subjects = source.subjects
-    table = subjects.unsettled()
-    table.failed[:, subjects.history.mask(source.failures.keys() | subjects.muted)] = 0
+    tracked = source.tracked
+    table = tracked.unsettled()
+    table.failed[:, tracked.history.mask(source.failures.keys() | tracked.muted)] = 0
     of_parts = table.between(now - DAY_SECONDS, inf)
     # These have an entry for each part, and a last one for the whole.
-    names = [*subjects.history.columns, WHOLE]
+    names = [*tracked.history.columns, WHOLE]
     sums = RequestSums(
         requests=np.append(of_parts.requests, of_parts.requests.sum()),
         failed=np.append(of_parts.failed, of_parts.failed.sum()),
@@ -151,14 +155,14 @@ def _errors_of_day(
 
 
 def _report(listed: list[_Errors], sources: Sources, now: float) -> StandingReport:
-    overall = {name: _overall(sources[name].subjects, now) for name in sorted({each.source for each in listed})}
+    overall = {name: _overall(sources[name].tracked, now) for name in sorted({each.source for each in listed})}
     worst_first = sorted(overall, key=lambda name: overall[name].share, reverse=True)
     parts: dict[str, _Errors] = {}
     for each in sorted(listed, key=lambda each: (not each.is_dead, -each.failed)):
-        if each.subject != WHOLE:
-            parts.setdefault(each.subject, each)
+        if each.part != WHOLE:
+            parts.setdefault(each.part, each)
     named = [each for each in parts.values() if each.is_dead or _stands_out(each, overall[each.source])]
-    shares = [FailedShare(each.subject, each.share, failures=each.failed) for each in named]
+    shares = [FailedShare(each.part, each.share, failures=each.failed) for each in named]
     description = FailingTraffic(
         since=min(each.since for each in listed),
         sources=tuple(FailedShare(name, float(overall[name].share)) for name in worst_first),
@@ -170,7 +174,7 @@ def _report(listed: list[_Errors], sources: Sources, now: float) -> StandingRepo
         is_standing=True,
     )
     dead = tuple(share for share in shares if parts[share.name].is_dead)
-    failed_after = max(sources[name].subjects.history.failed_after for name in overall)
+    failed_after = max(sources[name].tracked.history.failed_after for name in overall)
     return StandingReport(description=description, parts=tuple(parts), dead_parts=dead, failed_after=failed_after)
 
 
@@ -182,20 +186,20 @@ def _stands_out(errors: _Errors, overall: RequestSums) -> bool:
     return bool(errors.share >= STANDS_OUT_FACTOR * failed_of_others / requests_of_others)
 
 
-def _overall(subjects: Subjects, now: float) -> RequestSums:
+def _overall(tracked: TrackedParts, now: float) -> RequestSums:
     """Return a source's requests of the last day outside its outages, and those of them that failed."""
-    sums = subjects.unsettled().between(now - DAY_SECONDS, inf)
-    return RequestSums(sums.requests.sum(), sums.failed[~subjects.history.mask(subjects.failures)].sum())
+    sums = tracked.unsettled().between(now - DAY_SECONDS, inf)
+    return RequestSums(sums.requests.sum(), sums.failed[~tracked.history.mask(tracked.failures)].sum())
 
 
 # --- Failures that nobody fixes ---
 
 
-def moves_to_ticket(subject: str, failure: OpenFailure, subjects: Subjects, now: float) -> bool:
+def moves_to_ticket(part: str, failure: OpenFailure, tracked: TrackedParts, now: float) -> bool:
     """Return whether an acknowledged failure has gone on for so long that its page ends."""
     if failure.acknowledged_at is None or failure.failed_at != now:
         return False
-    usual = subjects.usual.of(subject)
+    usual = tracked.usual.of(part)
     # A subject that has always failed like this moves after an hour. If its usual share is unknown (NaN), it counts as
     # such unless it was once seen to do better.
     if isnan(usual):
@@ -205,6 +209,6 @@ def moves_to_ticket(subject: str, failure: OpenFailure, subjects: Subjects, now:
     if now - failure.acknowledged_at < (HOUR_SECONDS if is_as_ever else DAY_SECONDS):
         return False
     # The page stays open while a tenth of the whole service's requests fail, in the last minute or hour.
-    everything = subjects.history.totals()
-    shares = [everything.between(subjects.history.until - seconds, inf).share for seconds in (60, HOUR_SECONDS)]
+    everything = tracked.history.totals()
+    shares = [everything.between(tracked.history.until - seconds, inf).share for seconds in (60, HOUR_SECONDS)]
     return bool(max(shares) < NEVER_USUAL_SHARE)

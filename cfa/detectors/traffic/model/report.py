@@ -18,10 +18,10 @@ WHOLE = ""
 """The name of a service as a whole, apart from the parts that fail by themselves."""
 MAX_WORST_PARTS = 3
 
-SubjectKind = Literal["requests", "lone client", "stop"]
+SeriesKind = Literal["requests", "lone client", "stop"]
 
 
-class TrafficSubject(NamedTuple):
+class TrafficSeries(NamedTuple):
     """A part or the whole service, as one source counts it. ``kind`` says how it fails.
 
     * ``requests``: too many of its requests fail.
@@ -31,7 +31,7 @@ class TrafficSubject(NamedTuple):
 
     source: TrafficSource
     part: str = WHOLE
-    kind: SubjectKind = "requests"
+    kind: SeriesKind = "requests"
 
 
 class Level(NamedTuple):
@@ -52,7 +52,7 @@ class Level(NamedTuple):
 class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """A subject that fails. The shares of a stop are zero."""
 
-    subject: TrafficSubject
+    series: TrafficSeries = msgspec.field(name="subject")
     is_due: bool
     """True once it has lasted for long enough to deserve a page or a ticket."""
     first_count: tuple[Timestamp, Timestamp]
@@ -105,22 +105,22 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def source(self) -> TrafficSource:
         """Who counts it."""
-        return self.subject.source
+        return self.series.source
 
     @property
     def part(self) -> str:
         """The tenant or route that fails, or ``WHOLE``."""
-        return self.subject.part
+        return self.series.part
 
     @property
     def is_stop(self) -> bool:
         """True if the service's requests do not fail, but its successes are missing."""
-        return self.subject.kind == "stop"
+        return self.series.kind == "stop"
 
     @property
     def is_ticket(self) -> bool:
         """True if it is the failure of a lone client, which is counted apart from the others."""
-        return self.subject.kind == "lone client"
+        return self.series.kind == "lone client"
 
     @property
     def severity(self) -> Severity:
@@ -192,7 +192,7 @@ class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
     idle_sources: tuple[TrafficSource, ...] = ()
     """The sources that see no failure, because they get no requests."""
     lost_writers: Mapping[TrafficSource, set[str]] = {}
-    review_page_time: Callable[[TrafficSubject, Span, set[str]], PageTime] = lambda *_: PageTime({}, set())
+    review_page_time: Callable[[TrafficSeries, Span, set[str]], PageTime] = lambda *_: PageTime({}, set())
     """Asks a failing subject's counts again about the time whose share a page has given."""
     dark_at: float = NEVER
     """The latest time at which all checks were down and no request succeeded."""

@@ -123,7 +123,7 @@ class Stops(msgspec.Struct):
 
     def _find(self, service: MonitoredService, shortfalls: Shortfalls, known: KnownOfService, now: float) -> None:
         """Keep the first serious candidate as ``stop``. Another becomes the ``ticket``, except during an outage."""
-        is_outage_known = known.is_down or any(WHOLE in each.source.subjects.failures for each in shortfalls.values())
+        is_outage_known = known.is_down or any(WHOLE in each.source.tracked.failures for each in shortfalls.values())
         for stop in self._candidates(service, shortfalls, thresholds.STOP_SECONDS, now):
             # So far, ``pages`` says only that the candidate is serious. The setting is applied below.
             is_serious = stop.pages and now - self.callers_muted_at >= thresholds.STOP_SECONDS

@@ -43,7 +43,7 @@ class Flow(msgspec.Struct, kw_only=True):
 
     def follow(self, source: SourceTraffic, now: float, *, is_caller_away: bool, is_ordinary: bool) -> None:
         """Take in a tick. ``is_ordinary`` is false during an outage or a stop, which must not become the usual volume."""
-        history = source.subjects.history
+        history = source.tracked.history
         self.began_at = self.began_at or now
         read_at = source.writers.read_at if source.writers.are_scraped else now
         # Either the source cannot be read, or fivenines itself has missed some ticks.

@@ -30,7 +30,7 @@ class Shortfall:
     def __init__(self, flow: Flow, source: SourceTraffic, now: float) -> None:
         self.flow = flow
         self.source = source
-        self.history = source.subjects.history
+        self.history = source.tracked.history
         self._now = now
 
     @cached_property

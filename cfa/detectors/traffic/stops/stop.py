@@ -9,7 +9,7 @@ from cfa.detectors.traffic.counts.history import DAY_SECONDS
 from cfa.detectors.traffic.failures.source import Sources
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import CountTable
-from cfa.detectors.traffic.model.report import Level, TrafficFailure, TrafficSubject
+from cfa.detectors.traffic.model.report import Level, TrafficFailure, TrafficSeries
 from cfa.detectors.traffic.model.thresholds import BACK_SECONDS
 from cfa.detectors.traffic.stops import expectation
 from cfa.detectors.traffic.stops.shortfall import Shortfall
@@ -69,7 +69,7 @@ class Stop(msgspec.Struct, kw_only=True):
         missing_until = []
         for name in self.rates_to_end:
             source = shortfalls[name].source
-            counted_until = source.subjects.history.until
+            counted_until = source.tracked.history.until
             back_at = self._back_at(name, shortfalls[name], now)
             if counted_until - back_at >= BACK_SECONDS:
                 self.until = back_at
@@ -130,7 +130,7 @@ class Stop(msgspec.Struct, kw_only=True):
         """Return it as a failure of the whole service, in which no request is known to fail."""
         name = min(self.rates_to_end)  # any of its sources will do, as long as it is always the same
         return TrafficFailure(
-            subject=TrafficSubject(name, kind="stop"),
+            series=TrafficSeries(name, kind="stop"),
             is_due=True,
             first_count=(self.since, self.since),
             last_count=(self.until, self.until),

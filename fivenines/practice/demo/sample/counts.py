@@ -4,26 +4,26 @@ The collector and the alarm engine each compute them, and get the same numbers.
 """
 
 from collections.abc import Iterator
-from dataclasses import replace
 from itertools import product
 
 import numpy as np
+from msgspec import structs
 from numpy.typing import NDArray
 
 from fivenines.config import Config
 from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, SampleOutage, sample_outages
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN
 from fivenines.practice.demo.shop.names import SERVICE, TENANTS
-from fivenines_core.model.subject import owner_of
+from fivenines_core.model.resources import owner_of
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS, MINUTES_PER_INTERVAL, intervals_between
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import Reading, Series
 
 Counts = NDArray[np.int64]
 HOST = "sample"
 STORE_OPERATIONS = (OperationClass.STRONG_READ, OperationClass.WRITE)
-COUNTING_VANTAGES = (Vantage.SERVER, Vantage.CUSTOMER)
+COUNTING_SOURCES = (Source.SERVER, Source.CUSTOMER)
 BACKGROUND_SHARE = 0.000002
 """The share of requests that the network loses outside outages."""
 FAILOVER_SHARE = 0.025
@@ -75,9 +75,9 @@ def _store_rates(config: Config) -> Iterator[tuple[Series, float]]:
     cells = list(product(config.canary.zones, config.cluster.endpoints, STORE_OPERATIONS))
     for zone, endpoint, operation in cells:
         rate = config.cfa.inventory.store_probes_per_second / len(cells)
-        yield replace(_probes(config.canary.table, zone, endpoint, operation), router_zone=zone), rate
+        yield structs.replace(_probes(config.canary.table, zone, endpoint, operation), address_zone=zone), rate
     uses = list(product(config.traffic.tables, STORE_OPERATIONS))
-    for vantage, (table, operation) in product(COUNTING_VANTAGES, uses):
+    for vantage, (table, operation) in product(COUNTING_SOURCES, uses):
         yield _requests(table, vantage, operation), config.traffic.requests_per_second / len(uses)
 
 
@@ -87,24 +87,24 @@ def _shop_rates(config: Config) -> Iterator[tuple[Series, float]]:
     (check,) = shop.checks
     for zone in config.canary.zones:
         yield _probes(SERVICE, zone, check, OperationClass.CHECK), shop.probes_per_second / len(config.canary.zones)
-    for vantage, tenant in product(COUNTING_VANTAGES, TENANTS):
+    for vantage, tenant in product(COUNTING_SOURCES, TENANTS):
         yield _requests(str(Part(SERVICE, tenant)), vantage, OperationClass.CHECK), TENANTS[tenant]
 
 
 def _probes(table: str, zone: str, endpoint: str, operation: OperationClass) -> Series:
     return Series(
-        vantage=Vantage.CANARY,
+        source=Source.CANARY,
         host=f"{zone}-{HOST}",
         zone=zone,
         operation=operation,
-        table=table,
-        endpoint=endpoint,
+        resource=table,
+        check=endpoint,
         connection=Connection.FRESH,
     )
 
 
-def _requests(table: str, vantage: Vantage, operation: OperationClass) -> Series:
-    return Series(vantage=vantage, host=HOST, zone="", operation=operation, table=table)
+def _requests(table: str, vantage: Source, operation: OperationClass) -> Series:
+    return Series(source=vantage, host=HOST, zone="", operation=operation, resource=table)
 
 
 def _has_background_errors(series: Series) -> bool:
@@ -112,23 +112,23 @@ def _has_background_errors(series: Series) -> bool:
 
     The shop's checks have none, because the alarm engine's record would need a matching blip for each.
     """
-    if owner_of(series.table) == SERVICE:
-        return series.vantage is Vantage.CUSTOMER
-    return series.vantage is Vantage.CANARY
+    if owner_of(series.resource) == SERVICE:
+        return series.source is Source.CUSTOMER
+    return series.source is Source.CANARY
 
 
 def _failed_share(outage: SampleOutage, series: Series) -> float:
     """Return the share of a series' attempts that fail during an outage."""
-    is_shop = owner_of(series.table) == SERVICE
-    is_probe = series.vantage is Vantage.CANARY
+    is_shop = owner_of(series.resource) == SERVICE
+    is_probe = series.source is Source.CANARY
     match outage.kind:
         case "zone" if not is_shop and series.zone == outage.zone:
             return 1.0
         case "zone" if not is_shop and not is_probe:
             return FAILOVER_SHARE
-        case "tenant" if series.table == str(Part(SERVICE, BROKEN_TENANT)):
+        case "tenant" if series.resource == str(Part(SERVICE, BROKEN_TENANT)):
             return 1.0
-        case "balancer" if is_shop and series.vantage is Vantage.CUSTOMER:
+        case "balancer" if is_shop and series.source is Source.CUSTOMER:
             return 1 / DROPPED_ONE_IN
         case "deployment" if is_shop and is_probe:
             return 1.0

@@ -20,9 +20,9 @@ from fivenines.practice.demo.sample.records import SampleRecords
 from fivenines.practice.demo.sample.story import HOUR_SECONDS
 from fivenines.practice.demo.shop.names import SERVICE
 from fivenines_core.model.spans import Span
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.observation import Vantage
 
 INTERVALS_PER_HOUR = HOUR_SECONDS // INTERVAL_SECONDS
 
@@ -77,7 +77,7 @@ def _add_probes(statistics: CanaryStatistics, counts: SampleCounts) -> None:
     and ``cube.side[path]`` says whether the path reads or writes.
     """
     cube = statistics.cube
-    probed = {index: series for index, series in enumerate(counts.series) if series.vantage is Vantage.CANARY}
+    probed = {index: series for index, series in enumerate(counts.series) if series.source is Source.CANARY}
     paths = {index: cube.path_index(path_of(series)) for index, series in probed.items()}
     statistics.reserve()  # make room for the scopes that the new paths have added
     hours, by_series = _by_hour(counts)
@@ -94,8 +94,8 @@ def _add_requests(counter_set: CounterSet, counts: SampleCounts) -> None:
     """Add each series of servers and clients to the rolling counts of its table or tenant."""
     rows = {}
     for index, series in enumerate(counts.series):
-        if series.vantage in VANTAGES:
-            subject = counter_set.table_index.register(VANTAGES.index(series.vantage), series.table)
+        if series.source in VANTAGES:
+            subject = counter_set.table_index.register(VANTAGES.index(series.source), series.resource)
             # The counter set has one row for each side (read or write) of each table or tenant.
             rows[index] = len(SIDES) * subject + SIDES.index(series.operation.side)
     counter_set.reserve()

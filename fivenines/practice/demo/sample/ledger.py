@@ -13,11 +13,11 @@ from collector.ledger.slot_sums import SlotSums
 from collector.ledger.slot_tables import store_sheets
 from fivenines.config import Config
 from fivenines.practice.demo.sample.counts import SampleCounts
-from fivenines_core.model.subject import is_check
+from fivenines_core.model.resources import is_check
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES, CountVector
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.observation import Outcome, Vantage
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Series
+from fivenines_core.wire.series import Series
 
 NO_FLAGS = 0
 STORE_LATENCIES = {2: 0.3, 5: 0.55, 10: 0.13, 20: 0.02}
@@ -78,7 +78,7 @@ def _count_vector(series: Series, good: int, bad: int) -> CountVector:
 
 def _latency_buckets(series: Series, good: int) -> list[int]:
     buckets = [0] * (len(LATENCY_BOUNDS_MS) + 1)
-    if series.vantage is not Vantage.CANARY:
+    if series.source is not Source.CANARY:
         return buckets
     shares = LOGIN_LATENCIES if is_check(series.operation) else STORE_LATENCIES
     for bound, share in shares.items():

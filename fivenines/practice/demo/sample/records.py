@@ -20,14 +20,14 @@ from fivenines.practice.demo.sample.story import SampleOutage
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN
 from fivenines.practice.demo.shop.names import SERVICE, TENANTS
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.resources import WHOLE_STORE
 from fivenines_core.model.spans import Stretch
-from fivenines_core.model.subject import WHOLE_STORE
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.incident import AffectedService, IncidentEvidence, RecoveryEvidence, TimelineEntry
-from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, FailedShare, FailingTraffic
 
-VANTAGES = {"checks": Vantage.CANARY, "servers": Vantage.SERVER, "clients": Vantage.CUSTOMER}
+VANTAGES = {"checks": Source.CANARY, "servers": Source.SERVER, "clients": Source.CUSTOMER}
 SEEN_BY: dict[str, tuple[EvidenceSource, ...]] = {
     "zone": ("checks",),
     "tenant": ("servers", "clients"),
@@ -60,7 +60,7 @@ class SampleRecords:
         self._sources = SEEN_BY[outage.kind]
         self._share = SHARES_DOWN[outage.kind]
         # The counts of different sources are never added together, so take the failures that the first one saw.
-        is_of_source = [series.vantage is VANTAGES[self._sources[0]] for series in counts.series]
+        is_of_source = [series.source is VANTAGES[self._sources[0]] for series in counts.series]
         self._failures = int(counts.failed_in(outage)[:, is_of_source].sum())
         self._attempts = round(self._failures / self._share)
         self._scope = _scope_of(outage)

@@ -156,7 +156,7 @@ def test_a_short_fault_is_not_charged_for_the_rest_of_a_long_one():
     incident = ReportedIncident.of(incident_of(story))
     join = _Join(
         SimpleNamespace(start=START, end=START + 620, time_zone="UTC", incidents=[incident], outages=incident.outages),
-        story.book(),
+        story.calculator(),
     )
     charged = join.charge(incident.outages, list(join.rows("api")))
     assert [each.downtime_seconds for each in charged] == about(0.39 * 400, 60)

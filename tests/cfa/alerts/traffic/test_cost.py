@@ -7,8 +7,8 @@ from cfa.alerts.traffic.cost import CostMeter
 from cfa.engine import handover
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook
-from cfa.uptime.part_book import PartBook
+from cfa.uptime.calculator import UptimeCalculator
+from cfa.uptime.part_calculator import PartCalculator
 from fivenines_core.wire.interval import interval_of
 from tests.cfa.detectors.traffic.busy_service import BALANCER, HOUR, PER_SECOND, BusyService
 from tests.cfa.uptime.counted_ledger import CountedLedger
@@ -41,10 +41,12 @@ class WithLedger(BusyService):
     async def figures(self, *parts):
         """Return the ledger's downtime of the service and some parts."""
         period = (interval_of(START), int(START) + self.second)
-        book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(period[0]), period[1])
-        await read_shares(book, self.ledger, *period)
-        by_part = PartBook(book, await read_part_counts(self.ledger, book, ["api"], *period), "api", period)
-        timelines = {"api": book.timeline("api")} | {part: by_part.timeline(part) for part in parts}
+        registry = UptimeCalculator(self.config.cfa.inventory, self.evaluator.uptime_record(period[0]), period[1])
+        await read_shares(registry, self.ledger, *period)
+        by_part = PartCalculator(
+            registry, await read_part_counts(self.ledger, registry, ["api"], *period), "api", period
+        )
+        timelines = {"api": registry.timeline("api")} | {part: by_part.timeline(part) for part in parts}
         return {name: sum(row.downtime_seconds for row in each.rows(*period)) for name, each in timelines.items()}
 
 

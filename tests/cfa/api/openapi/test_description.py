@@ -33,7 +33,7 @@ async def engine_of(story: Story, folder):
     ports = Ports(
         collectors=collectors,
         destinations=build_destinations,
-        troubles=lambda *_: {},
+        internal_problems=lambda *_: {},
         evaluator_class=lambda _: story.evaluator,
         clock=lambda: story.evaluator.at,
     )

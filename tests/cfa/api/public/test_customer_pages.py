@@ -39,7 +39,7 @@ class _Story(CountedStory):
 
     def addressees(self):
         situation = self.situation()
-        return UpdateAddressees(situation.incidents[self.incident_id], ["api"], self.config.cfa, situation.book)
+        return UpdateAddressees(situation.incidents[self.incident_id], ["api"], self.config.cfa, situation.calculator)
 
     def publish(self, text, *to):
         readers = self.addressees().readers(to)
@@ -163,7 +163,7 @@ def test_a_part_has_no_figure_before_the_ledger_is_read(story):
 def test_the_outage_of_the_dominant_tenants_is_not_that_of_an_idle_one(story):
     story.per_second = {"birch": 500, "cedar": 100, "elm": 5}
     story.play(80, lambda stream: stream.part != "elm")
-    are_limited = {bool(time.parts) for time in story.book().failing_times("api")}
+    are_limited = {bool(time.parts) for time in story.calculator().failing_times("api")}
     assert (story.page("acme").state, are_limited) == ("operational", {True})
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.api.public.days import calendar_until, service_days
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.record import RecordedOutage
 from fivenines_core.model.spans import Stretch
 from tests.cfa.detectors.checks.story import Story
@@ -27,6 +27,6 @@ TWO_HOURS = (YESTERDAY, YESTERDAY + 7200)
 def test_a_long_partial_outage_colours_its_day_by_what_it_cost(share, objective, maintenance, state):
     outage = RecordedOutage(id="1", service="shop", started_at=YESTERDAY, stretches=(Stretch(*TWO_HOURS, share),))
     record = record_of(["shop"], (), [(YESTERDAY, START)]).with_outages([outage])
-    book = UptimeBook(Story({"shop": {}}).config.cfa.inventory, record, START)
-    days = service_days(CALENDAR, {}, objective, [], maintenance, timeline=book.timeline("shop"))
+    calculator = UptimeCalculator(Story({"shop": {}}).config.cfa.inventory, record, START)
+    days = service_days(CALENDAR, {}, objective, [], maintenance, timeline=calculator.timeline("shop"))
     assert days[-2].state == state

@@ -24,7 +24,7 @@ def test_customers_get_no_lead_during_or_after_an_incident():
         assert MARKER in repr(incident)
         assert MARKER not in repr(ReportedIncident.of(incident, config.inventory))
         assert MARKER not in repr(story.evaluator.uptime_record(0.0, []))
-        assert MARKER not in repr(UpdateAddressees(incident, ["api"], config, situation.book).choices)
+        assert MARKER not in repr(UpdateAddressees(incident, ["api"], config, situation.calculator).choices)
         for page in config.status_pages:
             content = page_content(page, situation, {})
             (mailed,) = topics_of(content, {}).values()

@@ -20,8 +20,8 @@ class _Story(CountedStory):
         self.slow = set()
         self.play(20)
 
-    def _sample(self, stream, vantage):
-        return self._timed(super()._sample(stream, vantage), stream.part)
+    def _sample(self, stream, source):
+        return self._timed(super()._sample(stream, source), stream.part)
 
     def _reading(self, *arguments):
         return self._timed(super()._reading(*arguments), "checks")

@@ -299,7 +299,7 @@ def test_an_update_on_planned_work_is_listed_without_an_outage(story):
 @pytest.mark.parametrize(("kind", "text"), [("publish", " "), ("publish", "x" * 2001), ("retract", "")])
 def test_bad_updates_are_rejected(story, kind, text):
     story.run(20, down("shop"))
-    action = OperatorAction(kind=kind, by="ada", subject=story.incident_id, text=text)
+    action = OperatorAction(kind=kind, by="ada", object_id=story.incident_id, text=text)
     assert story.evaluator.check_action(action, START + story.second).reason == "bad_value"
 
 

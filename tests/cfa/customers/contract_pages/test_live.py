@@ -74,7 +74,7 @@ def planned_work():
         mute = Mute(
             id=f"m-{number}", kind="maintenance", scope={"service": "api"} | scope, author="ada", exclude=True, **times
         )
-        action = OperatorAction(kind="mute", by="ada", subject=mute.id, mute=mute)
+        action = OperatorAction(kind="mute", by="ada", object_id=mute.id, mute=mute)
         yield RecordedAction(number=number, after=0, at=start - 60, action=action)
 
 

@@ -5,11 +5,11 @@ import contextlib
 import sqlite3
 import sys
 import time
-from dataclasses import replace
 from pathlib import Path
 
 import aiohttp
 import pytest
+from msgspec import structs
 
 from cfa.config.destinations import Pair
 from cfa.customers.subscriptions.sender import CONNECTIONS
@@ -52,7 +52,7 @@ async def seconds_to_page(feed, mailbox):
     began = time.monotonic()
     earlier = len(mailbox.reached)
     cursor = len(feed.entries) + 1
-    feed.append(replace(entry(cursor, "trigger", f"n{cursor}"), received_at=time.time()))
+    feed.append(structs.replace(entry(cursor, "trigger", f"n{cursor}"), received_at=time.time()))
     await eventually(lambda: [TEAM] in mailbox.reached[earlier:], 60)
     return time.monotonic() - began
 

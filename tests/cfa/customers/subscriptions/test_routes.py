@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from cfa.customers.subscriptions.book import MAX_CONFIRMATIONS_PER_HOUR
+from cfa.customers.subscriptions.registry import MAX_CONFIRMATIONS_PER_HOUR
 from fivenines_core.model.status_page import StatusPage
 from tests.cfa.api.running_engine import engine
 from tests.cfa.customers.subscriptions.support import (

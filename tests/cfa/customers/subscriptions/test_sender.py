@@ -5,13 +5,13 @@ import contextlib
 import pytest
 
 from cfa.customers.subscriptions import sender
-from cfa.customers.subscriptions.book import MAX_CONFIRMATIONS_PER_HOUR, SubscriptionBook
+from cfa.customers.subscriptions.registry import MAX_CONFIRMATIONS_PER_HOUR, SubscriptionRegistry
 from cfa.customers.subscriptions.subscription import DAY_SECONDS
 from cfa.customers.subscriptions.topics import News, Post, Topic
 from cfa.delivery.customer_mail.account import MailAccount
 from cfa.delivery.customer_mail.connection import MailConnection
 from cfa.state.database import EngineDatabase
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from tests.cfa.customers.subscriptions.support import installation, store_subscribers, text_of, token_in
 from tests.cfa.mail_server import REFUSALS_OF_SENDER, Mailbox
 from tests.cfa.shell_world import EPOCH
@@ -32,13 +32,13 @@ class Rig:
 
     async def start(self):
         """Start from what is stored."""
-        self.book = SubscriptionBook(self.database, self.config.status_pages)
-        await self.book.load()
-        self.acme = self.book.lists["acme"]
+        self.subscribers = SubscriptionRegistry(self.database, self.config.status_pages)
+        await self.subscribers.load()
+        self.acme = self.subscribers.lists["acme"]
         self.account = MailAccount(self.config, lambda: self.now, lambda: self.lease_seconds)
         self.sender = sender.SubscriptionSender(
             self.config,
-            self.book,
+            self.subscribers,
             self.account,
             clock=lambda: self.now,
             is_current=lambda _: self.is_current,
@@ -48,7 +48,7 @@ class Rig:
         """Queue updates."""
         posts = [Post(text, self.now, News("Update", "Shop", text)) for text in texts]
         self.acme.mailings.compare({"incident": Topic(posts)}, self.now)
-        await self.book.save_mailings(self.acme)
+        await self.subscribers.save_mailings(self.acme)
 
     async def send(self, after=0):
         """Let time pass, and send all that is due."""
@@ -56,7 +56,7 @@ class Rig:
         with contextlib.closing(MailConnection(self.config.mail_server)) as connection:
             while due := self.sender.due():
                 await self.sender.send_next(due[0], connection)
-        self.account.report_trouble()
+        self.account.report_internal_problem()
 
     def texts(self, address):
         """Return the first paragraph of each mail to an address."""
@@ -76,7 +76,7 @@ async def rig(tmp_path, monkeypatch):
 
 
 def troubles():
-    return [each.detail for each in TROUBLES.reports() if not each.is_over]
+    return [each.detail for each in INTERNAL_PROBLEMS.reports() if not each.is_over]
 
 
 @pytest.mark.parametrize(("code", "expected"), [("450 4.2.0", ["one", "two"]), ("550 5.1.1", [])])
@@ -112,7 +112,7 @@ async def test_a_failing_server_loses_no_mail_and_gives_a_ticket_without_an_addr
 
 async def test_a_server_that_does_not_relay_gives_a_ticket(rig):
     rig.mailbox.refuses_for[NEW] = f"554 5.7.1 <{NEW}>: Relay access denied"
-    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.subscribers.request(rig.acme, NEW, rig.now)
     await rig.send()
     await rig.send(after=300)
     sender = rig.config.customer_mail_server.sender
@@ -123,7 +123,7 @@ async def test_a_server_that_does_not_relay_gives_a_ticket(rig):
 async def test_a_refused_sender_loses_no_update_and_no_confirmation(rig, command, reply):
     rig.mailbox.refuse_at(command, reply, [ANN, BOB, NEW])
     await rig.publish("one")
-    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.subscribers.request(rig.acme, NEW, rig.now)
     for _ in range(3):
         await rig.send(after=300)
     assert troubles() == [f"mail from {rig.config.customer_mail_server.sender} was refused (SMTP {reply})"]
@@ -145,7 +145,7 @@ async def test_nothing_is_sent_without_the_lease_or_before_the_latest_action_is_
 
 async def test_leaving_drops_queued_mails_and_the_address(rig):
     await rig.publish("one")
-    await rig.book.cancel(rig.book.by_token["acme-0"])
+    await rig.subscribers.cancel(rig.subscribers.by_token["acme-0"])
     await rig.send()
     assert rig.mailbox.reached == [[BOB]]
     assert ANN not in str(rig.database.subscribers())
@@ -162,38 +162,38 @@ async def test_a_restore_keeps_the_subscribers_but_not_the_queue(rig):
 
 
 async def test_one_confirmation_a_day_holds_across_leaving_and_a_restart(rig):
-    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.subscribers.request(rig.acme, NEW, rig.now)
     await rig.send()
-    await rig.book.cancel(rig.book.by_token[token_in(rig.mailbox.mails[0], "unsubscribe")])
+    await rig.subscribers.cancel(rig.subscribers.by_token[token_in(rig.mailbox.mails[0], "unsubscribe")])
     await rig.start()
-    await rig.book.request(rig.acme, NEW.upper(), rig.now)
+    await rig.subscribers.request(rig.acme, NEW.upper(), rig.now)
     await rig.send(after=DAY_SECONDS)
-    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.subscribers.request(rig.acme, NEW, rig.now)
     await rig.send()
     first, second = rig.mailbox.mails
     assert token_in(first, "unsubscribe") == token_in(second, "unsubscribe")
-    assert token_in(first, "confirm") not in rig.book.by_confirm_token
+    assert token_in(first, "confirm") not in rig.subscribers.by_confirm_token
 
 
 async def test_a_refused_confirmation_does_not_use_up_the_days_one(rig):
     rig.mailbox.refuses = "554 5.7.1 rejected as spam"
-    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.subscribers.request(rig.acme, NEW, rig.now)
     await rig.send()
     rig.mailbox.refuses = None
     for _ in range(2):
-        await rig.book.request(rig.acme, NEW, rig.now)
+        await rig.subscribers.request(rig.acme, NEW, rig.now)
         await rig.send()
     assert rig.mailbox.reached == [[NEW]]
 
 
 async def test_a_subscriber_who_leaves_can_return_on_the_same_day(rig):
-    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.subscribers.request(rig.acme, NEW, rig.now)
     await rig.send()
-    subscription = rig.book.by_confirm_token[token_in(rig.mailbox.mails[0], "confirm")]
-    await rig.book.confirm(subscription, rig.now)
-    await rig.book.cancel(subscription)
+    subscription = rig.subscribers.by_confirm_token[token_in(rig.mailbox.mails[0], "confirm")]
+    await rig.subscribers.confirm(subscription, rig.now)
+    await rig.subscribers.cancel(subscription)
     for _ in range(2):
-        await rig.book.request(rig.acme, NEW, rig.now)
+        await rig.subscribers.request(rig.acme, NEW, rig.now)
         await rig.send()
     assert rig.mailbox.reached == [[NEW], [NEW]]
 
@@ -201,26 +201,28 @@ async def test_a_subscriber_who_leaves_can_return_on_the_same_day(rig):
 async def test_nothing_expires_during_a_week_over_the_quota(rig):
     rig.mailbox.refuses = "550 5.4.5 Daily user sending quota exceeded"
     await rig.publish("one")
-    await rig.book.request(rig.acme, NEW, rig.now)
+    await rig.subscribers.request(rig.acme, NEW, rig.now)
     for _ in range(7):
         await rig.send(after=DAY_SECONDS)
         assert rig.account.is_at_limit()
-        await rig.book.postpone_expiry(rig.now)
+        await rig.subscribers.postpone_expiry(rig.now)
     await rig.start()
-    await rig.book.forget_expired(rig.now)
+    await rig.subscribers.forget_expired(rig.now)
     rig.acme.mailings.drop_finished(0, rig.now)
     rig.mailbox.refuses = None
     await rig.send(after=3600)
     assert rig.mailbox.reached == [[NEW], [ANN], [BOB]]
-    assert rig.book.by_confirm_token[token_in(rig.mailbox.mails[0], "confirm")].may_confirm(rig.now + DAY_SECONDS)
+    assert rig.subscribers.by_confirm_token[token_in(rig.mailbox.mails[0], "confirm")].may_confirm(
+        rig.now + DAY_SECONDS
+    )
 
 
 @pytest.mark.slow
 async def test_the_hourly_limit_survives_a_restart_and_unconfirmed_addresses_are_deleted(rig):
     for number in range(MAX_CONFIRMATIONS_PER_HOUR):
-        await rig.book.request(rig.acme, f"{number}{NEW}", rig.now)
+        await rig.subscribers.request(rig.acme, f"{number}{NEW}", rig.now)
     await rig.start()
-    assert not rig.book.takes_requests(rig.now + 3599)
-    assert rig.book.takes_requests(rig.now + 3600)
-    await rig.book.forget_expired(rig.now + 3 * DAY_SECONDS)
+    assert not rig.subscribers.takes_requests(rig.now + 3599)
+    assert rig.subscribers.takes_requests(rig.now + 3600)
+    await rig.subscribers.forget_expired(rig.now + 3 * DAY_SECONDS)
     assert len(rig.database.subscribers()) == 2

@@ -8,6 +8,7 @@ from email import message_from_bytes
 import pytest
 from aiohttp import web
 from aiosmtplib.email import flatten_message
+from msgspec import structs
 
 from cfa.delivery.destinations.alert import webhook_body
 from cfa.delivery.destinations.layout import digest_entries, digest_headline
@@ -199,7 +200,7 @@ def test_escape_codes_and_line_breaks_reach_no_channel(channel):
     incident = replace(
         update.incident,
         acknowledged_by=hostile,
-        examples=tuple(replace(example, body=hostile) for example in update.incident.examples),
+        examples=tuple(structs.replace(example, body=hostile) for example in update.incident.examples),
         timeline=tuple(replace(entry, note=hostile) for entry in update.incident.timeline),
     )
     text = CHANNELS[channel]([replace(page, incident=incident, at=update.at, title=hostile)], context)

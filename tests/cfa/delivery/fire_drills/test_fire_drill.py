@@ -217,7 +217,7 @@ async def test_a_resolved_ticket_reopens_only_for_the_next_late_drill(tmp_path: 
         await world.pass_time(62, taking=("log",))
         (ticket,) = database.open_incidents()
         done = RecordedAction(
-            number=1, after=0, at=world.now, action=OperatorAction(kind="resolve", by="ann", subject=ticket.id)
+            number=1, after=0, at=world.now, action=OperatorAction(kind="resolve", by="ann", object_id=ticket.id)
         )
         await world.own.commit([apply_to_stored_incident(ticket, done)])
         await world.pass_time(200, taking=("log",))

@@ -213,7 +213,7 @@ async def test_a_broken_destination_resolved_by_hand_reopens_only_for_new_pages(
                 number=1,
                 after=0,
                 at=0.0,
-                action=OperatorAction(kind="resolve", by="ann", subject=broken.id, text="known"),
+                action=OperatorAction(kind="resolve", by="ann", object_id=broken.id, text="known"),
             )
             event = replace(apply_to_stored_incident(broken, action), at=rig.clock.at)
             over = replace(event.incident, closed_at=rig.clock.at)
@@ -273,7 +273,7 @@ def test_routes_choose_by_severity_scope_and_table() -> None:
             {"severities": ["ticket"], "categories": ["durability"], "to": ["board"]},
         ],
     )  # fmt: skip
-    orders = incident(scope={"region": "local"}, blast_radius=BlastRadius(tables=("orders",)))
+    orders = incident(scope={"region": "local"}, blast_radius=BlastRadius(resources=("orders",)))
     assert routed(settings, "page", incident()) == ("log", "oncall")
     assert routed(settings, "page", orders) == ("log", "storage")
     assert routed(settings, "ticket", orders) == ("log", "board")

@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
@@ -14,7 +15,8 @@ from cfa.deployments.gate.decision import GateInputs, GateQuery, GateResponse, d
 from cfa.engine.evaluator import Evaluator
 from cfa.statistics.versions import FAILED, SAVED_SERVICES, VersionHistory
 from fivenines.config import parse
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 from tests.cfa.api.running_engine import engine
 from tests.cfa.process_support import config_for, get
@@ -22,13 +24,15 @@ from tests.ports import free_port
 
 DEPLOYED = 1_800_000_000
 FAST, SLOW = 3, 9
-SHOP = Series(vantage=Vantage.CANARY, host="a", zone="z", operation=OperationClass.CHECK, table="shop")
+SHOP = Series(source=Source.CANARY, host="a", zone="z", operation=OperationClass.CHECK, resource="shop")
 
 
 def entry(at: int, version: str, counts: dict[Outcome, int], bucket: int = FAST, series: Series = SHOP) -> FeedEntry:
     latency = tuple(counts.get(Outcome.SUCCESS, 0) * (one == bucket) for one in range(13))
-    reading = Reading(series=replace(series, software_version=version or None), at=at, counts=counts, latency=latency)
-    return FeedEntry(cursor=at, received_at=at, host=series.host, zone="z", vantage=series.vantage, readings=(reading,))
+    reading = Reading(
+        series=structs.replace(series, software_version=version or None), at=at, counts=counts, latency=latency
+    )
+    return FeedEntry(cursor=at, received_at=at, host=series.host, zone="z", source=series.source, readings=(reading,))
 
 
 def pipeline(
@@ -123,7 +127,7 @@ def test_wrong_decisions_are_rare(world: dict[str, Any], wrong: str, most: int) 
 
 
 def test_servers_that_count_no_failure_do_not_outvote_canaries_that_cannot_reach_them() -> None:
-    history, server = VersionHistory(), replace(SHOP, vantage=Vantage.SERVER, host="s", table="shop/requests")
+    history, server = VersionHistory(), structs.replace(SHOP, source=Source.SERVER, host="s", resource="shop/requests")
     for at in range(DEPLOYED - 200, DEPLOYED + 200, 2):
         history.ingest(entry(at, "1" if at < DEPLOYED else "2", {Outcome.SUCCESS: 1000}, series=server), at)
         history.ingest(entry(at, "", {Outcome.SUCCESS if at < DEPLOYED else Outcome.TIMEOUT: 1}), at)
@@ -136,13 +140,13 @@ def test_an_untrusted_canary_has_only_its_last_minute_of_table_probes_subtracted
     operation: OperationClass, kept: int
 ) -> None:
     evaluator = Evaluator(parse("services: {shop: 'http://shop.example/'}", "gate.yaml").cfa)
-    failed, series = {Outcome.TIMEOUT: 1}, replace(SHOP, operation=operation)
+    failed, series = {Outcome.TIMEOUT: 1}, structs.replace(SHOP, operation=operation)
     service = "shop" if operation is OperationClass.CHECK else None
     evaluator.step(entry(DEPLOYED - 100, "2", {Outcome.SUCCESS: 3}, series=series))
     evaluator.step(entry(DEPLOYED, "2", failed, series=series))
     assert evaluator.versions.counts(service, evaluator.at)["canaries"]["2"][:, FAILED].sum() == 1
-    health = (Health(host="a", zone="z", at=0, recused=True),)
-    evaluator.step(replace(entry(DEPLOYED + 1, "2", failed, series=series), health=health))
+    health = (Health(host="a", zone="z", at=0, untrusted=True),)
+    evaluator.step(structs.replace(entry(DEPLOYED + 1, "2", failed, series=series), health=health))
     evaluator.step(entry(DEPLOYED + 2, "2", failed, series=series))
     assert evaluator.versions.counts(service, evaluator.at)["canaries"]["2"].sum() == kept
 
@@ -167,7 +171,9 @@ def test_the_baseline_outlives_a_restart_and_a_step_of_the_clock(outcome: Outcom
 def test_of_very_many_services_those_with_versions_are_saved_first() -> None:
     history, loaded = VersionHistory(), VersionHistory()
     for number in range(SAVED_SERVICES):
-        history.ingest(entry(DEPLOYED, "", {Outcome.SUCCESS: 1}, series=replace(SHOP, table=f"s{number}")), DEPLOYED)
+        history.ingest(
+            entry(DEPLOYED, "", {Outcome.SUCCESS: 1}, series=structs.replace(SHOP, resource=f"s{number}")), DEPLOYED
+        )
     history.ingest(entry(DEPLOYED, "1", {Outcome.SUCCESS: 1}), DEPLOYED)
     loaded.load(history.state())
     assert len(loaded.services) == SAVED_SERVICES
@@ -178,15 +184,17 @@ def test_throttles_do_not_count() -> None:
     history, throttled = VersionHistory(), entry(DEPLOYED, "2", {Outcome.THROTTLED: 5, Outcome.SERVER_FAULT: 3})
     too_many = Observation(
         at=DEPLOYED,
-        endpoint="shop",
+        check="shop",
         connection=Connection.FRESH,
         operation=OperationClass.CHECK,
-        table="shop",
+        resource="shop",
         outcome=Outcome.SERVER_FAULT,
         reason="unexpected_status",
         status=429,
     )
-    history.ingest(replace(throttled, readings=(replace(throttled.readings[0], failures=(too_many,)),)), DEPLOYED)
+    history.ingest(
+        structs.replace(throttled, readings=(replace(throttled.readings[0], failures=(too_many,)),)), DEPLOYED
+    )
     assert history.counts("shop", DEPLOYED)["canaries"]["2"].sum() == 2
 
 

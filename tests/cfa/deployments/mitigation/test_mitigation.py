@@ -76,7 +76,7 @@ def done(**changes: Any) -> MitigationRecord:
 ELSEWHERE = incident(id="i-2", scope={"zone": "az2"})
 REGION = incident(id="i-2", scope={"region": "local"})
 SICK = incident(id="i-2", severity="ticket", scope={"observer_zone": "az3"})
-ALONE = IncidentObservers(bad=("az2-canary-1", "az3-canary-1"), recused=("az3-canary-1",))
+ALONE = IncidentObservers(bad=("az2-canary-1", "az3-canary-1"), untrusted=("az3-canary-1",))
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,8 @@ from cfa.incidents.silence import Mute
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from fivenines.config import parse
-from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 from tests.cfa.world import START
 
@@ -127,13 +128,13 @@ class Story:
         at, router = int(START) + probe.second, self.address_of(probe)
         columns = {
             "operation": OperationClass.CHECK,
-            "table": probe.service,
-            "endpoint": probe.check,
+            "resource": probe.service,
+            "check": probe.check,
             "connection": Connection.FRESH,
-            "router": router,
+            "address": router,
         }
         series = Series(
-            vantage=Vantage.CANARY, host=f"{probe.location}-canary-1", zone=probe.location, level=level, **columns
+            source=Source.CANARY, host=f"{probe.location}-canary-1", zone=probe.location, level=level, **columns
         )
         if not fails:
             return Reading(series=series, at=at, counts={Outcome.SUCCESS: 1})
@@ -141,7 +142,7 @@ class Story:
         failure = Observation(
             at=at + 0.25,
             outcome=Outcome.SERVER_FAULT,
-            address=f"{router or probe.service}:80",
+            peer=f"{router or probe.service}:80",
             **fields | self.failure_of(probe),
             **columns,
         )
@@ -151,13 +152,13 @@ class Story:
         """Pass one batch to the evaluator at the current second."""
         self._cursor += 1
         host, at = f"{location}-canary-1", START + self.second + 0.5
-        health = (Health(host=host, zone=location, at=at, recused=False),)
+        health = (Health(host=host, zone=location, at=at, untrusted=False),)
         entry = FeedEntry(
             cursor=self._cursor,
             received_at=at,
             host=host,
             zone=location,
-            vantage=Vantage.CANARY,
+            source=Source.CANARY,
             readings=tuple(readings),
             health=health,
         )
@@ -165,7 +166,7 @@ class Story:
 
     def act(self, kind: str, subject: str, mute: Mute | None = None, services: tuple[str, ...] = (), **fields) -> None:
         """Apply an operator's action."""
-        action = OperatorAction(kind=kind, by="ada", subject=subject, mute=mute, services=services, **fields)
+        action = OperatorAction(kind=kind, by="ada", object_id=subject, mute=mute, services=services, **fields)
         number = self.evaluator.triage.applied + 1
         self._plan(
             self.evaluator.act(RecordedAction(number=number, after=self._cursor, at=START + self.second, action=action))

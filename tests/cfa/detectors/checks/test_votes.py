@@ -1,13 +1,13 @@
 """Which locations vote, what confirms a recovery, and which failures are current."""
 
 import zlib
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
 from cfa.engine.evaluator import Evaluator
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry, Health
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START
@@ -166,10 +166,10 @@ def test_the_checks_of_an_untrusted_host_page_and_count():
     for second in range(5):
         at, host = START + second + 0.5, "az1-canary-1"
         readings = tuple(story.readings(second, "az1", down("shop")))
-        entry = FeedEntry(
-            cursor=second, received_at=at, host=host, zone="az1", vantage=Vantage.CANARY, readings=readings
+        entry = FeedEntry(cursor=second, received_at=at, host=host, zone="az1", source=Source.CANARY, readings=readings)
+        story.evaluator.step(
+            structs.replace(entry, health=(Health(host=host, zone="az1", at=at, untrusted=second > 0),))
         )
-        story.evaluator.step(replace(entry, health=(Health(host=host, zone="az1", at=at, recused=second > 0),)))
     assert story.evaluator.alerts.current.status("shop", at).state == "firing"
     assert story.evaluator.statistics.windows.sums[0, :, :, 1].sum(axis=1).max() == 5
 

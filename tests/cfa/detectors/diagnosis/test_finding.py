@@ -8,8 +8,8 @@ from cfa.detectors.diagnosis.request_outcomes import RequestOutcomes
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.statistics.attempts import FailedAttempt
+from fivenines_core.wire.categories import Level, Outcome, Phase, Source
 from fivenines_core.wire.incident import ServerAssessment
-from fivenines_core.wire.observation import Level, Outcome, Phase, Vantage
 from fivenines_core.wire.series import FeedEntry, RequestFate
 from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.on_call import messages, with_kinds
@@ -68,16 +68,16 @@ def test_a_routers_report_belongs_to_one_failure_and_expires_with_it() -> None:
     joins = RequestOutcomes()
     reported = (RequestFate(host="az1-canary-1", at=T + 1, fate="not_seen"),)
     joins.ingest(
-        FeedEntry(cursor=1, received_at=T + 3, host="collector", zone="", vantage=Vantage.SERVER, fates=reported)
+        FeedEntry(cursor=1, received_at=T + 3, host="collector", zone="", source=Source.SERVER, fates=reported)
     )
     mine = FailedAttempt(
         sequence=1, at=T + 1, received=T + 1, place=0, host="az1-canary-1", reason="deadline", phase="wait",
-        endpoint="standard", operation="write",
+        check="standard", operation="write",
     )  # fmt: skip
     again = RequestOutcomes()
     again.load(joins.state())
     assert dict(joins.count_for([mine])) == dict(again.count_for([mine])) == {"not_seen": 1}
-    joins.ingest(FeedEntry(cursor=2, received_at=T + 500, host="collector", zone="", vantage=Vantage.SERVER))
+    joins.ingest(FeedEntry(cursor=2, received_at=T + 500, host="collector", zone="", source=Source.SERVER))
     assert not joins.has_outcomes
 
 
@@ -112,7 +112,7 @@ def test_router_reports_on_single_requests_decide_the_finding(word: str | None, 
         )
         if fates:
             reported = FeedEntry(
-                cursor=1, received_at=entry.received_at, host="collector", zone="", vantage=Vantage.SERVER, fates=fates
+                cursor=1, received_at=entry.received_at, host="collector", zone="", source=Source.SERVER, fates=fates
             )
             found += evaluator.step(reported)
     (incident,) = evaluator.incidents()

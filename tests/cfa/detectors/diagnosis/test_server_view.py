@@ -3,8 +3,8 @@
 import pytest
 
 from cfa.detectors.diagnosis.server_view import ServersView, side_of
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.incident import ServerAssessment
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, ScrapeState, Series
 
 T = 1_764_000_000.0
@@ -14,14 +14,14 @@ def scrape(at: float, router: str, *, up: bool = True, bad: int = 0, good: int =
     """One scrape of a router."""
     zone = router[:3]
     series = Series(
-        vantage=Vantage.SERVER,
+        source=Source.SERVER,
         host=router,
         zone=zone,
         operation=OperationClass.WRITE,
-        table="canary",
-        endpoint="standard",
-        router=router,
-        router_zone=zone,
+        resource="canary",
+        check="standard",
+        address=router,
+        address_zone=zone,
     )
     counts = {o: n for o, n in ((Outcome.SUCCESS, good), (Outcome.SERVER_FAULT, bad)) if n}
     return FeedEntry(
@@ -29,7 +29,7 @@ def scrape(at: float, router: str, *, up: bool = True, bad: int = 0, good: int =
         received_at=T + at,
         host="collector",
         zone=zone,
-        vantage=Vantage.SERVER,
+        source=Source.SERVER,
         readings=(Reading(series=series, at=int(T + at), counts=counts),) if up else (),
         targets=(ScrapeState(target=router, zone=zone, role="router", up=up, at=T + at),),
     )
@@ -67,7 +67,7 @@ def test_the_verdict_uses_only_later_reports_of_servers_within_the_scope(
 def test_counts_prove_that_a_server_is_up_unless_it_was_reported_down_since() -> None:
     known = view(scrape(-20, "az1-router-1"))
     later = scrape(5, "az1-router-1")
-    known.ingest(FeedEntry(**{f: getattr(later, f) for f in later.__slots__ if f != "targets"}))
+    known.ingest(FeedEntry(**{f: getattr(later, f) for f in later.__struct_fields__ if f != "targets"}))
     assert known.assess({"zone": "az1"}, T, 40).verdict == "ok"
     known.ingest(scrape(6, "az1-router-1", up=False))
     assert known.assess({"zone": "az1"}, T, 40).verdict == "silent"

@@ -4,16 +4,17 @@ import zlib
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.api.public.impact import impact_of
 from cfa.reports.generating.stored_incidents import read_incidents
 from cfa.state.database import Commit, EngineDatabase
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from collector.ledger import columns
 from collector.ledger.ledger import Ledger
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.codec import Batch, decode_feed
 from fivenines_core.wire.counts import counts_of
-from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Health
 from tests.cfa.detectors.fleet.story import FleetStory
 from tests.cfa.world import START, ZONES
@@ -43,13 +44,13 @@ class Centre(FleetStory):
         reading = super()._reading(probe, *others)
         if not self._times_out(probe):
             return reading
-        failure = replace(reading.failures[0], outcome=Outcome.TIMEOUT, reason="connect_timeout", status=None)
+        failure = structs.replace(reading.failures[0], outcome=Outcome.TIMEOUT, reason="connect_timeout", status=None)
         return replace(reading, counts={Outcome.TIMEOUT: 1}, failures=(failure,))
 
     def flush(self, host) -> None:
         """Store a host's spool in batches of ten results, and evaluate the feed."""
         at, sender = START + self.second + 0.5, {"host": host.name, "zone": host.location}
-        spool, host.spool, health = host.spool, [], Health(at=at, recused=False, **sender)
+        spool, host.spool, health = host.spool, [], Health(at=at, untrusted=False, **sender)
         for first in range(0, len(spool) or 1, 10):
             self._sequence += 1
             readings = tuple(spool[first : first + 10])
@@ -103,13 +104,13 @@ class Centre(FleetStory):
         """Return the outages in the report as service, start and end, which the status page must show too."""
         reported = read_incidents(self.folder / "state.db", self.config.cfa.inventory, START, START + 9000)
         outages = sorted((each.service, each.began_at, each.ended_at) for one in reported for each in one.outages)
-        book = UptimeBook(self.config.cfa.inventory, self.evaluator.uptime_record(0.0), START + self.second)
+        calculator = UptimeCalculator(self.config.cfa.inventory, self.evaluator.uptime_record(0.0), START + self.second)
         public = [
             (service, start, None if end == float("inf") else end)
             for incident in self.evaluator.incidents()
             for service in incident.services
             if incident.category == "availability"
-            for start, end, _ in impact_of(incident, book.timeline(service), (), dict, book.at).unplanned
+            for start, end, _ in impact_of(incident, calculator.timeline(service), (), dict, calculator.at).unplanned
         ]
         assert sorted(public) == [pytest.approx(outage, abs=1) for outage in outages], "downtime is in whole seconds"
         return [(service, int(start - START), end and int(end - START)) for service, start, end in outages]

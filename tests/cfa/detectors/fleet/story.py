@@ -6,7 +6,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from fivenines_core.wire.canary_report import CanaryReport
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry, Health
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START, ZONES
@@ -94,12 +94,12 @@ class FleetStory(Story):
         )
         sender = {"host": host.name, "zone": host.location}
         health = Health(
-            at=at + host.clock_offset - age, recused=bool(host.faults), reasons=host.faults, report=report, **sender
+            at=at + host.clock_offset - age, untrusted=bool(host.faults), reasons=host.faults, report=report, **sender
         )
         entry = FeedEntry(
             cursor=self._cursor,
             received_at=at,
-            vantage=Vantage.CANARY,
+            source=Source.CANARY,
             readings=tuple(readings),
             health=(health,),
             **sender,

@@ -20,7 +20,7 @@ UNUSABLE = UnusableCheck(check="carts", reason="secret_missing", detail="KEY is 
 @pytest.mark.slow
 async def test_a_report_reaches_the_client_and_survives_a_reload(tmp_path):
     report = CanaryReport(version="1.2", digest="first", checks=0, unusable_count=1, unusable=(UNUSABLE,))
-    health = Health(host="az1-canary-1", zone="az1", at=time.time(), recused=False, report=report)
+    health = Health(host="az1-canary-1", zone="az1", at=time.time(), untrusted=False, report=report)
     async with collector(tmp_path / "ledger") as ledger:
         assert (await ledger.post(msgspec.structs.replace(samples.make_batch(1), health=health)))[0] == 200
         for digest in ("first", "second"):

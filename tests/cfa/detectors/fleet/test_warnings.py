@@ -4,12 +4,13 @@ from dataclasses import replace
 
 import pytest
 
-from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
+from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Unobserved
 from tests.cfa.detectors.fleet.story import FleetStory
 from tests.cfa.world import START
 
-CELL = {"endpoint": "shop", "connection": Connection.FRESH, "operation": OperationClass.CHECK}
+CELL = {"check": "shop", "connection": Connection.FRESH, "operation": OperationClass.CHECK}
 
 
 def warned_of_certificate():
@@ -17,7 +18,12 @@ def warned_of_certificate():
     story = FleetStory({"shop": {"every": "5s"}})
     (reading,) = story.readings(0, "az2", lambda _: False)
     warning = Observation(
-        at=START, outcome=Outcome.SUCCESS, reason="certificate_expires_soon", detail="ends today", table="shop", **CELL
+        at=START,
+        outcome=Outcome.SUCCESS,
+        reason="certificate_expires_soon",
+        detail="ends today",
+        resource="shop",
+        **CELL,
     )
     story.deliver("az2", [replace(reading, failures=(warning,))])
     story.set("az2", is_running=False)
@@ -36,7 +42,7 @@ def reject(story, reason, age=0):
         received_at=START + story.second,
         host="az2",
         zone="az2",
-        vantage=Vantage.CANARY,
+        source=Source.CANARY,
         unobserved=unobserved,
     )
     story._plan(story.evaluator.step(entry))

@@ -4,10 +4,10 @@ import random
 import time
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
+from msgspec import structs
 
 from collector.ingest.submission import ScrapeSubmission, build_feed_entry
 from collector.logs.live_lines import PushedLines
@@ -149,5 +149,5 @@ class Shop(Story):
     def _submit(self, submission: ScrapeSubmission, now: float) -> None:
         self._cursor += 1
         stored = build_feed_entry(submission, cursor=self._cursor, received_at=now)
-        self.feed.append(replace(stored, tallies=submission.tallies))
+        self.feed.append(structs.replace(stored, tallies=submission.tallies))
         self._plan(self.evaluator.step(self.feed[-1]))

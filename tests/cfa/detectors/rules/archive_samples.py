@@ -1,7 +1,7 @@
 """Sample feed entries with the archive gauges of storage nodes."""
 
 from cfa.detectors.rules.archive import AGE, BUDGET
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry, ScrapeState
 
 
@@ -19,6 +19,4 @@ def archive_entry(at, **nodes):
                 target=f"{zone}-node-{number}", zone=zone, role="node", up=True, at=at, gauges={AGE: age, BUDGET: spent}
             )
         )
-    return FeedEntry(
-        cursor=1, received_at=at, host="collector", zone="", vantage=Vantage.SERVER, targets=tuple(targets)
-    )
+    return FeedEntry(cursor=1, received_at=at, host="collector", zone="", source=Source.SERVER, targets=tuple(targets))

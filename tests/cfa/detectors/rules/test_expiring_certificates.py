@@ -54,7 +54,7 @@ def test_a_services_second_certificate_updates_its_ticket_and_a_closed_one_stays
     (more,) = evaluator.step(answered(1, ends=ENDS, check="cart-tls"))
     assert (other.event, more.event, more.incident.id) == ("opened", "updated", opened.incident.id)
     (fewer,) = renewed(evaluator, 2)
-    assert fewer.incident.blast_radius.endpoints == ("cart-tls",)
+    assert fewer.incident.blast_radius.checks == ("cart-tls",)
     assert [one.event for one in evaluator._resolve(opened.incident.id, RESOLVED)] == ["closed"]
     assert evaluator.step(answered(160, ends=ENDS, check="cart-tls")) == []
 
@@ -69,7 +69,7 @@ def test_each_team_is_notified_only_of_its_own_service_and_not_while_that_is_mut
     story.restart()
     story.run(160, lambda probe: False if probe.service == "shop" else None, step=4)
     received = [
-        [(sent.incident.state, *sent.incident.blast_radius.tables) for sent in story.to(name)] for name in names
+        [(sent.incident.state, *sent.incident.blast_radius.resources) for sent in story.to(name)] for name in names
     ]
     assert received == [[("open", "shop"), ("closed", "shop")], [("open", "mail")], []]
 

@@ -6,7 +6,7 @@ from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines.config import parse
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series, Unobserved
 
 START = 1_795_000_000.0
@@ -29,12 +29,12 @@ def probe_second(
         received_at=START + at,
         host="az1-canary-1",
         zone="az1",
-        vantage=Vantage.CANARY,
-        unobserved=tuple(Unobserved(endpoint=e, at=second, count=1, reason="key_expired", **rest) for e in refused),
+        source=Source.CANARY,
+        unobserved=tuple(Unobserved(check=e, at=second, count=1, reason="key_expired", **rest) for e in refused),
         readings=tuple(
             Reading(
                 series=Series(
-                    vantage=Vantage.CANARY, host="az1-canary-1", zone="az1", table=f"{e}/canary", endpoint=e, **rest
+                    source=Source.CANARY, host="az1-canary-1", zone="az1", resource=f"{e}/canary", check=e, **rest
                 ),
                 at=second,
                 counts={Outcome.SUCCESS: 1},

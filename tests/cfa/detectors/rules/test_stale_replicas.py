@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+from msgspec import structs
+
 from cfa.config import CfaConfig
 from cfa.engine import snapshots
 from cfa.engine.evaluator import Evaluator
@@ -15,8 +17,8 @@ def probed(evaluator: Evaluator, seconds: range, *, stale: bool) -> list[Inciden
     for second in seconds:
         entry = answered(second, ends="west" if stale and second % 2 == 0 else None, service="carts/canary")
         (reading,) = entry.readings
-        warnings = tuple(replace(one, reason="replica_stale") for one in reading.failures)
-        events += evaluator.step(replace(entry, readings=(replace(reading, failures=warnings),)))
+        warnings = tuple(structs.replace(one, reason="replica_stale") for one in reading.failures)
+        events += evaluator.step(structs.replace(entry, readings=(replace(reading, failures=warnings),)))
     return events
 
 

@@ -31,7 +31,7 @@ class FeedBuilder:
         self._numbers = 0
         self._sequence = 0
 
-    def register(self, tables: Iterable[str], vantage: str = "customer", **more: str) -> None:
+    def register(self, tables: Iterable[str], source: str = "customer", **more: str) -> None:
         """Two series for each table: reads, then writes."""
         pairs = [(table, operation) for table in tables for operation in OPERATIONS]
         numbers = np.arange(self._numbers, self._numbers + len(pairs), dtype=np.uint32)
@@ -39,7 +39,7 @@ class FeedBuilder:
         columns: list[tuple[str, list[str | None]]] = [
             ("table", [table for table, _ in pairs]),
             ("operation", [operation for _, operation in pairs]),
-            ("vantage", [vantage] * len(pairs)),
+            ("vantage", [source] * len(pairs)),
             *((dimension, [text] * len(pairs)) for dimension, text in more.items()),
         ]
         body = encode_names(("lb-1", "az1", "b1"), numbers, columns)

@@ -41,7 +41,7 @@ def test_windows_of_tables_groups_and_the_service_match_a_recount(
     """The input has two vantages, late and future counts, and jumps in time."""
     feeding = FeedBuilder()
     feeding.register(["a-1", "b-1"])
-    feeding.register(["a-1", "c"], vantage="server")
+    feeding.register(["a-1", "c"], source="server")
     fleet, now = fleet_of(feeding, r"^(\w)-"), float(BEGIN)
     added: list[tuple[int, int, int, int]] = []
     for step, late, place, counts in entries:
@@ -79,7 +79,7 @@ def test_calls_and_canaries_are_not_counted() -> None:
     """Whole calls would count retries twice, and canaries are evaluated separately."""
     feeding = FeedBuilder()
     feeding.register(["orders"], level="call")
-    feeding.register(["orders"], vantage="canary", host="lb-1")
+    feeding.register(["orders"], source="canary", host="lb-1")
     feeding.register(["orders"])
     fleet = fleet_of(feeding)
     assert fleet.table_index.row_of_series.tolist() == [-1, -1, -1, -1, 0, 1]

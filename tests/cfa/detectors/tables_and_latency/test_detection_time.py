@@ -12,17 +12,17 @@ from cfa.detectors.tables_and_latency.views import (
 )
 from cfa.engine.evaluator import Evaluator
 from cfa.statistics.outage import seconds_to_detect
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 BEGIN = 1_795_000_200
-SERIES = Series(vantage=Vantage.SERVER, host="a", zone="az1", operation=OperationClass.WRITE, table="orders")
+SERIES = Series(source=Source.SERVER, host="a", zone="az1", operation=OperationClass.WRITE, resource="orders")
 
 
 def counted(evaluator: Evaluator, at: float, outcome: Outcome, count: int) -> list[str]:
     """Count so many writes at a server, let ten seconds pass, and return the events."""
     reading = Reading(series=SERIES, at=int(at), counts={outcome: count})
-    entry = FeedEntry(cursor=1, received_at=at, host="a", zone="az1", vantage=Vantage.SERVER, readings=(reading,))
+    entry = FeedEntry(cursor=1, received_at=at, host="a", zone="az1", source=Source.SERVER, readings=(reading,))
     evaluator.require_counters().ingest(entry)
     return [event.event for event in evaluator.require_counters().evaluate(at + 10)]
 

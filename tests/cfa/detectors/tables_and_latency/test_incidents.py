@@ -15,10 +15,10 @@ from tests.cfa.on_call import messages
 class Region:
     """Tables of ``rate`` requests a tick and side; ``failing`` tables' requests fail with a probability."""
 
-    def __init__(self, tables: int, *, vantage: str = "customer", rate: int = 100, group: str | None = None) -> None:
+    def __init__(self, tables: int, *, source: str = "customer", rate: int = 100, group: str | None = None) -> None:
         self.names = [f"team{n % 50}-orders-{n}" for n in range(tables)]
         self.feeding = FeedBuilder()
-        self.feeding.register(self.names, vantage=vantage)
+        self.feeding.register(self.names, source=source)
         self.fleet = CounterSet(Objective(0.9999, {}), 1.0, group)
         self.fleet.add_series(self.feeding.names(0))
         self.incidents = TableIncidents("local")
@@ -101,7 +101,7 @@ def test_a_failing_table_pages_by_name_and_resolves() -> None:
 
 @pytest.mark.slow
 def test_an_incident_from_server_counts_names_the_servers_as_its_source() -> None:
-    region = Region(300, vantage="server")
+    region = Region(300, source="server")
     region.run(300)
     region.fail([7], 1.0)
     region.run(40)
@@ -121,7 +121,7 @@ def test_many_tables_are_one_incident_with_a_blast_radius() -> None:
     assert pages[0].incident.scope == {"region": "local"}
     assert "The service" in pages[0].incident.summary
     assert len(region.incidents.open[0].subjects()) >= 2000
-    assert len(pages[0].incident.blast_radius.tables) == 50
+    assert len(pages[0].incident.blast_radius.resources) == 50
     region.fail(list(range(10_000)), 1e-5)
     assert region.notified(region.run(90)) == ["resolve"]
 
@@ -232,7 +232,7 @@ TWO_FAIL_OVERS = {0: {16: 1}, 2: {3: 1}, 10: {25: 1}, 23: {36: 1}, 29: {24: 1, 3
 @pytest.mark.parametrize(("rate", "story"), [(50, FAIL_OVER_THEN_CHANCE), (40, TWO_FAIL_OVERS)])
 def test_a_failover_pages_nobody_despite_random_failures_around_it(rate: int, story: dict[int, dict[int, int]]) -> None:
     """Two failures half a minute after a fail-over are no trend; two tables that fail over within a minute are no outage of the service."""
-    region = Region(20, vantage="server", rate=rate)
+    region = Region(20, source="server", rate=rate)
     region.share[:] = 0
     region.run(3600)
     events = [event for tick in range(60) for event in region.run(10, story.get(tick))]

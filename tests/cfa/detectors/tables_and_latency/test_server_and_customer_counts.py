@@ -5,11 +5,12 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.on_call import with_kinds
 from tests.cfa.world import START, World, router_errors
@@ -29,14 +30,14 @@ def servers(
                 operation = OperationClass.CHECK if "/" in table else OperationClass.WRITE
                 bad = sum(rng.random() < share(table, second) for _ in range(rate * scrape // 2))
                 counts = {Outcome.SUCCESS: rate * scrape // 2 - bad, Outcome.SERVER_FAULT: bad}
-                series = Series(vantage=Vantage.SERVER, host=host, zone="az1", operation=operation, table=table)
+                series = Series(source=Source.SERVER, host=host, zone="az1", operation=operation, resource=table)
                 readings.append(Reading(series=series, at=int(START) + second, counts=counts))
             yield FeedEntry(
                 cursor=1,
                 received_at=START + second,
                 host=host,
                 zone="az1",
-                vantage=Vantage.SERVER,
+                source=Source.SERVER,
                 readings=tuple(readings),
             )
 
@@ -113,7 +114,7 @@ def test_an_incident_survives_a_snapshot_and_a_clock_that_is_set_back() -> None:
                 received_at=entry.received_at - 3600,
                 host=entry.host,
                 zone="az1",
-                vantage=entry.vantage,
+                source=entry.source,
                 readings=readings,
             )
         )
@@ -137,10 +138,10 @@ def test_a_rarely_used_table_stays_down_until_a_request_succeeds() -> None:
         for entry in servers(12 * 3600, lambda *_: 0.0, tables=("sessions",), rate=1, scrape=60):
             sessions = entry.readings[0]
             failed = replace(
-                sessions, series=replace(sessions.series, table="archive"), counts={Outcome.SERVER_FAULT: 1}
+                sessions, series=structs.replace(sessions.series, resource="archive"), counts={Outcome.SERVER_FAULT: 1}
             )
             is_due = entry.host.startswith("10.0.1.") and int(entry.received_at - START) % 1200 == 0
-            yield replace(entry, readings=(sessions, failed)) if is_due else entry
+            yield structs.replace(entry, readings=(sessions, failed)) if is_due else entry
 
     opened, paged, *later = events_of(seldom())
     assert (opened.event, paged.event) == ("opened", "paged")

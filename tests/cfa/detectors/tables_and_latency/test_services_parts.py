@@ -14,7 +14,7 @@ from cfa.incidents.source import DetectorKind
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import Message, MessageContext
 from fivenines_core.model.inventory import Inventory, MonitoredService
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.world import START
 
@@ -35,10 +35,10 @@ RATES = {"api/acme": 500, "api/birch": 200, "api/cedar": 100, "api/dogwood": 100
 RATES |= {"shop/cart": 50, "db/orders": 50, "sessions": 50}
 """The requests that each reporter counts in ten seconds."""
 REPORTERS = [
-    (Vantage.SERVER, "az1", "v1"),
-    (Vantage.SERVER, "az2", "v2"),
-    (Vantage.CUSTOMER, "", None),
-    (Vantage.CANARY, "local", None),
+    (Source.SERVER, "az1", "v1"),
+    (Source.SERVER, "az2", "v2"),
+    (Source.CUSTOMER, "", None),
+    (Source.CANARY, "local", None),
 ]
 Selection = Callable[[Series], bool]
 
@@ -48,7 +48,7 @@ def nothing(_: Series) -> bool:
 
 
 def all_of_api(series: Series) -> bool:
-    return series.table.startswith("api/")
+    return series.resource.startswith("api/")
 
 
 class Region:
@@ -65,13 +65,13 @@ class Region:
         events = []
         for _ in range(seconds // 10):
             self.at += 10
-            for vantage, zone, version in REPORTERS:
-                reporter = {"vantage": vantage, "host": f"host-{zone}", "zone": zone}
+            for source, zone, version in REPORTERS:
+                reporter = {"source": source, "host": f"host-{zone}", "zone": zone}
                 readings = []
-                rates = {"api": 5} if vantage is Vantage.CANARY else RATES
+                rates = {"api": 5} if source is Source.CANARY else RATES
                 for table, rate in rates.items():
                     operation = OperationClass.WRITE if table in ("db/orders", "sessions") else OperationClass.CHECK
-                    series = Series(**reporter, operation=operation, table=table, software_version=version)
+                    series = Series(**reporter, operation=operation, resource=table, software_version=version)
                     latency = [0] * 13
                     latency[10 if slow(series) else 0] = 0 if failing(series) else rate
                     counts = {Outcome.SERVER_FAULT if failing(series) else Outcome.SUCCESS: rate}
@@ -107,12 +107,12 @@ def test_failing_parts_are_counted_and_open_no_incident_of_counters() -> None:
 
 @pytest.mark.parametrize("table", ["sessions", "db/orders"])
 def test_a_table_pages_by_its_own_name_while_a_service_fails(table: str) -> None:
-    events = Region().play(60, failing=lambda series: all_of_api(series) or series.table == table)
+    events = Region().play(60, failing=lambda series: all_of_api(series) or series.resource == table)
     assert paged_scopes(events) == [{"table": table}]
 
 
 def test_a_slow_table_of_a_dynamodb_service_pages() -> None:
-    events = Region().play(60, slow=lambda series: all_of_api(series) or series.table == "db/orders")
+    events = Region().play(60, slow=lambda series: all_of_api(series) or series.resource == "db/orders")
     assert paged_scopes(events) == [{"table": "db/orders"}]
 
 
@@ -122,26 +122,28 @@ def test_all_slow_parts_and_sources_share_one_ticket_until_the_last_is_fast() ->
     assert (ticket.incident.severity, ticket.incident.scope) == ("ticket", {"service": "api"})
     assert message_of(ticket).title == "api: slow responses"
     assert "tenant acme typically 1 s to 2 s; tenant birch" in message_of(ticket).text
-    assert region.play(90, slow=lambda series: series.table == "api/elm" and series.vantage is Vantage.CUSTOMER) == []
+    assert region.play(90, slow=lambda series: series.resource == "api/elm" and series.source is Source.CUSTOMER) == []
     (closed,) = region.play(60)
     assert closed.incident.duration_seconds == 180
 
 
 def test_slow_checks_page() -> None:
-    assert paged_scopes(Region().play(60, slow=lambda series: series.table == "api")) == [{"service": "api"}]
+    assert paged_scopes(Region().play(60, slow=lambda series: series.resource == "api")) == [{"service": "api"}]
 
 
 def test_slow_checks_turn_the_ticket_of_slow_traffic_into_a_page() -> None:
     region = Region()
     (ticket,) = region.play(300, slow=lambda series: all_of_api(series) and series.zone == "az2")
-    events = region.play(60, slow=lambda series: series.table == "api" or (all_of_api(series) and series.zone == "az2"))
+    events = region.play(
+        60, slow=lambda series: series.resource == "api" or (all_of_api(series) and series.zone == "az2")
+    )
     assert [event.incident.id for event in events if event.event == "paged"] == [ticket.incident.id]
 
 
 def test_the_mute_of_one_slow_service_does_not_hide_another() -> None:
     region = Region()
     region.silence(service="api")
-    events = region.play(90, slow=lambda series: all_of_api(series) or series.table == "shop/cart")
+    events = region.play(90, slow=lambda series: all_of_api(series) or series.resource == "shop/cart")
     assert [(event.incident.scope, event.incident.muted_by) for event in events] == [
         ({"service": "api"}, ("s-1",)),
         ({"table": "shop/cart"}, ()),
@@ -150,7 +152,7 @@ def test_the_mute_of_one_slow_service_does_not_hide_another() -> None:
 
 def test_the_ticket_names_the_tenant_the_zone_and_the_version() -> None:
     region = Region()
-    (ticket,) = region.play(90, slow=lambda series: (series.table, series.zone) == ("api/birch", "az2"))
+    (ticket,) = region.play(90, slow=lambda series: (series.resource, series.zone) == ("api/birch", "az2"))
     assert message_of(ticket).title == "api: slow responses for tenant birch in az2 with version v2"
     assert [event.event for event in region.play(60)] == ["closed"]
 
@@ -159,15 +161,15 @@ def test_the_ticket_names_the_tenant_the_zone_and_the_version() -> None:
 def test_slowness_that_spreads_beyond_a_silence_is_announced(scope: dict[str, str]) -> None:
     region = Region()
     region.silence(**scope)
-    (ticket,) = region.play(90, slow=lambda series: (series.table, series.zone) == ("api/birch", "az2"))
+    (ticket,) = region.play(90, slow=lambda series: (series.resource, series.zone) == ("api/birch", "az2"))
     assert ticket.incident.muted_by
     spread = region.play(30, slow=all_of_api)[-1].incident
     assert (spread.id, spread.scope, spread.muted_by) == (ticket.incident.id, {"service": "api"}, ())
 
 
-@pytest.mark.parametrize("vantages", [{Vantage.SERVER}, {Vantage.SERVER, Vantage.CUSTOMER}])
-def test_a_slow_parts_share_is_of_the_requests_that_the_same_sources_counted(vantages: set[Vantage]) -> None:
-    events = Region().play(400, slow=lambda series: series.table == "api/acme" and series.vantage in vantages)
+@pytest.mark.parametrize("sources", [{Source.SERVER}, {Source.SERVER, Source.CUSTOMER}])
+def test_a_slow_parts_share_is_of_the_requests_that_the_same_sources_counted(sources: set[Source]) -> None:
+    events = Region().play(400, slow=lambda series: series.resource == "api/acme" and series.source in sources)
     radius = events[-1].incident.blast_radius
     requests = sum(RATES.values()) - RATES["sessions"]  # which has no limit for slow responses
     reads = requests - RATES["db/orders"]

@@ -4,11 +4,12 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
-from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.categories import Level, Source
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.world import START, World, endpoint_write_errors
@@ -18,16 +19,16 @@ WRITES = 20
 ORDERS, FIPS = {"table": "orders"}, {"endpoint": "fips"}
 
 
-def counted(vantage: Vantage, second: int, bad: int) -> FeedEntry:
+def counted(source: Source, second: int, bad: int) -> FeedEntry:
     """One second of writes to the table ``orders``."""
-    entry = calls(START + second, str(vantage), good=WRITES - bad, bad=bad, level=Level.ATTEMPT)
-    readings = tuple(replace(r, series=replace(r.series, vantage=vantage)) for r in entry.readings)
-    return replace(entry, vantage=vantage, readings=readings)
+    entry = calls(START + second, str(source), good=WRITES - bad, bad=bad, level=Level.ATTEMPT)
+    readings = tuple(replace(r, series=structs.replace(r.series, source=source)) for r in entry.readings)
+    return structs.replace(entry, source=source, readings=readings)
 
 
-def pages(world: World, seconds: int, failures: dict[Vantage, Callable[[int], int]]) -> list[Incident]:
+def pages(world: World, seconds: int, failures: dict[Source, Callable[[int], int]]) -> list[Incident]:
     """The incidents as they paged; ``failures`` gives each vantage's failed writes in a second."""
-    counts = [counted(vantage, s, bad(s)) for s in range(5, seconds) for vantage, bad in failures.items()]
+    counts = [counted(source, s, bad(s)) for s in range(5, seconds) for source, bad in failures.items()]
     evaluator = Evaluator(CfaConfig())
     entries = sorted([*world.run(seconds), *counts], key=lambda entry: entry.received_at)
     return [event.incident for entry in entries for event in evaluator.step(entry) if event.event == "paged"]
@@ -37,12 +38,12 @@ def with_failing_endpoint(fault_seconds: int, seconds: int, failures: Callable[[
     """All writes through one of four endpoints fail from second 10 on, which explains 5 of 20 writes."""
     world = World(scraping=False)
     endpoint_write_errors(world, 10, fault_seconds, "fips")
-    return pages(world, seconds, {Vantage.SERVER: failures})
+    return pages(world, seconds, {Source.SERVER: failures})
 
 
 @pytest.mark.parametrize(("customers_fail", "side"), [(7, "both"), (0, "server")])
 def test_side_names_every_source_that_counts_the_failures(customers_fail: int, side: str) -> None:
-    failures = {Vantage.CUSTOMER: lambda s: customers_fail * (s >= 10), Vantage.SERVER: lambda s: 7 * (s >= 10)}
+    failures = {Source.CUSTOMER: lambda s: customers_fail * (s >= 10), Source.SERVER: lambda s: 7 * (s >= 10)}
     assert [(page.scope, page.side) for page in pages(World(scraping=False), 60, failures)] == [(ORDERS, side)]
 
 

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 import numpy as np
 
 from cfa.engine import handover
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, PartReadings, ScrapeState, Series
 from tests.cfa.detectors.traffic.story import COUNTED, ROLES, TrafficStory
 from tests.cfa.world import START
@@ -49,9 +49,11 @@ class BusyService(TrafficStory):
                 named = [("requests", int(counts.sum()))]
             return {part: count for part, count in named if count}
 
-        _, vantage = ROLES[source]
+        _, counted_by = ROLES[source]
         return PartReadings(
-            series=Series(vantage=vantage, host="web", zone="", operation=OperationClass.CHECK, table=service.name),
+            series=Series(
+                source=counted_by, host="web", zone="", operation=OperationClass.CHECK, resource=service.name
+            ),
             at=int(START) + self.second - 1,
             counts={Outcome.SUCCESS: by_part(good), Outcome.SERVER_FAULT: by_part(bad)},
             statuses={"HTTP 503" if source == "servers" else "HTTP 5xx": by_part(bad)},
@@ -70,7 +72,7 @@ class BusyService(TrafficStory):
             received_at=at,
             host="collector",
             zone="",
-            vantage=Vantage.SERVER,
+            source=Source.SERVER,
             by_part=tuple(samples),
             targets=targets,
         )

@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from fivenines.config import parse
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import (
     COLLECTOR,
     FeedEntry,
@@ -55,19 +55,19 @@ class ServersStory(Story):
         for seconds, host in phases:
             for _ in range(0, seconds, STEP):
                 self.second += STEP
-                missed.append(self._count("", host, Vantage.SERVER))
+                missed.append(self._count("", host, Source.SERVER))
         self.restart()
         gap = ((missed[0].at - STEP, START + self.second),)
         times = TrafficTimes(service="api", source="servers", watched=gap, read_back=gap, missed=tuple(missed))
-        self._deliver(Vantage.SERVER, traffic_times=times)
+        self._deliver(Source.SERVER, traffic_times=times)
         return self
 
     def catch_up(self, seconds: int, host: Serves) -> "ServersStory":
         """Let the server ``web`` be unreadable, and then give one count for all that time."""
         self.play(seconds - STEP, web=CUT_OFF)
         self.second += STEP
-        count = self._count("web", host._replace(per_second=host.per_second * seconds / STEP), Vantage.SERVER)
-        self._deliver(Vantage.SERVER, by_part=(replace(count, covered_seconds=seconds),))
+        count = self._count("web", host._replace(per_second=host.per_second * seconds / STEP), Source.SERVER)
+        self._deliver(Source.SERVER, by_part=(replace(count, covered_seconds=seconds),))
         return self
 
     def with_a_week_of(self, per_second: float) -> "ServersStory":
@@ -84,7 +84,7 @@ class ServersStory(Story):
     def _scrape(self, source: str, hosts: dict[str, Serves | str]) -> None:
         if not hosts:
             return
-        role, vantage = ROLES[source]
+        role, counted_by = ROLES[source]
         serving = {name: host for name, host in hosts.items() if isinstance(host, Serves)}
         servers = [
             ServerState(name=name, address=name, problem="" if name in serving else hosts[name]) for name in hosts
@@ -98,15 +98,15 @@ class ServersStory(Story):
             servers=tuple(servers),
             refusing_hosts=tuple(name for name in hosts if hosts[name] == DOWN),
         )
-        by_part = tuple(self._count(name, host, vantage) for name, host in serving.items() if host.per_second)
-        self._deliver(vantage, targets=(state,), by_part=by_part)
+        by_part = tuple(self._count(name, host, counted_by) for name, host in serving.items() if host.per_second)
+        self._deliver(counted_by, targets=(state,), by_part=by_part)
 
-    def _deliver(self, vantage: Vantage, **fields) -> None:
+    def _deliver(self, source: Source, **fields) -> None:
         self._cursor += 1
-        sender = {"cursor": self._cursor, "host": COLLECTOR, "zone": "", "vantage": vantage}
+        sender = {"cursor": self._cursor, "host": COLLECTOR, "zone": "", "source": source}
         self._plan(self.evaluator.step(FeedEntry(received_at=START + self.second, **sender, **fields)))
 
-    def _count(self, name: str, host: Serves, vantage: Vantage) -> PartReadings:
+    def _count(self, name: str, host: Serves, source: Source) -> PartReadings:
         def by_part(share):
             requests = round(share * host.per_second * STEP / len(host.parts))
             return dict.fromkeys(host.parts, requests) if requests else {}
@@ -114,7 +114,7 @@ class ServersStory(Story):
         counts = {Outcome.SUCCESS: by_part(1 - host.failed), Outcome.SERVER_FAULT: by_part(host.failed)}
         refused = by_part(host.refused)
         return PartReadings(
-            series=Series(vantage=vantage, host=name, zone="", operation=OperationClass.CHECK, table="api"),
+            series=Series(source=source, host=name, zone="", operation=OperationClass.CHECK, resource="api"),
             at=int(START) + self.second,
             counts={outcome: parts for outcome, parts in counts.items() if parts},
             refusals={"HTTP 401": sum(refused.values())} if refused else {},

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, ScrapeState, Series
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START
@@ -12,7 +12,7 @@ from tests.cfa.world import START
 COUNTED = {"scrape": "10.0.0.1:9090", "total": "requests_total", "bad": 'code="500"', "part": "tenant"}
 ALL_THREE = {"counters": COUNTED, "clients": COUNTED | {"scrape": "10.0.0.2:9090"}}
 PER_SECOND = {"acme": 60, "birch": 39, "elm": 1}
-ROLES = {"servers": ("server", Vantage.SERVER), "clients": ("client", Vantage.CUSTOMER)}
+ROLES = {"servers": ("server", Source.SERVER), "clients": ("client", Source.CUSTOMER)}
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ class TrafficStory(Story):
             self.run(1, checks)
 
     def _count(self, service: str, source: str, fault: Fault) -> None:
-        role, vantage = ROLES[source]
+        role, counted_by = ROLES[source]
         is_read = source not in self.unreadable
         if self.second % 10 == 0:
             state = ScrapeState(
@@ -73,7 +73,7 @@ class TrafficStory(Story):
                 at=START + self.second,
                 instances=self.instances,
             )
-            self._under_way[self.second].append({"vantage": Vantage.SERVER, "targets": (state,)})
+            self._under_way[self.second].append({"source": Source.SERVER, "targets": (state,)})
         if not is_read:
             return
         streams = [Stream(service, source, part, host) for part in self.per_second for host in self.hosts]
@@ -84,17 +84,17 @@ class TrafficStory(Story):
             self._uncounted[stream][Outcome.SUCCESS] += others * (1 - self.refused(stream))
             self._uncounted[stream][Outcome.CUSTOMER_FAULT] += others * self.refused(stream)
         if (self.second + 1) % self.every[source] == 0:
-            readings = tuple(self._sample(stream, vantage) for stream in streams)
-            self._under_way[self.second + self.delay].append({"vantage": vantage, "readings": readings})
+            readings = tuple(self._sample(stream, counted_by) for stream in streams)
+            self._under_way[self.second + self.delay].append({"source": counted_by, "readings": readings})
 
-    def _sample(self, stream: Stream, vantage: Vantage) -> Reading:
+    def _sample(self, stream: Stream, source: Source) -> Reading:
         counts = {outcome: int(count) for outcome, count in self._uncounted[stream].items() if count >= 1}
         for outcome, count in counts.items():
             self._uncounted[stream][outcome] -= count
         label = self.config.cfa.inventory.services[stream.service].part_labels[stream.source]
         table = f"{stream.service}/{stream.part if label else 'requests'}"
         series = Series(
-            vantage=vantage, host=stream.host, zone=stream.host, operation=OperationClass.CHECK, table=table
+            source=source, host=stream.host, zone=stream.host, operation=OperationClass.CHECK, resource=table
         )
         refused = counts.get(Outcome.CUSTOMER_FAULT)
         return Reading(

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from cfa.detectors.tables_and_latency.request_failures import MAX_SUBJECTS
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from tests.cfa.detectors.traffic.story import ALL_THREE, ROLES, TrafficStory
 from tests.cfa.world import START
@@ -29,15 +29,17 @@ class ManyTenants(TrafficStory):
             requests = self._random.poisson(10, len(shares))
             bad = self._random.binomial(requests, shares)
             counts = {Outcome.SUCCESS: self._by_tenant(requests - bad), Outcome.SERVER_FAULT: self._by_tenant(bad)}
-            for _, vantage in ROLES.values():
+            for _, source in ROLES.values():
                 parts = PartReadings(
-                    series=Series(vantage=vantage, host="web", zone="az1", operation=OperationClass.CHECK, table="api"),
+                    series=Series(
+                        source=source, host="web", zone="az1", operation=OperationClass.CHECK, resource="api"
+                    ),
                     at=int(START) + self.second,
                     counts=counts,
                     has_overflowed=self.has_overflowed,
                     covered_seconds=10,
                 )
-                self.receive(vantage=vantage, by_part=(parts,))
+                self.receive(source=source, by_part=(parts,))
             self.run(1, lambda _: False)
 
     def receive(self, **fields) -> None:
@@ -73,9 +75,9 @@ def test_the_last_of_10_000_tenants_pages_and_a_table_is_still_counted():
     assert len(story.pages()) == 1
     assert story.sent[-1].incident.scope == {"table": "api/t9999"}
 
-    series = Series(vantage=Vantage.SERVER, host="r1", zone="az1", operation=OperationClass.WRITE, table="orders")
+    series = Series(source=Source.SERVER, host="r1", zone="az1", operation=OperationClass.WRITE, resource="orders")
     reading = Reading(series=series, at=int(START) + story.second, counts={Outcome.SUCCESS: 1})
-    story.receive(vantage=Vantage.SERVER, readings=(reading,))
+    story.receive(source=Source.SERVER, readings=(reading,))
     counters = story.evaluator.require_counters()
     assert len(counters.counter_set.table_index.tables) == 20_001 > MAX_SUBJECTS
     assert counters.dropped_requests == 0

@@ -5,8 +5,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from collector.ingest.submission import ScrapeSubmission, build_feed_entry
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, ScrapeState, Series
 from tests.cfa.detectors.checks.story import Story
 from tests.cfa.world import START
@@ -82,7 +82,7 @@ class WritersStory(Story):
         """Let a client push its metrics of the last ten seconds."""
         now = START + self.second
         sender = {"host": client, "zone": ""}
-        series = Series(vantage=Vantage.CUSTOMER, operation=OperationClass.CHECK, table="api/requests", **sender)
+        series = Series(source=Source.CUSTOMER, operation=OperationClass.CHECK, resource="api/requests", **sender)
         reading = Reading(
             series=series, at=int(now) - behind, counts={outcome: count}, covered_seconds=10, replica=replica
         )

@@ -56,16 +56,16 @@ def committer_of(database: EngineDatabase) -> Committer:
     return Committer(database, Planner(ROUTES, "local"), clock=lambda: BEGIN + 80.0)
 
 
-def story(*vantages: str, ahead: int = 0) -> tuple[list[Entry], FeedBuilder]:
+def story(*sources: str, ahead: int = 0) -> tuple[list[Entry], FeedBuilder]:
     """Return entries in which a table fails for a minute and recovers.
 
     There are two entries a tick, counted by customers unless another vantage is given. ``ahead``: the number of entries
     for which all clocks are an hour ahead.
     """
     feeding, rng, entries = FeedBuilder(), np.random.default_rng(2), []
-    for vantage in vantages or ("customer",):
-        feeding.register([f"orders-{n}" for n in range(TABLES)], vantage)
-    numbers = np.arange(2 * TABLES * max(1, len(vantages)), dtype=np.uint32)
+    for source in sources or ("customer",):
+        feeding.register([f"orders-{n}" for n in range(TABLES)], source)
+    numbers = np.arange(2 * TABLES * max(1, len(sources)), dtype=np.uint32)
     for n in range(34):
         at = BEGIN + 5 * n + 1.0 + 3600 * (n < ahead)
         fails = np.where((numbers // 2 % TABLES == 7) & (6 <= n < 18), 1.0, 0.0)

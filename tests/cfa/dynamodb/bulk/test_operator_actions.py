@@ -52,7 +52,7 @@ class Operators(Collector):
             if after < due or pipeline.counter_triage.triage.applied >= number:
                 continue
             subject = more.get("subject") or next((one.id for one in pipeline.open_incidents()), "nobody")
-            action = OperatorAction(kind=kind, by="ann", **{**more, "subject": subject})  # type: ignore[arg-type]
+            action = OperatorAction(kind=kind, by="ann", **{**more, "object_id": subject})  # type: ignore[arg-type]
             recorded = RecordedAction(number=number, after=0, at=BEGIN + 5.0 * after, action=action)
             with EngineDatabase(self.folder / "cfa.sqlite") as journal:
                 journal.apply(Commit(cursor=0, received_at=0.0, actions=(recorded,)), 0.0)
@@ -64,7 +64,7 @@ class Operators(Collector):
 def silence(name: str, until: float, **scope: str) -> tuple[str, dict[str, Any]]:
     """A silence from the beginning."""
     mute = Mute(id=name, kind="silence", scope=scope, starts_at=float(BEGIN), ends_at=until, author="ann")
-    return "mute", {"subject": name, "mute": mute}
+    return "mute", {"object_id": name, "mute": mute}
 
 
 async def run_script(folder: Path, *script: tuple[int, str, dict[str, Any]]) -> dict[str, Any]:
@@ -188,7 +188,7 @@ async def test_an_action_is_in_the_tables_incident_when_the_api_responds(tmp_pat
         await collector.ended.wait()
         (incident,) = pipeline.open_incidents()
         for kind in ("acknowledge", "note", "resolve"):
-            done = await engine.act(OperatorAction(kind=kind, by="ann", subject=incident.id, text="x"))  # type: ignore[arg-type]
+            done = await engine.act(OperatorAction(kind=kind, by="ann", object_id=incident.id, text="x"))  # type: ignore[arg-type]
             assert isinstance(done, RecordedAction)
         found = database.incident(incident.id)
         assert found is not None

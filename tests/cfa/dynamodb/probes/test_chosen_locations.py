@@ -1,8 +1,7 @@
 """DynamoDB endpoints that only some locations probe."""
 
-from dataclasses import replace
-
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
@@ -21,7 +20,9 @@ def incidents(chosen, fails):
     world = World(scraping=False)
     world.during(10, 20, lambda _, attempt: REFUSED._replace(router=False) if fails(attempt) else None)
     entries = (
-        replace(entry, readings=tuple(r for r in entry.readings if entry.zone in chosen.get(r.series.endpoint, ZONES)))
+        structs.replace(
+            entry, readings=tuple(r for r in entry.readings if entry.zone in chosen.get(r.series.check, ZONES))
+        )
         for entry in world.run(22)
     )
     return evaluate(entries, evaluator(chosen))[0].incidents()
@@ -31,7 +32,7 @@ def incidents(chosen, fails):
 @pytest.mark.parametrize("down", [ENDPOINTS[:1], ENDPOINTS[:2]])
 def test_an_outage_of_all_that_one_location_probes_alone_pages(down):
     chosen = {name: ("az1", "never-joined") if name in down else ("az2", "az3") for name in ENDPOINTS}
-    opened = incidents(chosen, lambda attempt: attempt.endpoint in down)
+    opened = incidents(chosen, lambda attempt: attempt.check in down)
     assert {incident.scope.get("endpoint") for incident in opened if incident.severity == "page"} == set(down)
 
 
@@ -44,5 +45,5 @@ def test_a_location_that_others_contradict_still_gives_a_ticket():
 def test_the_matrix_leaves_out_a_location_that_is_no_longer_chosen():
     engine, _ = evaluate(World(scraping=False).run(3), evaluator({ENDPOINTS[0]: ("az2",)}))
     matrix = status_view(engine, START + 4).matrix
-    assert {cell.zone for cell in matrix if cell.endpoint == ENDPOINTS[0]} == {"az2"}
-    assert {cell.zone for cell in matrix if cell.endpoint == ENDPOINTS[1]} == set(ZONES)
+    assert {cell.zone for cell in matrix if cell.check == ENDPOINTS[0]} == {"az2"}
+    assert {cell.zone for cell in matrix if cell.check == ENDPOINTS[1]} == set(ZONES)

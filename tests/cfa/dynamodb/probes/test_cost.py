@@ -5,12 +5,12 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.categories import Source
 from tests.cfa.world import World, power_off
 
 
 def probes_in(entries):
-    readings = [reading for entry in entries if entry.vantage is Vantage.CANARY for reading in entry.readings]
+    readings = [reading for entry in entries if entry.source is Source.CANARY for reading in entry.readings]
     return [(outcome, count) for reading in readings for outcome, count in reading.counts.items()]
 
 

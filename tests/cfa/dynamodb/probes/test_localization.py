@@ -13,13 +13,13 @@ def path_of(cell):
     return AttemptPath(
         host="0",
         observer_zone="0",
-        endpoint=value["endpoint"],
+        check=value["endpoint"],
         connection="pooled",
         operation="write" if value["op"] == str(WRITE) else "strong_read",
-        table=value["table"],
+        resource=value["table"],
         partition=value["partition"],
-        router=None,
-        router_zone=value["az"],
+        address=None,
+        address_zone=value["az"],
         node=None,
         node_zone=None,
     )

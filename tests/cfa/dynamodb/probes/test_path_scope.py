@@ -18,7 +18,9 @@ expect: {incident: {scope: {from: {zone: az1, role: router}, to: az2-node-1}}}
 def test_routers_of_a_zone_that_cannot_reach_a_node_are_named_as_the_path() -> None:
     """Neither the zone, nor the node, nor the partitions that suffer explain it."""
     paths, rng = attempts(1_500), random.Random(7)
-    cube, found = explain([(p, (p.router_zone, p.node) == ("az1", "az2-node-1") and rng.random() < 0.9) for p in paths])
+    cube, found = explain(
+        [(p, (p.address_zone, p.node) == ("az1", "az2-node-1") and rng.random() < 0.9) for p in paths]
+    )
     assert [scope_of(cube.nodes[e.node]) for e in found] == [{"from": "az1", "node": "az2-node-1"}]
 
 

@@ -10,7 +10,7 @@ from canary.dynamodb.extra_probes import CloseWatch
 from canary.schedule.plan import Cell
 from cfa.dynamodb.probes.recovery import clear_reason, successes_needed
 from cfa.statistics.objective import failure_ratio_upper_bound
-from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.categories import Connection, OperationClass
 
 RUNS = 400
 BATCH_SECONDS = 1.0

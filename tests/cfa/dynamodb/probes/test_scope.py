@@ -14,14 +14,14 @@ Fails = tuple[str, ...]
 
 FAULTS = {
     "region": ({"region": "local"}, None, None, lambda p: True),
-    "zone": ({"zone": "az2"}, None, None, lambda p: "az2" in (p.router_zone, p.node_zone)),
-    "endpoint": ({"endpoint": "fips"}, None, None, lambda p: p.endpoint == "fips"),
-    "endpoint, fresh": ({"endpoint": "fips"}, "fresh", None, lambda p: (p.endpoint, p.connection) == ("fips", "fresh")),
+    "zone": ({"zone": "az2"}, None, None, lambda p: "az2" in (p.address_zone, p.node_zone)),
+    "endpoint": ({"endpoint": "fips"}, None, None, lambda p: p.check == "fips"),
+    "endpoint, fresh": ({"endpoint": "fips"}, "fresh", None, lambda p: (p.check, p.connection) == ("fips", "fresh")),
     "zone and endpoint": (
         {"zone": "az3", "endpoint": "fips"},
         None,
         None,
-        lambda p: p.endpoint == "fips" and "az3" in (p.router_zone, p.node_zone),
+        lambda p: p.check == "fips" and "az3" in (p.address_zone, p.node_zone),
     ),
     "router": ({"router": "az1-router-2"}, None, None, lambda p: p.router == "az1-router-2"),
     "version": ({"version": "2.1.0"}, None, None, lambda p: p.version == "2.1.0"),
@@ -47,7 +47,7 @@ def test_a_single_fault_is_named_exactly(name: str, share: float) -> None:
 
 def test_two_faults_are_two_explanations_and_not_the_region() -> None:
     cube, found = explain(
-        [(p, p.router == "az1-router-1" or (p.endpoint, p.connection) == ("fips", "fresh")) for p in attempts(1_500)]
+        [(p, p.address == "az1-router-1" or (p.check, p.connection) == ("fips", "fresh")) for p in attempts(1_500)]
     )
     scopes = [scope_of(cube.nodes[e.node]) for e in found]
     assert sorted(map(str, scopes)) == sorted(map(str, [{"router": "az1-router-1"}, {"endpoint": "fips"}]))
@@ -55,7 +55,7 @@ def test_two_faults_are_two_explanations_and_not_the_region() -> None:
 
 def test_a_bad_version_on_one_router_is_named_as_the_version() -> None:
     """Of two equally good explanations, the one just deployed wins. A version that runs everywhere is the region."""
-    paths = [p._replace(version="2.1.0" if p.router == "az1-router-1" else "2.0.0") for p in attempts(1_500)]
+    paths = [p._replace(version="2.1.0" if p.address == "az1-router-1" else "2.0.0") for p in attempts(1_500)]
     cube, found = explain([(p, p.version == "2.1.0") for p in paths])
     assert [scope_of(cube.nodes[e.node]) for e in found] == [{"version": "2.1.0"}]
     cube, found = explain([(p._replace(version="2.0.0"), True) for p in paths])
@@ -74,11 +74,11 @@ def test_an_operation_is_named_when_reads_or_writes_would_be_too_broad() -> None
 def test_attempts_without_a_response_are_attributed_to_their_router() -> None:
     """A silent zone is identified by the pinned addresses of its routers, although no node is known."""
     paths = [
-        p._replace(node=None, node_zone=None) if p.router_zone == "az1" else p
+        p._replace(node=None, node_zone=None) if p.address_zone == "az1" else p
         for p in attempts(1_500)
         if p.observer_zone != "az1"
     ]
-    cube, found = explain([(p, p.router_zone == "az1") for p in paths])
+    cube, found = explain([(p, p.address_zone == "az1") for p in paths])
     assert [scope_of(cube.nodes[e.node]) for e in found] == [{"zone": "az1"}]
 
 

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
@@ -10,7 +11,7 @@ from cfa.engine.views import filter_by_kind
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
 from fivenines_core.wire.api_status import Availability
-from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.categories import OperationClass
 from tests.cfa.on_call import messages
 from tests.cfa.service_world import SHOPS, Fails, feed
 from tests.cfa.world import START
@@ -25,7 +26,7 @@ def pages(services, fails: Fails, *, muted: dict[str, str] | None = None, kind: 
         mute = Mute(id="m", kind=kind, scope=muted, starts_at=START, ends_at=START + 600, author="ann")
         evaluator.act(
             RecordedAction(
-                number=1, after=0, at=START, action=OperatorAction(kind="mute", by="ann", subject="m", mute=mute)
+                number=1, after=0, at=START, action=OperatorAction(kind="mute", by="ann", object_id="m", mute=mute)
             )
         )
     events = [
@@ -75,8 +76,8 @@ def test_a_zone_with_only_one_service_is_reported_as_that_service() -> None:
     evaluator = Evaluator(CfaConfig())
     events = []
     for entry in feed(45, lambda second, *what: second >= 10 and what[2] == "az1"):
-        kept = tuple(r for r in entry.readings if (r.series.table == "shop") is (r.series.router_zone == "az1"))
-        events += evaluator.step(replace(entry, readings=kept))
+        kept = tuple(r for r in entry.readings if (r.series.resource == "shop") is (r.series.address_zone == "az1"))
+        events += evaluator.step(structs.replace(entry, readings=kept))
     ((found, _),) = triggers(events)
     assert found in ({"service": "shop"}, {"zone": "az1", "service": "shop"})
 
@@ -87,7 +88,7 @@ def test_a_service_with_one_table_is_reported_as_the_service() -> None:
     evaluator = Evaluator(CfaConfig())
     events = []
     for entry in feed(45, lambda second, service, *_: second >= 10 and service == "carts"):
-        events += evaluator.step(replace(entry, readings=tuple(map(of_table, entry.readings))))
+        events += evaluator.step(structs.replace(entry, readings=tuple(map(of_table, entry.readings))))
     ((found, after),) = triggers(events)
     assert found == {"service": "carts"}
     assert after <= 5
@@ -95,7 +96,7 @@ def test_a_service_with_one_table_is_reported_as_the_service() -> None:
 
 def of_table(reading):
     """Return the counts of carts as those of its table."""
-    return as_table(reading, "carts") if reading.series.table == "carts" else reading
+    return as_table(reading, "carts") if reading.series.resource == "carts" else reading
 
 
 def as_table(reading, service):
@@ -157,8 +158,10 @@ def test_a_dynamodb_service_that_fails_during_an_outage_of_others_is_announced()
     services = {name: (name,) for name in ("a", "b", "c", "d", "e", "late")}
     evaluator, events = Evaluator(CfaConfig()), []
     for entry in feed(45, lambda second, service, *_: second >= (30 if service == "late" else 5), services):
-        events += evaluator.step(replace(entry, readings=tuple(as_table(r, r.series.table) for r in entry.readings)))
+        events += evaluator.step(
+            structs.replace(entry, readings=tuple(as_table(r, r.series.resource) for r in entry.readings))
+        )
     announced = [
-        event.at - START for event, _ in messages(events) if "late/canary" in event.incident.blast_radius.tables
+        event.at - START for event, _ in messages(events) if "late/canary" in event.incident.blast_radius.resources
     ]
     assert 30 < announced[0] < 35

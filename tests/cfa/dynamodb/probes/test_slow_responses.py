@@ -4,6 +4,7 @@ from collections.abc import Container, Iterator
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.log import log_entry
@@ -13,7 +14,8 @@ from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.notification import Notification
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import MessageContext
-from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.on_call import with_kinds
 from tests.cfa.service_world import feed
 from tests.cfa.world import START
@@ -28,11 +30,11 @@ def measured(seconds: int, slow: Container[int], *, hosts: int = 6) -> Iterator[
             continue
         readings = []
         for one in entry.readings:
-            late = one.series.table == "shop" and one.at - int(START) in slow
+            late = one.series.resource == "shop" and one.at - int(START) in slow
             place = LATENCY_BOUNDS_MS.index(2000.0 if late else 5.0)
             latency = tuple(int(i == place) for i in range(len(LATENCY_BOUNDS_MS) + 1))
             readings.append(replace(one, latency=latency))
-        yield replace(entry, readings=tuple(readings))
+        yield structs.replace(entry, readings=tuple(readings))
 
 
 def events_of(evaluator: Evaluator, entries: Iterator[FeedEntry]) -> list[IncidentEvent]:
@@ -88,5 +90,5 @@ def test_the_message_names_the_check_and_its_latency_and_separates_an_earlier_bu
     last = events_of(Evaluator(CONFIG), measured(220, {*range(20, 70, 7), *range(113, 220, 3)}, hosts=1))[-1]
     message = describe_incident(last.incident, MessageContext("http://console"), last.at)
     assert message.lead.startswith("Slow since 16:01:53 UTC, and earlier at 16:00:20 UTC.")
-    assert f"{last.incident.examples[0].endpoint} typically 1 s to 2 s" in message.text
+    assert f"{last.incident.examples[0].check} typically 1 s to 2 s" in message.text
     assert "Cost" not in message.text

@@ -8,7 +8,7 @@ import pytest
 from cfa.customers.releasing import needs_review
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.model.period import Period
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.contracts import CreditTier, Customer, Sla
 from fivenines_core.model.spans import Stretch

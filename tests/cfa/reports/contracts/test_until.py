@@ -12,7 +12,7 @@ from cfa.reports.generating.files import encode
 from cfa.reports.model.audience import OPERATORS, Audience
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.public_document import build_document
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import WatchedTime
 from cfa.uptime.terms import TermsHistory

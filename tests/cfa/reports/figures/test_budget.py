@@ -14,7 +14,7 @@ from tests.cfa.reports.from_rows import build_report
 from tests.cfa.sample_report import WEEK, at, outage, table_rows
 
 SHOP = MonitoredService(name="shop", objective=0.999, probes_per_second=1.0)
-TERMS = ReportTerms(region="local", objective=0.999, tables={}, inventory=Inventory({"shop": SHOP}))
+TERMS = ReportTerms(region="local", objective=0.999, resources={}, inventory=Inventory({"shop": SHOP}))
 
 
 def report_of(*incidents: Incident, days: tuple[int, ...] = (1,), terms: ReportTerms = TERMS) -> Report:

@@ -10,7 +10,7 @@ import pytest
 
 from cfa.reports.generating.files import write_report
 from cfa.reports.model.report import Report
-from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Level, OperationClass, Outcome, Source
 from fivenines_core.wire.series import Reading
 from tests.cfa.reports.as_read import render
 from tests.cfa.reports.service_reports import WEEK, headline, report_of
@@ -30,7 +30,7 @@ async def world(tmp_path: Path) -> AsyncIterator[World]:
 
 def answers(fast: int, slow: int, *, failed: int = 0, **changes: object) -> Reading:
     """Some came within 500 ms, some within 1000 ms, and some were no good answers."""
-    series = make_series(**{"operation": OperationClass.CHECK, "table": "shop", "endpoint": "shop-health", **changes})
+    series = make_series(**{"operation": OperationClass.CHECK, "resource": "shop", "endpoint": "shop-health", **changes})
     latency = (0,) * 8 + (fast, slow, 0, 0, 0)
     counts = {Outcome.SUCCESS: fast + slow, Outcome.SERVER_FAULT: failed}
     return Reading(series=series, at=WEEK.start + 600, counts=counts, latency=latency)
@@ -55,8 +55,8 @@ async def test_slow_responses_count_against_their_own_objective(world: World) ->
 async def test_latency_is_reported_separately_for_each_source(world: World) -> None:
     """A service includes everything counted under its name, except confirmation probes."""
     customer = {
-        "vantage": Vantage.CUSTOMER,
-        "table": "shop/orders",
+        "vantage": Source.CUSTOMER,
+        "resource": "shop/orders",
         "operation": OperationClass.WRITE,
         "endpoint": None,
     }
@@ -66,8 +66,8 @@ async def test_latency_is_reported_separately_for_each_source(world: World) -> N
             answers(0, 7, level=Level.CONFIRM),
             answers(30, 20, **customer),
             answers(0, 50, **customer, level=Level.CALL),
-            answers(9, 0, vantage=Vantage.SERVER, router="r1"),
-            answers(0, 9, table="home"),
+            answers(9, 0, source=Source.SERVER, address="r1"),
+            answers(0, 9, resource="home"),
         ]
     )
     assert latency_figures(await report_of(world, objectives=SLOW)) == {

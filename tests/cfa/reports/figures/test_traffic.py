@@ -11,7 +11,7 @@ from cfa.reports.generating.public import public_report
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.layout import build_headlines, verdicts
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from tests.cfa.reports.as_read import render
 from tests.cfa.reports.from_rows import build_report
 from tests.cfa.reports.silent_week import words_of
@@ -19,7 +19,7 @@ from tests.cfa.uptime.uptime_support import END, START, WATCHED, clients, invent
 
 
 def report_of(rows, outages=()):
-    terms = ReportTerms(region="local", objective=0.9999, tables={}, inventory=inventory_of())
+    terms = ReportTerms(region="local", objective=0.9999, resources={}, inventory=inventory_of())
     record = UptimeRecord(watched=WATCHED).with_outages(outages)
     return build_report(terms, Period.week_of(START, "UTC"), rows, now=END, record=record)
 

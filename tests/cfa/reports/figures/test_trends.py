@@ -15,14 +15,14 @@ from cfa.reports.figures.trends import build_trends
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.rendering import trend_wording
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.terms import ServiceTerms
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.exclusion import IncidentExclusion
-from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START
@@ -33,7 +33,7 @@ LAST_WEEK = Period.parse("2026-W46", ZONE)
 
 
 def row(service, start, good, bad):
-    series = make_series(operation=OperationClass.CHECK, table=service, endpoint=service)
+    series = make_series(operation=OperationClass.CHECK, resource=service, check=service)
     return IntervalRow(series=series, start=start, version=1, counts={Outcome.SUCCESS: good, Outcome.TIMEOUT: bad})
 
 
@@ -133,7 +133,7 @@ def timed_trends(until, now, outages, **recorded):
         for name, at, down in outages
     )
     inventory = Story({"shop": {}}).config.cfa.inventory
-    return build_trends(counts, [], inventory, lambda *_: 0.999, book=UptimeBook(inventory, record, now))
+    return build_trends(counts, [], inventory, lambda *_: 0.999, calculator=UptimeCalculator(inventory, record, now))
 
 
 def test_an_excluded_incident_costs_no_downtime_or_budget() -> None:

@@ -31,7 +31,7 @@ CHECK = MonitoredCheck(id="home", interval_seconds=60, timeout_seconds=10)
 INVENTORY = Inventory(
     {name: MonitoredService(name=name, objective=0.999, checks={name: CHECK}) for name in ("shop", "wiki")}
 )
-TERMS = ReportTerms(region="local", objective=0.999, tables={}, inventory=INVENTORY)
+TERMS = ReportTerms(region="local", objective=0.999, resources={}, inventory=INVENTORY)
 SUMMARY = """\
 Online shop missed its objective.
 

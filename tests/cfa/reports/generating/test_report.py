@@ -23,9 +23,9 @@ from cfa.reports.model.report import AvailabilityFigure, Report, ReportedInciden
 from cfa.reports.rendering.wording import against, availability, duration
 from cfa.services.ledgers import CombinedLedgers
 from cfa.state.database import Commit, EngineDatabase
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.incident import Episode
-from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
 from tests.cfa.reports.as_read import render
 from tests.cfa.reports.from_rows import build_report
@@ -35,8 +35,8 @@ from tests.cfa.shell_world import FakeCollector, ScriptedEvaluator, entry, event
 from tests.ports import free_port
 
 
-def figure(report: Report, vantage: str, view: Any, kind: str = "region", scope: str = "") -> AvailabilityFigure:
-    (found,) = [one for one in pick(report, vantage=vantage, view=view, scope_kind=kind) if one.scope == scope]
+def figure(report: Report, source: str, view: Any, kind: str = "region", scope: str = "") -> AvailabilityFigure:
+    (found,) = [one for one in pick(report, source=source, view=view, scope_kind=kind) if one.scope == scope]
     return found
 
 
@@ -48,22 +48,22 @@ def test_a_dns_outage_is_available_under_the_sla_but_not_for_customers() -> None
     assert (customer.ratio, customer.verdict, customer.failing_intervals) == (0.5, "breach", 1)
 
 
-def test_vantages_are_reported_separately_and_node_counts_are_not_added_to_routers() -> None:
+def test_sources_are_reported_separately_and_node_counts_are_not_added_to_routers() -> None:
     """Servers are counted at the routers, canaries at the client; a node's share of a request is not another request."""
     rows = [
-        row(0, {SUCCESS: 90, FAULT: 10}, Vantage.SERVER, router="az1-router-1"),
-        row(0, {SUCCESS: 90, FAULT: 10}, Vantage.SERVER, node="az1-node-1", endpoint=None, partition="p0"),
+        row(0, {SUCCESS: 90, FAULT: 10}, Source.SERVER, address="az1-router-1"),
+        row(0, {SUCCESS: 90, FAULT: 10}, Source.SERVER, node="az1-node-1", check=None, partition="p0"),
         row(0, {SUCCESS: 10}),
     ]
     report = build_report(TERMS, WEEK, rows, now=NOW)
     assert (figure(report, "server", "sla").n, figure(report, "canary", "sla").n) == (100, 10)
     assert figure(report, "server", "sla").ratio == pytest.approx(1 - 0.1 / 2016, abs=1e-15)
-    assert not pick(report, vantage="server", view="customer")
+    assert not pick(report, source="server", view="customer")
 
 
 def test_the_region_is_computed_over_its_requests_and_not_over_its_tables() -> None:
     """Within an interval all tables' requests are one sum."""
-    rows = [row(0, {SUCCESS: 900}, table="orders"), row(0, {FAULT: 100})]
+    rows = [row(0, {SUCCESS: 900}, resource="orders"), row(0, {FAULT: 100})]
     report = build_report(TERMS, WEEK, rows, now=NOW)
     assert figure(report, "canary", "sla").lost_seconds == pytest.approx(30.0)
     assert figure(report, "canary", "sla", "table", "canary").lost_seconds == pytest.approx(300.0)
@@ -79,7 +79,7 @@ def test_too_few_requests_are_not_a_pass() -> None:
 
 
 def test_an_untrusted_hosts_results_are_left_out_but_listed_in_the_provenance() -> None:
-    rows = [row(0, {SUCCESS: 100}), row(0, {TIMEOUT: 100}, zone="az2", recused=True)]
+    rows = [row(0, {SUCCESS: 100}), row(0, {TIMEOUT: 100}, zone="az2", untrusted=True)]
     report = build_report(TERMS, WEEK, rows, now=NOW)
     assert figure(report, "canary", "customer").bad == 0
     assert (report.provenance.rows, report.provenance.recused_rows) == (2, 1)
@@ -107,7 +107,7 @@ def test_coverage_shows_what_was_not_probed_and_why() -> None:
         row(0, {SUCCESS: 1}),
         row(0, {SUCCESS: 1}, operation=OperationClass.STRONG_READ),
         row(1, {SUCCESS: 1}),
-        row(2, {SUCCESS: 1}, Vantage.SERVER, router="r"),
+        row(2, {SUCCESS: 1}, Source.SERVER, address="r"),
     ]
     holes = [_hole(WEEK.start, 7), _hole(WEEK.start + 300, 5), _hole(WEEK.end, 1000)]
     report = build_report(TERMS, WEEK, rows, holes, now=NOW)
@@ -118,7 +118,7 @@ def test_coverage_shows_what_was_not_probed_and_why() -> None:
 
 
 def _hole(start: int, count: int) -> UnobservedRow:
-    where = {"host": "az1-canary-1", "zone": "az1", "endpoint": "standard", "connection": Connection.FRESH}
+    where = {"host": "az1-canary-1", "zone": "az1", "check": "standard", "connection": Connection.FRESH}
     return UnobservedRow(**where, operation=OperationClass.WRITE, start=start, reason="late", count=count)  # type: ignore[arg-type]
 
 
@@ -165,10 +165,10 @@ def rich_report() -> Report:
             for endpoint in ("standard", "fips"):
                 counts = {SUCCESS: 600 - bad, FAULT: bad // 2, TIMEOUT: bad - bad // 2}
                 rows.append(
-                    row(number, counts, zone=zone, endpoint=endpoint, table=chance.choice(["canary", "orders"]))
+                    row(number, counts, zone=zone, check=endpoint, resource=chance.choice(["canary", "orders"]))
                 )
         rows.append(
-            row(number, {SUCCESS: 9000, FAULT: bad // 2}, Vantage.SERVER, router="az1-router-1", version=1 + bad % 2)
+            row(number, {SUCCESS: 9000, FAULT: bad // 2}, Source.SERVER, address="az1-router-1", version=1 + bad % 2)
         )
     reported = incident(
         at=WEEK.start + 9000.0,
@@ -277,7 +277,7 @@ async def test_a_report_is_fetched_from_the_engine_and_written_to_files(tmp_path
     """The path is ledger, API, then CSV and HTML. An unreachable engine gives a clear error."""
     collector = FakeCollector(
         entries=[entry(1)],
-        intervals=[row(0, {SUCCESS: 99, FAULT: 1}), row(900, {SUCCESS: 5}, Vantage.SERVER, router="r")],
+        intervals=[row(0, {SUCCESS: 99, FAULT: 1}), row(900, {SUCCESS: 5}, Source.SERVER, address="r")],
         unobserved=[_hole(WEEK.start, 3)],
     )
     past = [incident(str(n), WEEK.start + n, state="closed", closed_at=WEEK.start + n + 9.0) for n in range(1_001)]
@@ -334,7 +334,7 @@ async def test_several_ledgers_give_the_same_report_as_one() -> None:
     """The rows may be split among collectors in any way and order."""
     rng = random.Random(7)
     rows = [
-        row(number, {SUCCESS: rng.randint(1, 99), FAULT: rng.randint(0, 2)}, table=rng.choice(("orders", "carts")))
+        row(number, {SUCCESS: rng.randint(1, 99), FAULT: rng.randint(0, 2)}, resource=rng.choice(("orders", "carts")))
         for number in range(40)
         for _ in range(3)
     ]
@@ -366,12 +366,12 @@ async def test_several_ledgers_give_the_same_report_as_one() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("vantage", [Vantage.SERVER, Vantage.CUSTOMER])
-def test_the_worst_table_is_shown_whichever_vantage_counts_it(vantage: Vantage) -> None:
+@pytest.mark.parametrize("source", [Source.SERVER, Source.CUSTOMER])
+def test_the_worst_table_is_shown_whichever_source_counts_it(source: Source) -> None:
     tables = [f"table-{number:03}" for number in range(300)]
-    rows = [row(0, {SUCCESS: 900, FAULT: 1 + 99 * (one == tables[-1])}, vantage, table=one) for one in tables]
+    rows = [row(0, {SUCCESS: 900, FAULT: 1 + 99 * (one == tables[-1])}, source, resource=one) for one in tables]
     report = build_report(TERMS, WEEK, rows, now=NOW)
-    assert figure(report, vantage, "requests", "table", tables[-1]).bad == 100
+    assert figure(report, source, "requests", "table", tables[-1]).bad == 100
     assert report.left_out["table"] == 100
 
 

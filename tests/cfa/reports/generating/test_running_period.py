@@ -13,11 +13,11 @@ from cfa.reports.model.report import Report
 from cfa.reports.model.trend_model import DurationSummary, ResponseTimes
 from cfa.reports.rendering.trend_charts import weeks_chart
 from cfa.reports.rendering.trend_wording import response_times
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
 from tests.cfa.reports.as_read import render, render_mail_body
 from tests.cfa.reports.sample_tenants import CONFIG, tenants_report
@@ -29,7 +29,7 @@ WEEK = Period.parse("2026-W10")
 
 def probes(start: int, good: int, bad: int = 0, zone: str = "local") -> IntervalRow:
     series = Series(
-        vantage=Vantage.CANARY, host=zone, zone=zone, endpoint="shop", operation=OperationClass.CHECK, table="shop"
+        source=Source.CANARY, host=zone, zone=zone, check="shop", operation=OperationClass.CHECK, resource="shop"
     )
     return IntervalRow(series=series, start=start, version=0, counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad})
 

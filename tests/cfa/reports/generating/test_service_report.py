@@ -13,7 +13,7 @@ from cfa.reports.generating.files import write_report
 from cfa.reports.model.audience import Audience
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.layout import build_headlines, build_sections
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import Reading
 from tests.cfa.reports.as_read import render
 from tests.cfa.reports.picking import pick
@@ -36,7 +36,7 @@ async def world(tmp_path: Path) -> AsyncIterator[World]:
 
 def check(service: str, day: int, counts: dict[Outcome, int], intervals: int = 288) -> list[Reading]:
     """What a canary in az1 saw of a service's check on one day of the week."""
-    series = make_series(operation=OperationClass.CHECK, table=service, endpoint=f"{service}-health", partition=None)
+    series = make_series(operation=OperationClass.CHECK, resource=service, check=f"{service}-health", partition=None)
     first = WEEK.start + day * DAY
     return [Reading(series=series, at=first + 300 * number, counts=counts) for number in range(intervals)]
 
@@ -70,12 +70,12 @@ async def test_only_observed_time_is_assessed_and_the_page_says_how_much_it_was(
 @pytest.mark.slow
 async def test_a_service_is_listed_by_name_against_its_own_objective(world: World) -> None:
     """Its parts' counts are its own, the worst service is first, and none of them is called a table."""
-    counters = make_series(vantage=Vantage.SERVER, table="shop/orders", endpoint=None, partition=None)
+    counters = make_series(source=Source.SERVER, resource="shop/orders", check=None, partition=None)
     sold = Reading(series=counters, at=WEEK.start, counts={Outcome.SUCCESS: 90, Outcome.SERVER_FAULT: 10})
     await world.ingest([*check("mail", 0, UP), *check("shop", 0, UP, 200), *check("shop", 1, DOWN, 2), sold])
     report = await report_of(world, objectives={"tables": {"shop": 0.99}})
     assert [(one.service, one.objective) for one in report.uptime] == [("shop", 0.99), ("mail", 0.9999)]
-    assert [one.ratio for one in pick(report, vantage="server", view="requests", scope_kind="service")] == [0.9]
+    assert [one.ratio for one in pick(report, source="server", view="requests", scope_kind="service")] == [0.9]
     assert [one.title for one in build_sections(report)] == [
         "Checks",
         "Parts of services",
@@ -99,7 +99,7 @@ async def test_the_sla_view_applies_to_the_store_and_not_to_a_service_beside_it(
 
 @pytest.mark.slow
 async def test_a_selection_gives_the_report_of_a_ledger_without_the_others(world: World) -> None:
-    counters = make_series(vantage=Vantage.SERVER, table="shop/orders", endpoint=None, partition=None)
+    counters = make_series(source=Source.SERVER, resource="shop/orders", check=None, partition=None)
     await world.ingest([*check("shop", 0, DOWN, 3), Reading(series=counters, at=WEEK.start, counts=UP)])
     alone = await report_of(world)
     await world.ingest([*check("mail", 0, DOWN, 5), Reading(series=make_series(), at=WEEK.start, counts=DOWN)])

@@ -19,8 +19,8 @@ from cfa.reports.model.sla import (
     requests_needed,
     verdict,
 )
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import Outcome
 
 NOVEMBER = Period.parse("2026-11")
 DAYS_30 = range(NOVEMBER.start, NOVEMBER.end, 300)

@@ -27,7 +27,7 @@ from cfa.reports.publishing.edition import list_editions
 from cfa.reports.publishing.weekly import ScheduledReports
 from cfa.state.database import EngineDatabase
 from cfa.state.replica_rows import ReplicaPosition
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import WatchedTime
 from collector import process as collecting
 from collector.config import CollectorConfig
@@ -35,7 +35,7 @@ from collector.dynamodb.bulk.admission import AdmissionLimits
 from collector.dynamodb.bulk.sender import CounterSender
 from collector.dynamodb.bulk.storage import CounterStorage
 from fivenines.config import parse
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import Reading
 from tests.cfa.mail_server import Mailbox, mail_server
@@ -126,7 +126,7 @@ async def site(tmp_path: Path) -> AsyncIterator[Site]:
 async def fill_ledger(folder: Path) -> None:
     """Results of five weeks, some of them on either side of the borders of week 43, sealed and written as Parquet."""
     rng, world = random.Random(3), World(folder)
-    series = make_series(operation=OperationClass.CHECK, table="shop", endpoint="shop", partition=None)
+    series = make_series(operation=OperationClass.CHECK, resource="shop", check="shop", partition=None)
     borders = [utc(text) + step for text in ("09-25T23:00", "10-18T22:00", "10-25T23:00") for step in (-300, 0)]
     for at in sorted((*borders, *range(int(utc("09-23T09:00")), int(utc("10-25T12:00")), 2 * 86400))):
         counts = {one: rng.randint(1, 9) for one in Outcome} | {Outcome.SUCCESS: rng.randint(4000, 9000)}
@@ -347,7 +347,7 @@ async def test_tables_that_are_counted_in_columns_are_in_the_report(tmp_path: Pa
                 ("b", "orders", "timeout"),
                 ("a", "carts", "success"),
             ):
-                series = make_series(vantage=Vantage.CUSTOMER, host=host, table=table)
+                series = make_series(source=Source.CUSTOMER, host=host, resource=table)
                 sender.outgoing.add(outcome, sender.outgoing.number(series), 5)
             await sender.flush()
     with contextlib.closing(CounterStorage(tmp_path / "counters", AdmissionLimits())) as storage:

@@ -9,7 +9,7 @@ from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.customer_tables import credit_lines, customer_doubt_lines, customer_tables
 from cfa.reports.rendering.layout import one_line_summary
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import WatchedTime
 from fivenines.config import parse
 from tests.cfa.reports import sample_tenants as sample

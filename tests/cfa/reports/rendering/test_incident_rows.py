@@ -26,7 +26,7 @@ CHECK = MonitoredCheck(id="home", interval_seconds=5, timeout_seconds=5)
 INVENTORY = Inventory(
     {name: MonitoredService(name=name, objective=0.9999, checks={name: CHECK}) for name in ("shop", "wiki")}
 )
-TERMS = ReportTerms(region="local", objective=0.9999, tables={}, inventory=INVENTORY)
+TERMS = ReportTerms(region="local", objective=0.9999, resources={}, inventory=INVENTORY)
 BEGAN = at(1, 5)
 
 

@@ -15,15 +15,15 @@ from cfa.reports.model.report import Report
 from cfa.reports.publishing.edition import KEPT_WEEKS, delete_old_editions
 from cfa.reports.rendering.layout import build_headlines, describe_failures, mail_facts, one_line_summary
 from cfa.reports.rendering.wording import budget
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.observation import Outcome
 from tests.cfa.reports.as_read import render, render_mail_body
 from tests.cfa.reports.from_rows import build_report
 from tests.cfa.sample_report import WEEK, sample, table_rows
 from tests.collector.samples import make_series
 from tests.dashboards.peers import program
 
-TERMS = ReportTerms(region="local", objective=0.999, tables={})
+TERMS = ReportTerms(region="local", objective=0.999, resources={})
 NAMES = ["=1+1", "{=1+1}", "00123", "1e5", "2026-12-01", "TRUE", "@a", "<b>x&", "<r>x</r>", "_x0041_", "注文", "заказы"]
 
 
@@ -31,7 +31,7 @@ def tables(names: list[str], terms: ReportTerms = TERMS) -> Report:
     """The first table has no failure, and each other has one more."""
     counts = ({Outcome.SUCCESS: 10_000 - bad, Outcome.SERVER_FAULT: bad} for bad in range(len(names)))
     found = [
-        IntervalRow(series=make_series(table=one), start=WEEK.start, version=1, counts=next(counts)) for one in names
+        IntervalRow(series=make_series(resource=one), start=WEEK.start, version=1, counts=next(counts)) for one in names
     ]
     return build_report(terms, WEEK, found, now=WEEK.end)
 
@@ -78,7 +78,7 @@ def test_an_overspent_budget_and_an_objective_of_100_percent_are_worded() -> Non
         "12 % over",
         "spent 3.4 times",
     ]
-    report = tables(["clean", "failed"], replace(TERMS, tables={"clean": 1.0, "failed": 1.0}))
+    report = tables(["clean", "failed"], replace(TERMS, resources={"clean": 1.0, "failed": 1.0}))
     assert [one.verdict for one in report.totals] == ["breach", "not_enough_evidence"]
 
 

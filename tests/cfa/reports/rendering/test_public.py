@@ -14,7 +14,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.public_fields import to_document
 from cfa.reports.model.report import JobRuns, TotalLine
 from cfa.reports.rendering.layout import one_line_summary
-from cfa.uptime.book import UptimeRecord
+from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import WatchedTime
 from fivenines.config import parse
 from fivenines_core.wire.exclusion import IncidentExclusion

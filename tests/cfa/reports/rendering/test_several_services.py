@@ -115,14 +115,14 @@ async def test_libreoffice_arrives_at_the_combined_figure_and_follows_a_changed_
         reports[f"healthy {counting.interval}"] = (await Product().statement(terms, "api", "app"))[1]
         half_watched = Product(watched_until={"app": START + HOUR})
         reports[f"half watched {counting.interval}"] = (await half_watched.statement(terms, "api", "app"))[1]
-    books = {name: workbook_bytes(report) for name, report in reports.items()}
+    workbooks = {name: workbook_bytes(report) for name, report in reports.items()}
     _, disputed = await two_outages().statement(TOGETHER, "api/acme", "app/acme")
     changed = with_number(workbook_bytes(disputed), 3, "E4", 0)  # the API's failed requests
 
-    calculated = recalculated(books | {"changed": changed}, tmp_path)
+    calculated = recalculated(workbooks | {"changed": changed}, tmp_path)
     for name, report in reports.items():
         assert 60 * summary_of(calculated[name], "Downtime (min)") == pytest.approx(report.uptime[0].downtime_seconds)
-        for sheet, stored in cells_of(books[name]).items():
+        for sheet, stored in cells_of(workbooks[name]).items():
             assert calculated[name][sheet] == pytest.approx(stored, abs=1e-6), (name, sheet)
     assert summary_of(calculated["changed"], "Downtime (min)") == 1
     assert summary_of(calculated["changed"], "Credit (% of the fee)") == 0

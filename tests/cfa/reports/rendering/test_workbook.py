@@ -12,7 +12,7 @@ from cfa.reports.rendering.workbook import workbook_bytes
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import WatchedTime
 from fivenines_core.model.contracts import Counting, Threshold
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import Reading, Series
 from tests.cfa.reports.sample_contracts import (
     AS_MULTIPLE,
@@ -59,7 +59,7 @@ async def eventful_reports(seed=0):
             share = dice.choice([0, 0.005, 0.005, 0.1, 1])
             lines += steady("acme", seconds, [second for second in seconds if dice.random() < share], source=source)
     ledger = ledger_of(lines)
-    series = Series(vantage=Vantage.SERVER, host="late", zone="", operation=OperationClass.CHECK, table="shop/acme")
+    series = Series(source=Source.SERVER, host="late", zone="", operation=OperationClass.CHECK, resource="shop/acme")
     counts = {Outcome.SUCCESS: 400, Outcome.SERVER_FAULT: 500}
     ledger.add([Reading(series=series, at=START + 5 * HOUR + 599, counts=counts, covered_seconds=1200)])
     options = {
@@ -114,10 +114,10 @@ def figures_of(report):
 @pytest.mark.peer("libreoffice")
 async def test_libreoffice_arrives_at_the_reports_figures_and_at_every_stored_value(tmp_path):
     reports = await eventful_reports() | await borderline_reports()
-    books = {name: workbook_bytes(report) for name, report in reports.items()}
-    for name, sheets in recalculated(books, tmp_path).items():
+    workbooks = {name: workbook_bytes(report) for name, report in reports.items()}
+    for name, sheets in recalculated(workbooks, tmp_path).items():
         assert figures_in(sheets) == pytest.approx(figures_of(reports[name]), abs=1e-9), name
-        for sheet, stored in cells_of(books[name]).items():
+        for sheet, stored in cells_of(workbooks[name]).items():
             assert sheets[sheet] == pytest.approx(stored, abs=1e-6), (name, sheet)
 
 
@@ -138,12 +138,12 @@ async def test_recorded_downtime_is_labelled_and_libreoffice_arrives_at_its_figu
     }
     options = {"names": ("shop/acme", "shop"), "recorded_times": times}
     reports = {name: await report_under(sla(case[0]), down_in((600, 660)), **options) for name, case in cases.items()}
-    books = {name: workbook_bytes(report) for name, report in reports.items()}
-    for name, sheets in recalculated(books, tmp_path).items():
+    workbooks = {name: workbook_bytes(report) for name, report in reports.items()}
+    for name, sheets in recalculated(workbooks, tmp_path).items():
         _, heading, seconds = cases[name]
         assert reports[name].uptime[0].downtime_seconds == seconds, name
         assert figures_in(sheets) == pytest.approx(figures_of(reports[name]), abs=1e-9), name
-        for sheet, stored in cells_of(books[name]).items():
+        for sheet, stored in cells_of(workbooks[name]).items():
             assert sheets[sheet] == pytest.approx(stored, abs=1e-6), (name, sheet)
         _, of_acme, *_ = sheets.values()
         assert {heading, "Recorded downtime: =1+1", "Recorded downtime"} <= set(of_acme.values()), name
@@ -162,13 +162,13 @@ async def test_changing_a_row_changes_downtime_uptime_and_credit(tmp_path):
         "a slot worked": (OWN, down_in((600, 690)), (3, "D4", 0), (90, 10), (80, 0)),
         "more requests failed": (OWN, scattered, (2, "E4", 100), (1, 0), (100, 10)),
     }
-    books = {}
+    workbooks = {}
     expected = {}
     for name, (counting, ledger, change, before, after) in cases.items():
         book = workbook_bytes(await report_under(sla(counting), ledger))
-        books |= {(name, "before"): book, (name, "after"): with_number(book, *change)}
+        workbooks |= {(name, "before"): book, (name, "after"): with_number(book, *change)}
         expected |= {(name, "before"): before, (name, "after"): after}
-    for key, sheets in recalculated(books, tmp_path).items():
+    for key, sheets in recalculated(workbooks, tmp_path).items():
         seconds, credit = expected[key]
         assert figures_in(sheets) == pytest.approx([seconds, 1 - seconds / DAY, credit]), key
 
@@ -177,14 +177,14 @@ async def test_changing_a_row_changes_downtime_uptime_and_credit(tmp_path):
 @pytest.mark.peer("libreoffice")
 async def test_users_text_stays_text(tmp_path):
     texts = ["=1+1", "{=1+1}", "'O'Neil' [a]:*?/\\ {cost}", "<r>&</r>", "Summary", "007", "𠮷" * 40, "http://a.example"]
-    books = {}
+    workbooks = {}
     for text in texts:
         windows = [excluded(600, 660, text)]
         report = await report_under(sla(OWN), down_in((600, 780)), names=("shop/acme", "shop"), windows=windows)
-        books[text] = workbook_bytes(
+        workbooks[text] = workbook_bytes(
             replace(report, supplier="", title=text, titles=dict.fromkeys(report.titles, text))
         )
-    for text, sheets in recalculated(books, tmp_path).items():
+    for text, sheets in recalculated(workbooks, tmp_path).items():
         summary, rows, _, _ = sheets.values()
         assert summary["A1"].startswith(text)
         assert rows["A1"] == text
@@ -219,6 +219,6 @@ async def test_a_row_whose_slots_are_cut_off_keeps_its_seconds(monkeypatch):
 
 async def test_the_workbook_is_written_beside_the_tables(tmp_path):
     paths = write_report(await report_under(sla(), down_in((600, 720))), ["xlsx"], tmp_path)
-    books = {path.name: cells_of(path.read_bytes()) for path in paths}
-    assert figures_in(books["fivenines-2027-01-15-workbook.xlsx"]) == pytest.approx([120, 1 - 120 / DAY, 10])
-    assert "uptime" in books["fivenines-2027-01-15.xlsx"]
+    workbooks = {path.name: cells_of(path.read_bytes()) for path in paths}
+    assert figures_in(workbooks["fivenines-2027-01-15-workbook.xlsx"]) == pytest.approx([120, 1 - 120 / DAY, 10])
+    assert "uptime" in workbooks["fivenines-2027-01-15.xlsx"]

@@ -5,12 +5,12 @@ import json
 import pytest
 
 from cfa.services.reading import read_shares
-from cfa.uptime.book import UptimeBook, UptimeRecord
+from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
 from fivenines_core.model.spans import Stretch
-from fivenines_core.wire.observation import Level
+from fivenines_core.wire.categories import Level
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa.uptime.uptime_support import END, START, row
 
@@ -23,9 +23,9 @@ async def figures(rows, record=None, service="shop", **settings):
     config = parse(
         json.dumps({"services": {"shop": {"url": "http://shop.example/", "every": "1m"} | settings}}), "test.yaml"
     )
-    book = UptimeBook(config.cfa.inventory, record or UptimeRecord(), END)
-    await read_shares(book, Ledger(), START, END)
-    timeline = book.timeline(service)
+    calculator = UptimeCalculator(config.cfa.inventory, record or UptimeRecord(), END)
+    await read_shares(calculator, Ledger(), START, END)
+    timeline = calculator.timeline(service)
     uptime = timeline.uptime(START, END, 0.99)
     assert sum(each.downtime_seconds for each in timeline.rows(START, END)) == pytest.approx(uptime.downtime_seconds)
     return uptime.downtime_seconds, uptime.watched_seconds, uptime.uptime_estimated
@@ -34,7 +34,7 @@ async def figures(rows, record=None, service="shop", **settings):
 @pytest.mark.parametrize(("settings", "seconds"), [({}, 120), ({"quorum": 1}, 300)])
 async def test_the_worst_check_counts_at_the_quorum_of_locations(settings, seconds):
     checkout = [row(0, 5 - bad, bad, zone=zone) for zone, bad in (("az1", 5), ("az2", 2), ("az3", 0))]
-    home = [row(interval, 290, 10 * (interval == 0), endpoint="home") for interval in (0, 1, 5)]
+    home = [row(interval, 290, 10 * (interval == 0), check="home") for interval in (0, 1, 5)]
     assert await figures(checkout + home, **settings) == (seconds, 900, True)
 
 

@@ -73,5 +73,5 @@ def totals(storage: CounterStorage) -> Totals:
         for place, column in tally.columns.items():
             for number in np.flatnonzero(column).tolist():
                 series = storage.admission.dictionary.series(number)
-                total[series.host, series.table, str(series.operation), start, place] += int(column[number])
+                total[series.host, series.resource, str(series.operation), start, place] += int(column[number])
     return +total

@@ -15,8 +15,8 @@ from collector.dynamodb.bulk import queries as reading
 from collector.dynamodb.bulk.admission import AcceptedFrame, DuplicateFrame, RegisteredFrame
 from collector.dynamodb.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.ledger.file import LedgerError
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import interval_of
-from fivenines_core.wire.observation import Outcome
 from tests.collector.dynamodb.bulk.frames import NOW, Totals, counts, expected, names, open_storage, totals
 
 HOSTS = ("az1-a", "az2-b", "az3-c")

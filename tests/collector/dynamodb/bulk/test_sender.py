@@ -4,7 +4,6 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -13,6 +12,7 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from msgspec import structs
 
 from collector.config import CollectorConfig
 from collector.dynamodb.bulk.admission import RegisteredFrame
@@ -20,7 +20,7 @@ from collector.dynamodb.bulk.outgoing import Outgoing
 from collector.dynamodb.bulk.rejections import STATUS, BulkRejectedError
 from collector.dynamodb.bulk.sender import CounterSender
 from collector.dynamodb.bulk.storage import CounterStorage
-from fivenines_core.wire.observation import OperationClass, Vantage
+from fivenines_core.wire.categories import OperationClass, Source
 from fivenines_core.wire.series import Series
 from tests.collector.dynamodb.bulk.frames import NOW, open_storage, totals
 from tests.collector.samples import running
@@ -28,7 +28,7 @@ from tests.collector.samples import running
 
 def series(n: int) -> Series:
     return Series(
-        vantage=Vantage.CUSTOMER, host="shop", zone="az1", operation=OperationClass.WRITE, table=f"orders-{n}"
+        source=Source.CUSTOMER, host="shop", zone="az1", operation=OperationClass.WRITE, resource=f"orders-{n}"
     )  # fmt: skip
 
 
@@ -160,7 +160,7 @@ async def test_counts_keep_their_interval_while_the_collector_is_down(config_of)
 def test_a_rejected_name_does_not_block_the_batches_of_earlier_series(tmp_path: Path) -> None:
     storage, outgoing = open_storage(tmp_path), Outgoing("lb-7", "az1", "b")
     good = outgoing.number(series(0))
-    bad = outgoing.number(replace(series(1), table="line\nbreak"))
+    bad = outgoing.number(structs.replace(series(1), resource="line\nbreak"))
     for number, count in ((good, 1), (bad, 20), (good, 300)):
         outgoing.add("success", number, count)
         outgoing.cut(NOW, sent_at=NOW)

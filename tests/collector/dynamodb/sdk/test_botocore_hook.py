@@ -1,6 +1,8 @@
 """The botocore hook: exact counts by table and consistency, and no trouble for the program."""
 
 import asyncio
+import subprocess
+import sys
 import time
 from collections.abc import Callable
 from typing import Any
@@ -13,7 +15,8 @@ from botocore.exceptions import BotoCoreError, ClientError
 from collector.config import CollectorConfig
 from collector.dynamodb.sdk.botocore_hook import request_table, watch
 from collector.dynamodb.sdk.recorder import BUFFER_ENTRIES_MAX, CountKey, Recorder
-from fivenines_core.wire.observation import Level, OperationClass, Outcome
+from fivenines_core.wire.categories import Level, OperationClass, Outcome
+from tests.architecture.source_tree import ROOT
 from tests.collector.clients.endpoint import failing
 from tests.collector.clients.programs import PLAN, ledger_of, run_program
 from tests.collector.samples import running
@@ -111,3 +114,8 @@ def test_the_backlog_is_bounded_and_the_overflow_is_reported_as_unobserved() -> 
 def test_the_table_is_read_from_the_parameters(params: dict[str, Any], table: str) -> None:
     """One table has a name; none or several are unknown."""
     assert request_table(params) == table
+
+
+def test_the_hook_needs_only_the_standard_library():
+    without_installed_packages = [sys.executable, "-S", "-c", "from collector.customers.botocore_hook import watch"]
+    subprocess.run(without_installed_packages, cwd=ROOT, check=True)

@@ -13,7 +13,7 @@ from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
 from collector.dynamodb.sdk import csm
 from collector.dynamodb.sdk.csm import IgnoredError
-from fivenines_core.wire.observation import Level, OperationClass, Outcome
+from fivenines_core.wire.categories import Level, OperationClass, Outcome
 from tests.collector.clients.endpoint import failing
 from tests.collector.clients.programs import PLAN, ledger_of, run_program
 from tests.collector.samples import running

@@ -25,7 +25,7 @@ from collector.dynamodb.sdk import csm, csm_listener
 from collector.dynamodb.sdk.csm import IgnoredError
 from collector.dynamodb.sdk.csm_listener import CsmListener
 from collector.ingest.downtime import DowntimeReporter, LastActivity
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.collector.clients.outlet import Outlet
 from tests.collector.samples import running
 from tests.ports import free_port
@@ -168,7 +168,7 @@ def test_the_directory_follows_the_configuration() -> None:
         word: directory.resolve_client_id(word)
         for word in ("orders-service", "prod/7", "o/returns", "o", "new/table", "new", "")
     }
-    assert [(who.name, who.table, who.zone) for who in found.values()] == [
+    assert [(who.name, who.resource, who.zone) for who in found.values()] == [
         ("orders-service", "orders", "az1"),
         ("orders-service", "orders", "az1"),
         ("orders-service", "returns", "az1"),
@@ -177,7 +177,7 @@ def test_the_directory_follows_the_configuration() -> None:
         ("new", "", ""),
         ("unnamed", "", ""),
     ]
-    assert directory.resolve_client_id("o/a-third").table == OTHER
+    assert directory.resolve_client_id("o/a-third").resource == OTHER
     assert directory.overflowed == 1
     assert directory.resolve_client_id('"quoted/orders" ') == CustomerIdentity("quoted", "", "orders")
     assert directory.resolve("shop/cart", "orders") == CustomerIdentity(

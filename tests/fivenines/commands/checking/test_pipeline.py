@@ -17,7 +17,7 @@ from fivenines.commands.checking.check_results import FAILS, CheckResult
 from fivenines.commands.checking.junit import Case, junit_xml
 from fivenines.config import parse
 from fivenines_core.model.masking import forget_secrets
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.site import site
 from tests.virtual_time import run_virtually
 

@@ -25,8 +25,8 @@ from fivenines.cli import app
 from fivenines.commands.reporting.backtest_policy import apply_policy
 from fivenines.commands.reporting.backtest_sources import HttpSource, fetch_incidents, merge_entries, read_incidents
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.categories import Source
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.observation import Vantage
 from tests.cfa.backtest_samples import OUTAGE, SECONDS, refused
 from tests.cfa.world import START, World
 from tests.collector.samples import make_batch, running
@@ -49,7 +49,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Path:
         events += evaluator.step(entry)
         one = (
             ScrapeSubmission(zone=entry.zone, readings=entry.readings, targets=entry.targets)
-            if entry.vantage is Vantage.SERVER
+            if entry.source is Source.SERVER
             else Batch(
                 host=entry.host, zone=entry.zone, boot="b", sequence=entry.cursor, sent_at=entry.received_at,
                 readings=entry.readings,

@@ -3,10 +3,10 @@
 import sqlite3
 from collections import Counter
 from contextlib import closing
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from msgspec import structs
 
 from cfa.feeds.rebuilding import RetainedFeed, rebuild_interval
 from collector.ingest.submission import ScrapeSubmission
@@ -14,13 +14,13 @@ from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
 from fivenines.commands.reporting.backtest_sources import FolderSource, read_entries
 from fivenines_core.model.renames import Renames
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, PartReadings, Series
 from tests.cfa.world import START
 from tests.collector.samples import make_batch
 
-API = Series(vantage=Vantage.CUSTOMER, host="log", zone="", operation=OperationClass.CHECK, table="api")
+API = Series(source=Source.CUSTOMER, host="log", zone="", operation=OperationClass.CHECK, resource="api")
 
 
 def record(folder: Path, seconds: range, *, failing: range, pruned_before: int = 0) -> None:
@@ -57,12 +57,12 @@ async def test_each_result_is_replayed_once_where_the_feed_was_pruned(
     monkeypatch.setattr("fivenines.commands.reporting.backtest_sources.READ_ENTRIES", 50)
     record(tmp_path, range(0, 400, 2), failing=failing, pruned_before=pruned_before)
     entries = [entry.expanded() for entry, _ in await replay(tmp_path)]
-    counts: dict[Vantage, Counter[Outcome]] = {Vantage.CUSTOMER: Counter(), Vantage.CANARY: Counter()}
+    counts: dict[Source, Counter[Outcome]] = {Source.CUSTOMER: Counter(), Source.CANARY: Counter()}
     for entry in entries:
         for reading in entry.readings:
-            counts[reading.series.vantage].update(reading.counts)
-    assert counts[Vantage.CUSTOMER] == {Outcome.SUCCESS: 1600, Outcome.SERVER_FAULT: 400}
-    assert counts[Vantage.CANARY] == {Outcome.SUCCESS: 400, Outcome.UNREACHABLE: 200}
+            counts[reading.series.source].update(reading.counts)
+    assert counts[Source.CUSTOMER] == {Outcome.SUCCESS: 1600, Outcome.SERVER_FAULT: 400}
+    assert counts[Source.CANARY] == {Outcome.SUCCESS: 400, Outcome.UNREACHABLE: 200}
     times = [entry.received_at for entry in entries]
     assert times == sorted(times)
 
@@ -70,10 +70,10 @@ async def test_each_result_is_replayed_once_where_the_feed_was_pruned(
 def test_results_in_the_feed_are_not_rebuilt_under_their_services_new_name() -> None:
     start = int(START)
     parts = PartReadings(series=API, at=start + 130, counts={Outcome.SERVER_FAULT: {"acme": 10}})
-    entry = FeedEntry(cursor=1, received_at=start + 131, host="log", zone="", vantage=API.vantage, by_part=(parts,))
+    entry = FeedEntry(cursor=1, received_at=start + 131, host="log", zone="", source=API.source, by_part=(parts,))
     feed = RetainedFeed(Renames({"api": "gateway"}))
     feed.extend([entry])
     row = IntervalRow(
-        series=replace(API, table="gateway/acme"), start=start, version=1, counts={Outcome.SERVER_FAULT: 10}
+        series=structs.replace(API, resource="gateway/acme"), start=start, version=1, counts={Outcome.SERVER_FAULT: 10}
     )
     assert rebuild_interval(start, [row], (), (), feed) == []

@@ -100,7 +100,8 @@ def test_an_incident_that_is_just_over_is_named_and_not_listed_as_open() -> None
 def test_untrusted_hosts_and_silent_servers_are_named_below_the_tables() -> None:
     shown = text_of(
         status(
-            recused=[{"host": "az1-canary-1", "reasons": ["host_lag"]}], targets=[{"target": "az1-node-1", "up": False}]
+            recused=[{"host": "az1-canary-1", "reasons": ["host_lag"]}],
+            targets=[{"target": "az1-node-1", "up": False}],
         ),
         [],
     )

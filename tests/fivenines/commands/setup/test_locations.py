@@ -134,7 +134,7 @@ async def test_a_reload_changes_the_assignment_without_restarting_the_gateway(fi
         outcome = await reloader._handle_request(runner, ReloadRequest())
         assert outcome.changed
         assert outcome.restarted == []
-        assert runner._gateway._board.workloads["far"].endpoints == {"shop", "blog"}
+        assert runner._gateway._board.workloads["far"].checks == {"shop", "blog"}
         file.write_text(file.read_text().replace(str(reloader.config.collector.port), str(free_port())))
         assert (await reloader._handle_request(runner, ReloadRequest())).restarted == ["gateway"]
 

@@ -50,10 +50,10 @@ def page(**changes: Any) -> dict[str, Any]:
 
 
 def seen(
-    *incidents: dict[str, Any], pages: tuple[dict[str, Any], ...] = (), recused: tuple[str, ...] = ()
+    *incidents: dict[str, Any], pages: tuple[dict[str, Any], ...] = (), untrusted: tuple[str, ...] = ()
 ) -> DrillObservations:
     """What a drill saw whose fault was in force at second 100."""
-    return DrillObservations(in_force_at=100.0, ended_at=200.0, incidents=incidents, pages=pages, recused=recused)
+    return DrillObservations(in_force_at=100.0, ended_at=200.0, incidents=incidents, pages=pages, recused=untrusted)
 
 
 def scenario(text: str = ZONE) -> Scenario:
@@ -121,7 +121,7 @@ def test_a_host_that_should_have_become_untrusted_fails_the_drill() -> None:
         "name: sick\nfaults: [{kind: canary_sick, canary: az1-canary-1}]\nexpect: {incident: none, recused: [az1-canary-1]}\n"
     )
     assert "not reported as untrusted" in evaluate_drill(sick, seen(), seed=0).reason
-    assert evaluate_drill(sick, seen(recused=("az1-canary-1",)), seed=0).passed
+    assert evaluate_drill(sick, seen(untrusted=("az1-canary-1",)), seed=0).passed
 
 
 def test_a_drill_may_allow_no_failed_probe_and_unknown_is_not_none() -> None:

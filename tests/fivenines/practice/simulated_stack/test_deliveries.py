@@ -68,7 +68,7 @@ async def run_engine(folder: Path) -> dict[str, int]:
         }
     )
     ports = Ports(
-        troubles=lambda *_: {},
+        internal_problems=lambda *_: {},
         evaluator_class=ScriptedEvaluator,
         collectors=collectors,
         destinations=lambda _: [RecordingDestination(name, received_at) for name in ("log", "oncall", "chat", "boss")],

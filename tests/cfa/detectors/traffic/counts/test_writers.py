@@ -2,7 +2,7 @@
 
 import pytest
 
-from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.categories import Outcome
 from tests.cfa.detectors.traffic.writers import Server, WritersStory
 from tests.cfa.world import START
 from tests.collector.logs.stored_log import lines

@@ -3,9 +3,10 @@
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from fivenines_core.model.formatting import duration
-from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.categories import Level, OperationClass, Outcome, Source
 from fivenines_core.wire.series import PartReadings, Series
 from tests.cfa.detectors.traffic.busy_service import BALANCER, HOUR, PER_SECOND, BusyService
 from tests.cfa.world import START
@@ -191,7 +192,7 @@ def test_one_dead_replica_of_six_that_are_sampled_in_turn_is_one_page():
     for number in range(120):
         story.second += 10
         series = Series(
-            vantage=Vantage.SERVER, host=f"web{number % 6}", zone="", operation=OperationClass.CHECK, table="api"
+            source=Source.SERVER, host=f"web{number % 6}", zone="", operation=OperationClass.CHECK, resource="api"
         )
         outcome = Outcome.SERVER_FAULT if number >= 24 and number % 6 == 0 else Outcome.SUCCESS
         at = int(START) + story.second - 1
@@ -202,13 +203,13 @@ def test_one_dead_replica_of_six_that_are_sampled_in_turn_is_one_page():
 
 def test_a_client_that_counts_attempts_does_not_hide_the_calls_of_another():
     story = BusyService()
-    attempts = Series(vantage=Vantage.CUSTOMER, host="web", zone="", operation=OperationClass.CHECK, table="api")
-    calls = replace(attempts, host="app", level=Level.CALL)
+    attempts = Series(source=Source.CUSTOMER, host="web", zone="", operation=OperationClass.CHECK, resource="api")
+    calls = structs.replace(attempts, host="app", level=Level.CALL)
     for _ in range(5):
         story.second += 10
         sample = {"at": int(START) + story.second - 1, "covered_seconds": 10}
         good = PartReadings(series=attempts, counts={Outcome.SUCCESS: {"acme": 100}}, **sample)
-        repeated = replace(good, series=replace(attempts, level=Level.CALL))
+        repeated = replace(good, series=structs.replace(attempts, level=Level.CALL))
         story.tick([good, repeated, PartReadings(series=calls, counts={Outcome.SERVER_FAULT: {"acme": 100}}, **sample)])
     assert story.headlines() == ["PAGE api: 50 % of requests fail"]
 

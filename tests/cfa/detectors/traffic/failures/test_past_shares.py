@@ -12,16 +12,16 @@ from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Stretch
+from fivenines_core.wire.categories import Level, OperationClass, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals
 from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
 
 
 def totals(failed):
     """Return a thousand requests of each part, of which so many have ``failed``."""
-    fields = {"vantage": Vantage.SERVER, "level": Level.ATTEMPT, "operation": OperationClass.CHECK}
-    keys = tuple(TotalKey(table=f"api/{part}", **fields) for part in failed)
+    fields = {"source": Source.SERVER, "level": Level.ATTEMPT, "operation": OperationClass.CHECK}
+    keys = tuple(TotalKey(resource=f"api/{part}", **fields) for part in failed)
     counts = np.zeros((len(KINDS["tables"]), len(keys)), np.int64)
     counts[OUTCOMES.index(Outcome.SERVER_FAULT)] = list(failed.values())
     counts[OUTCOMES.index(Outcome.SUCCESS)] = 1000 - counts.sum(axis=0)

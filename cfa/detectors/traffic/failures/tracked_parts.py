@@ -44,7 +44,7 @@ class _Spell(msgspec.Struct):
     """True if its latest failure ended without a recovery, because its requests stopped."""
 
 
-class Subjects(msgspec.Struct, kw_only=True):
+class TrackedParts(msgspec.Struct, kw_only=True):
     """The subjects of one source. Failures are kept by part, or under ``WHOLE``."""
 
     history: CountHistory = msgspec.field(default_factory=CountHistory)
@@ -67,14 +67,14 @@ class Subjects(msgspec.Struct, kw_only=True):
     whole_failed_at: Timestamp = NEVER
     """The end of the latest count that arrived while the whole had a failure."""
 
-    def usual_share(self, subject: str) -> float:
+    def usual_share(self, part: str) -> float:
         """Return a subject's usual share, or NaN if it is unknown."""
-        if failure := self.standing.get(subject):
+        if failure := self.standing.get(part):
             return failure.standing_share
         # What has become usual for the whole is so for each of its parts.
         if whole := self.standing.get(WHOLE):
-            return float(np.fmax(whole.standing_share, self.usual.of(subject)))
-        return self.usual.of(subject)
+            return float(np.fmax(whole.standing_share, self.usual.of(part)))
+        return self.usual.of(part)
 
     def set_aside(self) -> set[str]:
         """Return the parts that are expected to fail: those that usually do, and those with a standing failure."""
@@ -100,9 +100,9 @@ class Subjects(msgspec.Struct, kw_only=True):
                 return True
         return False
 
-    def counts_of(self, subject: str, table: CountTable, in_whole: Array) -> CountTable:
+    def counts_of(self, part: str, table: CountTable, in_whole: Array) -> CountTable:
         """Return one subject's counts in a table."""
-        return table.together(in_whole) if subject == WHOLE else table.select(self.history.columns[subject])
+        return table.together(in_whole) if part == WHOLE else table.select(self.history.columns[part])
 
     def samples_of(self, part: str, counts: Iterable[Count]) -> Samples | None:
         """Return a part's requests in some counts, without those of a lone client, which are no downtime."""
@@ -159,9 +159,9 @@ class Subjects(msgspec.Struct, kw_only=True):
         late_since = self.late_since or inf
         self.history.condense(list(apart), lone_clients, unjudged=(late_since, late_since + thresholds.LATE_SECONDS))
 
-    def record_end(self, subject: str, failure: OpenFailure) -> None:
+    def record_end(self, part: str, failure: OpenFailure) -> None:
         """Note that a subject has recovered, or has stopped making requests."""
-        spell = self.spells.setdefault(subject, _Spell())
+        spell = self.spells.setdefault(part, _Spell())
         # Recovering from a total failure is a repair, and does not count towards being flaky.
         if failure.have_errors_ceased and failure.counted.share < DEAD_SHARE:
             spell.recoveries += 1
@@ -171,8 +171,8 @@ class Subjects(msgspec.Struct, kw_only=True):
 
     def learn_usual_shares(self) -> None:
         """Add the current half hour to the usual shares, once it is over."""
-        for subject, failure in (self.standing | self.failures).items():
-            self.spells.setdefault(subject, _Spell()).current_share = float(failure.counted.share)
+        for part, failure in (self.standing | self.failures).items():
+            self.spells.setdefault(part, _Spell()).current_share = float(failure.counted.share)
         if WHOLE in self.failures:
             self.whole_failed_at = self.history.until
         self.half_hour_since = self.half_hour_since or self.history.counts[0].since
@@ -191,18 +191,18 @@ class Subjects(msgspec.Struct, kw_only=True):
 
     def _follow_spells(self) -> None:
         """End a half hour. The shares of a spell become usual only if its subject has given up, or is flaky."""
-        for subject, spell in list(self.spells.items()):
+        for part, spell in list(self.spells.items()):
             if spell.current_share is None:
-                del self.spells[subject]
+                del self.spells[part]
                 continue
             spell.shares = [*spell.shares, spell.current_share][-KEPT_HALF_HOURS:]
             spell.current_share = None
             failure_count = spell.recoveries
-            if subject in self.failures or subject in self.standing:
+            if part in self.failures or part in self.standing:
                 failure_count += 1
             if spell.has_given_up or failure_count >= thresholds.FLAKY_FAILURES:
                 # It is a route that always fails, or that does so half the time.
-                self.usual.learn(subject, spell.shares)
+                self.usual.learn(part, spell.shares)
                 spell.shares = []
 
     def _learn(self, table: CountTable) -> None:

@@ -14,9 +14,9 @@ import msgspec
 from cfa.customers.subscriptions.mailings import PageMailings
 from cfa.customers.subscriptions.subscription import TOKEN_BYTES, Subscription, token_of
 from cfa.state.database import EngineDatabase
-from fivenines_core.io.troubles import TROUBLES
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.status_page import StatusPage
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 MAX_SUBSCRIBERS = 20_000
 MAX_CONFIRMATIONS_PER_HOUR = 200
@@ -33,7 +33,7 @@ class MailingList:
     stored_mailings: bytes | None = None
 
 
-class SubscriptionBook:
+class SubscriptionRegistry:
     """The mailing ``lists`` by the name of their page, and the subscriptions that are ``to_confirm`` by token."""
 
     def __init__(self, database: EngineDatabase, pages: Sequence[StatusPage]) -> None:
@@ -180,4 +180,6 @@ class SubscriptionBook:
 
 
 def _report_damage() -> None:
-    TROUBLES.report(TroubleKind.DATA_DAMAGED, "subscriptions", "a stored subscriber or mailing cannot be read")
+    INTERNAL_PROBLEMS.report(
+        InternalProblemKind.DATA_DAMAGED, "subscriptions", "a stored subscriber or mailing cannot be read"
+    )

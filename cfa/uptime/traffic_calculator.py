@@ -24,7 +24,7 @@ def read_back_by(
     return union(span for source in sources for name in names for span in read_back.get(name, {}).get(source, ()))
 
 
-class TrafficBook:
+class TrafficCalculator:
     """A service's requests by source. Each source has a ``number``; clients have two, for attempts and for calls.
 
     ``names`` are the service's present and former names, and ``counted`` holds the ledger's counts by source number.

@@ -23,7 +23,7 @@ UNGROUPED_KINDS = ("chronic", "standing", "silent")
 """The kinds of alert that never share an incident with another alert."""
 
 
-class GroupBook:
+class GroupRegistry:
     """The open groups and the recently closed incidents. A *group* is an open incident with its ended alerts."""
 
     def __init__(self, triage: Triage, writer: IncidentWriter) -> None:

@@ -24,7 +24,7 @@ UNKNOWN_LOCATION = ""
 """The location of a warning from a snapshot of version 11 or earlier."""
 
 
-class EndpointWarning(msgspec.Struct):
+class ProbeWarning(msgspec.Struct):
     """One location's warning about one endpoint, first reported at ``since`` and last updated at ``at``."""
 
     since: Timestamp
@@ -36,10 +36,10 @@ class EndpointWarning(msgspec.Struct):
         return ""
 
 
-T = TypeVar("T", bound=EndpointWarning)
+T = TypeVar("T", bound=ProbeWarning)
 
 
-class EndpointTicketDetector(Generic[T]):
+class WarningTicketDetector(Generic[T]):
     """A detector that opens, updates and closes tickets from the current warnings of all endpoints.
 
     A subclass fills ``warnings`` (by endpoint, then by location), implements :meth:`_details` and sets the class
@@ -53,7 +53,7 @@ class EndpointTicketDetector(Generic[T]):
     over: ClassVar[str]
     settle_seconds: ClassVar[float] = 0.0
     forget_seconds: ClassVar[float]
-    kind: ClassVar[type[EndpointWarning]]
+    kind: ClassVar[type[ProbeWarning]]
 
     def __init__(self, region: str, inventory: Inventory) -> None:
         self._region, self._locations = region, set(inventory.locations)
@@ -69,38 +69,38 @@ class EndpointTicketDetector(Generic[T]):
         self.dismissed: set[str] = set()
         """The endpoints that an operator resolved by hand, which are ignored until they recover."""
 
-    def _warning(self, endpoint: str, location: str) -> T | None:
+    def _warning(self, check: str, location: str) -> T | None:
         """Return a location's warning. If an old snapshot left one without a location, this location takes it over."""
-        by_location = self.warnings.get(endpoint, {})
+        by_location = self.warnings.get(check, {})
         if UNKNOWN_LOCATION in by_location:
             by_location[location] = by_location.pop(UNKNOWN_LOCATION)
         return by_location.get(location)
 
-    def _warn(self, endpoint: str, location: str, warning: T) -> None:
-        by_location = self.warnings.setdefault(endpoint, {})
+    def _warn(self, check: str, location: str, warning: T) -> None:
+        by_location = self.warnings.setdefault(check, {})
         # If the warning has changed its owner, the former owner's ticket must not close as a recovery.
         former = by_location.get(location)
         if former is not None and former.owner != warning.owner:
             self._lapsed.add(former.owner)
         by_location[location] = warning
 
-    def _drop_warning(self, endpoint: str, location: str) -> None:
-        del self.warnings[endpoint][location]
-        if not self.warnings[endpoint]:
-            del self.warnings[endpoint]
-            self.dismissed.discard(endpoint)
+    def _drop_warning(self, check: str, location: str) -> None:
+        del self.warnings[check][location]
+        if not self.warnings[check]:
+            del self.warnings[check]
+            self.dismissed.discard(check)
 
     def forget_locations(self, is_gone: IsGone) -> None:
         """Drop the warnings for which ``is_gone`` is true. Nothing has shown that they are over."""
-        for endpoint, by_location in list(self.warnings.items()):
-            for location in [name for name in by_location if name != UNKNOWN_LOCATION and is_gone(endpoint, name)]:
-                self._lapse(endpoint, location)
+        for check, by_location in list(self.warnings.items()):
+            for location in [name for name in by_location if name != UNKNOWN_LOCATION and is_gone(check, name)]:
+                self._lapse(check, location)
 
-    def _lapse(self, endpoint: str, location: str) -> None:
+    def _lapse(self, check: str, location: str) -> None:
         """Drop a warning without proof that it is over, so that its ticket will not close as a recovery."""
-        if endpoint not in self.dismissed:
-            self._lapsed.add(self.warnings[endpoint][location].owner)
-        self._drop_warning(endpoint, location)
+        if check not in self.dismissed:
+            self._lapsed.add(self.warnings[check][location].owner)
+        self._drop_warning(check, location)
 
     def evaluate(self, at: float, incidents: Mapping[str, Incident]) -> dict[str, Detection]:
         """Return the detections for tickets that open, change or close, by their key among the open ``incidents``."""
@@ -109,13 +109,13 @@ class EndpointTicketDetector(Generic[T]):
         key_by_owner = {owner: key for key, ticket in tickets.items() for owner in _owners(ticket)}
         # The warnings that count, by ticket, endpoint and location.
         active: dict[str, dict[str, dict[str, T]]] = {key: {} for key in tickets}
-        for endpoint, by_location in sorted(self.warnings.items()):
+        for check, by_location in sorted(self.warnings.items()):
             for location, warning in sorted(by_location.items()):
-                if at - warning.at >= self._lifetimes.get(endpoint, self.forget_seconds):
-                    self._lapse(endpoint, location)
-                elif at - warning.since >= self.settle_seconds and endpoint not in self.dismissed:
+                if at - warning.at >= self._lifetimes.get(check, self.forget_seconds):
+                    self._lapse(check, location)
+                elif at - warning.since >= self.settle_seconds and check not in self.dismissed:
                     key = key_by_owner.get(warning.owner, self.key + warning.owner)
-                    active.setdefault(key, {}).setdefault(endpoint, {})[location] = warning
+                    active.setdefault(key, {}).setdefault(check, {})[location] = warning
         self._lapsed.intersection_update(key_by_owner)  # a lapse matters only while its owner has an open ticket
         detections = {}
         for key, warnings in active.items():
@@ -157,4 +157,4 @@ class EndpointTicketDetector(Generic[T]):
 
 def _owners(ticket: Incident) -> set[str]:
     """Return the owners whose warnings belong in a ticket: the shared owner "", and its services (``tables``)."""
-    return {"", *ticket.blast_radius.tables}
+    return {"", *ticket.blast_radius.resources}

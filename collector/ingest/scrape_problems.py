@@ -2,8 +2,8 @@
 
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget
-from fivenines_core.io.troubles import TROUBLES
-from fivenines_core.wire.troubles import TroubleKind, service_component
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind, service_component
 
 
 def server_component(target: ScrapeTarget) -> str:
@@ -17,7 +17,11 @@ def clear_removed_targets(config: CollectorConfig) -> None:
     for counters in config.service_counters:
         for target in filter(config.should_scrape, counters.targets):
             scraped |= {server_component(target), service_component(counters.service, counters.counted_by)}
-    kinds = (TroubleKind.REPLICAS_INDISTINCT, TroubleKind.COUNTERS_UNREADABLE, TroubleKind.FAILURES_COUNT_AS_GOOD)
-    for trouble in TROUBLES.reports():
-        if trouble.kind in kinds and trouble.component not in scraped:
-            TROUBLES.clear(trouble.kind, trouble.component)
+    kinds = (
+        InternalProblemKind.REPLICAS_INDISTINCT,
+        InternalProblemKind.COUNTERS_UNREADABLE,
+        InternalProblemKind.FAILURES_COUNT_AS_GOOD,
+    )
+    for problem in INTERNAL_PROBLEMS.reports():
+        if problem.kind in kinds and problem.component not in scraped:
+            INTERNAL_PROBLEMS.clear(problem.kind, problem.component)

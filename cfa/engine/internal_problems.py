@@ -1,6 +1,6 @@
 """Poll the troubles of this process and of the collectors, and commit the incidents about them (shell).
 
-This process posts its own troubles on a :class:`TroubleBoard`, and each collector is asked for its troubles over the
+This process posts its own troubles on a :class:`InternalProblemBoard`, and each collector is asked for its troubles over the
 network.
 """
 
@@ -11,16 +11,16 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from cfa.delivery.committing.commit import Committer
-from cfa.detectors.rules.troubles import current, evaluate
+from cfa.detectors.rules.internal_problems import current, evaluate
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from fivenines_core.io.troubles import TroubleBoard
-from fivenines_core.wire.troubles import Trouble, TroubleKind
+from fivenines_core.io.internal_problems import InternalProblemBoard
+from fivenines_core.wire.internal_problems import InternalProblem, InternalProblemKind
 
 POLL_SECONDS = 3.0
 
 
-class TroubleMonitor:
+class InternalProblemMonitor:
     """A background task that polls for troubles. If a collector does not respond, its last report stays in force.
 
     Three functions say how urgent it is that a service's counters or logs cannot be read. ``unchecked_services``
@@ -30,7 +30,7 @@ class TroubleMonitor:
 
     def __init__(
         self,
-        board: TroubleBoard,
+        board: InternalProblemBoard,
         collectors: Sequence[CollectorClient],
         committer: Committer,
         clock: Callable[[], float] = time.time,
@@ -45,7 +45,7 @@ class TroubleMonitor:
         self._board = board
         self._committer = committer
         self._clock = clock
-        self._remote: dict[CollectorClient, list[Trouble]] = {collector: [] for collector in collectors}
+        self._remote: dict[CollectorClient, list[InternalProblem]] = {collector: [] for collector in collectors}
         self._started_at = clock()
 
     async def run(self) -> None:
@@ -59,7 +59,7 @@ class TroubleMonitor:
         await asyncio.gather(*map(self._fetch, self._remote))
         reports = self._reports()
         now = self._clock()
-        oldest_began_at = min((trouble.since for trouble in current(reports, now)), default=None)
+        oldest_began_at = min((problem.since for problem in current(reports, now)), default=None)
         unwatched = self._unwatched_services()
         # The committer calls ``events_for`` with the stored incidents, and commits the events that it returns.
         events_for = partial(
@@ -77,20 +77,20 @@ class TroubleMonitor:
 
     async def _fetch(self, collector: CollectorClient) -> None:
         with contextlib.suppress(FeedUnavailable, FeedGap):
-            self._remote[collector] = await collector.troubles()
+            self._remote[collector] = await collector.problems()
 
-    def _reports(self) -> list[Trouble]:
+    def _reports(self) -> list[InternalProblem]:
         """Return one report for each kind and component."""
         reports = list(self._board.reports())
         for remote in self._remote.values():
             reports += remote
-        merged: dict[tuple[TroubleKind, str], Trouble] = {}
+        merged: dict[tuple[InternalProblemKind, str], InternalProblem] = {}
         for report in sorted(reports, key=_precedence):
             merged[report.kind, report.component] = report  # a later report replaces an earlier one
         return list(merged.values())
 
 
-def _precedence(report: Trouble) -> tuple[bool, bool, float]:
+def _precedence(report: InternalProblem) -> tuple[bool, bool, float]:
     """Return the sort key for reports about the same kind of trouble and component. The last in order is kept.
 
     A trouble lasts while any collector has it, so a report that it lasts beats one that it is over. The exception is a

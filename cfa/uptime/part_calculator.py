@@ -16,7 +16,7 @@ from math import inf
 from msgspec import structs
 
 from cfa.incidents.silence import matches
-from cfa.uptime.book import UptimeBook
+from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
@@ -71,7 +71,7 @@ def worst_part_first(line: PartUptime) -> tuple[bool, float, float, float, str]:
     return *worst_first(line), -(line.downtime_seconds or 0.0), uptime, line.part
 
 
-class PartBook:
+class PartCalculator:
     """The parts of one of the :func:`divided_services` in a period, for which ``book`` and ``counts`` have been read.
 
     A contract may name ``sources`` other than those that count for the service.
@@ -79,20 +79,20 @@ class PartBook:
 
     def __init__(
         self,
-        book: UptimeBook,
+        calculator: UptimeCalculator,
         counts: PartCounts,
         service: str,
         period: Span,
         sources: Sequence[EvidenceSource] | None = None,
     ) -> None:
         self.period = period
-        self._book = book
+        self._calculator = calculator
         self._counts = counts
-        self._settings = book.inventory.services[service]
-        self._names = book.inventory.renames.all_names(service)
-        self._sources = sources or book.sources_of(service)
-        self._traffic = book.traffic(service)
-        evidence = book.evidence(service, self._sources)
+        self._settings = calculator.inventory.services[service]
+        self._names = calculator.inventory.renames.all_names(service)
+        self._sources = sources or calculator.sources_of(service)
+        self._traffic = calculator.traffic(service)
+        evidence = calculator.evidence(service, self._sources)
 
         start, end = period
         since = start - SURROUNDING_SECONDS
@@ -115,7 +115,9 @@ class PartBook:
 
         # The balancer's counts may arrive before those by part, and its newest failures would then all look lost. So
         # the two are compared only up to the time that the counts by part have reached.
-        counted_until = (book.record.parts_counted_until | book.shares.parts_counted_until).get(service, inf)
+        counted_until = (calculator.record.parts_counted_until | calculator.shares.parts_counted_until).get(
+            service, inf
+        )
         self._of_everybody: dict[int, Shared] = {}
         """By the number of a source, the downtime that counts for every part."""
         self._hosts: dict[tuple[int, str], dict[PartAtHost, Requests]] = defaultdict(dict)
@@ -140,7 +142,7 @@ class PartBook:
 
     def parts(self) -> Collection[str]:
         """Return the parts that had requests in the period, or downtime of their own."""
-        downtime = (each for each in self._book.record.recorded_times if each.kind == "downtime")
+        downtime = (each for each in self._calculator.record.recorded_times if each.kind == "downtime")
         recorded = [each for each in downtime if clip([(each.start, each.end)], *self.period)]
         of_parts = {part.name for part in parts_among(each.about for each in recorded) if part.service in self._names}
         return {*self._counts.parts_of(self._settings.name), *self._down_without_counts, *of_parts}
@@ -162,7 +164,7 @@ class PartBook:
         """Return what is known about a part, in the period and the time around it."""
         has_requests = self.has_requests(part)
         about = Part(self._settings.name, part)
-        recorded = self._book.recorded_times(about, "downtime")
+        recorded = self._calculator.recorded_times(about, "downtime")
         by_operators = union([*self._of_service.recorded_downtime, *((each.start, each.end) for each in recorded)])
         is_recorded = bool(clip(by_operators, *self.period))
         if not has_requests and not is_recorded and self._needs_requests:
@@ -177,7 +179,7 @@ class PartBook:
             traffic_time=self._of_service.traffic_time if is_watched else (),
             read_time=self._of_service.read_time if is_watched else (),
             failing_times=list(self.failing_times_of(part)),
-            explanations=[*self._of_service.explanations, *self._book.recorded_times(about, "explanation")],
+            explanations=[*self._of_service.explanations, *self._calculator.recorded_times(about, "explanation")],
         )
         return evidence.with_recorded(recorded)
 
@@ -274,7 +276,7 @@ class PartBook:
         return next(label for label in (*own, *labels.values()) if label)
 
 
-def part_uptimes(book: UptimeBook, counts: PartCounts, period: Span) -> Iterator[PartUptime]:
+def part_uptimes(calculator: UptimeCalculator, counts: PartCounts, period: Span) -> Iterator[PartUptime]:
     """Yield the figures of all parts, service by service, and in each the worst first."""
     for service in sorted(counts.services):
-        yield from sorted(PartBook(book, counts, service, period).uptimes(), key=worst_part_first)
+        yield from sorted(PartCalculator(calculator, counts, service, period).uptimes(), key=worst_part_first)

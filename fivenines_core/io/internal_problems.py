@@ -11,24 +11,24 @@ import time
 from collections.abc import Callable
 
 from fivenines_core.model.plain_text import one_line, shorten
-from fivenines_core.wire.troubles import Trouble, TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblem, InternalProblemKind
 
 logger = logging.getLogger("fivenines.troubles")
 
 MAX_DETAIL_CHARS = 300
 
 
-class TroubleBoard:
+class InternalProblemBoard:
     """The latest report of each component on each kind of trouble. Repeated calls are cheap and log nothing."""
 
     def __init__(self, clock: Callable[[], float] = time.time) -> None:
         self._clock = clock
         self._lock = threading.Lock()
-        self._reports: dict[tuple[TroubleKind, str], Trouble] = {}
+        self._reports: dict[tuple[InternalProblemKind, str], InternalProblem] = {}
 
     def report(
         self,
-        kind: TroubleKind,
+        kind: InternalProblemKind,
         component: str,
         detail: str,
         *,
@@ -47,21 +47,23 @@ class TroubleBoard:
                 old = None
             if since is None:
                 since = old.since if old else self._clock()
-            self._reports[kind, component] = Trouble(kind, component, detail, since, may_have_moved=may_have_moved)
+            self._reports[kind, component] = InternalProblem(
+                kind, component, detail, since, may_have_moved=may_have_moved
+            )
         if old is None:
             logger.error("%s: %s: %s", component, kind.replace("_", " "), detail)
 
-    def clear(self, kind: TroubleKind, component: str) -> None:
+    def clear(self, kind: InternalProblemKind, component: str) -> None:
         """Record that a component does not have this trouble. Events need no clearing."""
         with self._lock:
             old = self._reports.get((kind, component))
             if old is not None and old.is_over:
                 return
-            self._reports[kind, component] = Trouble(kind, component, "", self._clock(), is_over=True)
+            self._reports[kind, component] = InternalProblem(kind, component, "", self._clock(), is_over=True)
         if old is not None:
             logger.warning("%s: over: %s", component, kind.replace("_", " "))
 
-    def reports(self) -> list[Trouble]:
+    def reports(self) -> list[InternalProblem]:
         """Return all reports, including those that are over."""
         with self._lock:
             return list(self._reports.values())
@@ -72,4 +74,4 @@ class TroubleBoard:
             self._reports.clear()
 
 
-TROUBLES = TroubleBoard()
+INTERNAL_PROBLEMS = InternalProblemBoard()

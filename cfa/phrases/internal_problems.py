@@ -2,13 +2,13 @@
 
 from typing import NamedTuple
 
-from fivenines_core.wire.troubles import TroubleKind
+from fivenines_core.wire.internal_problems import InternalProblemKind
 
 
-class TroubleWording(NamedTuple):
+class InternalProblemWording(NamedTuple):
     """The fixed parts of the message about one kind of trouble.
 
-    For ``DISK_NEARLY_FULL``, ``describe_trouble`` makes this of them:
+    For ``DISK_NEARLY_FULL``, ``describe_internal_problem`` makes this of them:
 
         title:       the disk of fivenines is nearly full
         first line:  Ongoing since <time>. Nothing is lost yet.       (``consequence``)
@@ -17,134 +17,134 @@ class TroubleWording(NamedTuple):
     ``subject`` names what is affected, and ``recovery`` is the wording for the trouble's end.
     """
 
-    subject: str
+    topic: str
     title: str
     consequence: str
     remedy: str
     recovery: str = "working again"
 
 
-TROUBLE_WORDING = {
-    TroubleKind.CANNOT_STORE: TroubleWording(
+INTERNAL_PROBLEM_WORDING = {
+    InternalProblemKind.CANNOT_STORE: InternalProblemWording(
         "storage of fivenines",
         "fivenines cannot write to its disk",
         "It works from memory, so a restart now may lose data.",
         "free some space, or repair the disk; fivenines then catches up",
     ),
-    TroubleKind.DISK_NEARLY_FULL: TroubleWording(
+    InternalProblemKind.DISK_NEARLY_FULL: InternalProblemWording(
         "disk of fivenines",
         "the disk of fivenines is nearly full",
         "Nothing is lost yet.",
         "delete other files on that disk, or enlarge it",
         "enough space again",
     ),
-    TroubleKind.OUT_OF_FILES: TroubleWording(
+    InternalProblemKind.OUT_OF_FILES: InternalProblemWording(
         "probing by fivenines",
         "fivenines has run out of open files",
         "Some probes cannot be sent. An outage could go unnoticed.",
         "raise the limit (ulimit -n, or LimitNOFILE in systemd), and restart fivenines",
     ),
-    TroubleKind.OVERLOADED: TroubleWording(
+    InternalProblemKind.OVERLOADED: InternalProblemWording(
         "load of a canary",
         "a canary of fivenines is short of CPU",
         "Some checks get no result. An outage could go unnoticed.",
         "give its machine more CPU, or probe less often",
         "keeping up again",
     ),
-    TroubleKind.BACKUP_FAILED: TroubleWording(
+    InternalProblemKind.BACKUP_FAILED: InternalProblemWording(
         "backup of fivenines",
         "the backup of fivenines failed",
         "Monitoring goes on, but recent data has no copy.",
         "check the backup's destination, its free space and its credentials",
     ),
-    TroubleKind.EVALUATION_FAILED: TroubleWording(
+    InternalProblemKind.EVALUATION_FAILED: InternalProblemWording(
         "evaluation by fivenines",
         "fivenines cannot evaluate some results",
         "An outage could go unnoticed.",
         "check your services by hand, and report the error in the log of fivenines",
     ),
-    TroubleKind.ENGINE_NAME_TAKEN: TroubleWording(
+    InternalProblemKind.ENGINE_NAME_TAKEN: InternalProblemWording(
         "pair of alarm engines",
         "both alarm engines have the same name",
         "Only one of them notifies, but their metrics and heartbeats look alike.",
         "change cfa.pair.name on one of them, and restart it",
         "named differently",
     ),
-    TroubleKind.COMPONENT_FAILED: TroubleWording(
+    InternalProblemKind.COMPONENT_FAILED: InternalProblemWording(
         "component of fivenines",
         "a component of fivenines failed and is restarted",
         "Its work pauses until it runs again.",
         "read the error in the log of fivenines, and report it if the cause is not on your machine",
     ),
-    TroubleKind.REPLICAS_INDISTINCT: TroubleWording(
+    InternalProblemKind.REPLICAS_INDISTINCT: InternalProblemWording(
         "counting of requests",
         "replicas behind one address cannot be told apart",
         "Their requests are not counted. An outage could go unnoticed.",
         "have each replica scraped at its own address, or let workers share their counters",
         "counted again",
     ),
-    TroubleKind.COUNTERS_UNREADABLE: TroubleWording(
+    InternalProblemKind.COUNTERS_UNREADABLE: InternalProblemWording(
         "reading of request counters or logs",
         "fivenines cannot read a service's request counters or log",
         "An outage could go unnoticed.",
         "check that the service runs; `fivenines config check --ask` shows what cannot be read, and why",
         "readable again",
     ),
-    TroubleKind.FAILURES_COUNT_AS_GOOD: TroubleWording(
+    InternalProblemKind.FAILURES_COUNT_AS_GOOD: InternalProblemWording(
         "counting of server errors",
         "a service's 5xx responses count as good",
         "Its uptime is too high, and an outage could go unnoticed.",
         "add these statuses to bad, or to excluded if they are no failures; `fivenines config check --ask` lists them",
         "no longer seen to count as good",
     ),
-    TroubleKind.RELOAD_REJECTED: TroubleWording(
+    InternalProblemKind.RELOAD_REJECTED: InternalProblemWording(
         "configuration of fivenines",
         "fivenines has rejected its changed configuration",
         "The old settings still run, but a restart would read the rejected file.",
         "correct the file, or undo the change; `fivenines config check` lists its mistakes",
         "accepted again",
     ),
-    TroubleKind.TOKENS_UNUSABLE: TroubleWording(
+    InternalProblemKind.TOKENS_UNUSABLE: InternalProblemWording(
         "folder of location tokens",
         "fivenines cannot use the declared token of a location",
         "A new location cannot join, and an existing one keeps its old token.",
         "correct or delete the file in gateway.tokens_dir",
         "usable again",
     ),
-    TroubleKind.DESTINATION_UNUSABLE: TroubleWording(
+    InternalProblemKind.DESTINATION_UNUSABLE: InternalProblemWording(
         "destination of fivenines",
         "fivenines cannot use a destination",
         "Until it is repaired, its pages may wait, or acknowledgements made there go unseen.",
         "supply or correct its file, address or key; `fivenines config check --ask` then tests it",
         "usable again",
     ),
-    TroubleKind.SUBSCRIBER_MAIL_FAILED: TroubleWording(
+    InternalProblemKind.SUBSCRIBER_MAIL_FAILED: InternalProblemWording(
         "mail to customers",
         "fivenines cannot mail your customers",
         "Subscribers' updates and customers' reports may be late or missing.",
         "check the mail server, its login and quota, and that it takes mail from this sender for outside addresses",
     ),
-    TroubleKind.REPORT_REFUSED: TroubleWording(
+    InternalProblemKind.REPORT_REFUSED: InternalProblemWording(
         "refused reports to customers",
         "a customer's report was refused",
         "It is not tried again until you send it.",
         "correct or remove the address, then send the report again under Customers, which lists every refusal",
         "no recent one is left",
     ),
-    TroubleKind.REPORT_NOT_MADE: TroubleWording(
+    InternalProblemKind.REPORT_NOT_MADE: InternalProblemWording(
         "failed reports to customers",
         "fivenines cannot make a customer's report",
         "It is tried again, and holds up no other customer's.",
         "remove the cause; if that is in the report itself, run `fivenines customers cancel NAME` and send it anew",
         "none is left",
     ),
-    TroubleKind.DATA_DAMAGED: TroubleWording(
+    InternalProblemKind.DATA_DAMAGED: InternalProblemWording(
         "damaged data of fivenines",
         "fivenines has set damaged data aside",
         "Monitoring goes on with what was readable.",
         "check the disk; restore a backup if you need what is missing",
     ),
-    TroubleKind.STATE_LOST: TroubleWording(
+    InternalProblemKind.STATE_LOST: InternalProblemWording(
         "lost state of fivenines",
         "fivenines has lost stored state",
         "Monitoring goes on without it.",

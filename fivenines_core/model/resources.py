@@ -7,7 +7,7 @@ as ``router``. No other module compares an operation with ``check``.
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from fivenines_core.wire.observation import OperationClass
+from fivenines_core.wire.categories import OperationClass
 from fivenines_core.wire.part import parse_part
 from fivenines_core.wire.series import Reading, Series
 
@@ -20,7 +20,7 @@ WHOLE_STORE = "(store)"
 """A name for those tables that no configured service can have."""
 
 
-class Subject(NamedTuple):
+class ProbedTarget(NamedTuple):
     """One check of a service at one address, as seen from one location.
 
     ``address`` is None if the check has a single address, or if its name did not resolve. ``zone`` is where that
@@ -44,33 +44,33 @@ def are_only_checks(operations: Sequence[str]) -> bool:
     return bool(operations) and all(map(is_check, operations))
 
 
-def is_recused(series: Series, *, host_is_recused: bool) -> bool:
+def is_untrusted(series: Series, *, host_is_untrusted: bool) -> bool:
     """Return whether a series' counts are ignored because their host is recused.
 
     This never applies to checks, for which the canary has already decided whether to trust each single result.
     """
-    return host_is_recused and not is_check(series.operation)
+    return host_is_untrusted and not is_check(series.operation)
 
 
-def trusted_readings(readings: tuple[Reading, ...], *, host_is_recused: bool) -> tuple[Reading, ...]:
+def trusted_readings(readings: tuple[Reading, ...], *, host_is_untrusted: bool) -> tuple[Reading, ...]:
     """Return those of a host's readings that are not set aside."""
-    return tuple(each for each in readings if is_check(each.series.operation)) if host_is_recused else readings
+    return tuple(each for each in readings if is_check(each.series.operation)) if host_is_untrusted else readings
 
 
-def service_of(table: str, operation: str = "") -> str | None:
+def service_of(resource: str, operation: str = "") -> str | None:
     """Return the service that the ``table`` dimension names, or None if it names an ordinary database table.
 
     Counts of other services reuse the ``table`` dimension. The service ``shop`` appears as ``shop`` in its checks, and
     as ``shop/part`` otherwise. No DynamoDB table has ``/`` in its name. Without ``operation``, only the second
     form is recognised.
     """
-    name, slash, _ = table.partition("/")
+    name, slash, _ = resource.partition("/")
     return name if name and (slash or is_check(operation)) else None
 
 
 def service_of_key(key: "TotalKey") -> str | None:
     """Return the service that a sum of the ledger is about, or None."""
-    return service_of(key.table or "", key.operation)
+    return service_of(key.resource or "", key.operation)
 
 
 def counted_name(series: Series) -> str:
@@ -78,27 +78,31 @@ def counted_name(series: Series) -> str:
 
     :func:`service_of` can then tell the name from that of a database table, even without the series' operation.
     """
-    return f"{series.table}/" if service_of(series.table, series.operation) == series.table else series.table
+    return (
+        f"{series.resource}/" if service_of(series.resource, series.operation) == series.resource else series.resource
+    )
 
 
-def owner_of(table: str) -> str:
+def owner_of(resource: str) -> str:
     """Return the service of a stored ``table`` such as ``shop/checkout``, and any other table as it is."""
-    return table.partition("/")[0]
+    return resource.partition("/")[0]
 
 
-def without_owner(table: str) -> str:
+def without_owner(resource: str) -> str:
     """Return the ``checkout`` of a stored ``table`` such as ``shop/checkout``, and any other table as it is."""
-    part = parse_part(table)
-    return part.name if part else table
+    part = parse_part(resource)
+    return part.name if part else resource
 
 
-def with_owner(table: str, service: str) -> str:
+def with_owner(resource: str, service: str) -> str:
     """Return a stored ``table`` such as ``shop`` or ``shop/checkout`` with another service in place of ``shop``."""
-    return service + table.removeprefix(owner_of(table))
+    return service + resource.removeprefix(owner_of(resource))
 
 
-def subject_of(series: Series) -> Subject | None:
+def probed_target_of(series: Series) -> ProbedTarget | None:
     """Return the subject of a canary's series, or None if the series is not about a check."""
     if not is_check(series.operation):
         return None
-    return Subject(series.table, series.endpoint or series.table, series.router, series.router_zone, series.zone)
+    return ProbedTarget(
+        series.resource, series.check or series.resource, series.address, series.address_zone, series.zone
+    )

@@ -20,7 +20,7 @@ _LATENCIES = {
     "customers": q.service_latency("customer_attempt_duration_seconds", 0.99),
     "servers": f"{q.service_latency('server_request_duration_seconds', 0.99)} or on () ({_ROUTERS})",
 }
-_AVAILABILITY = {vantage: q.service_availability(counter, by="service") for vantage, counter in _COUNTERS.items()}
+_AVAILABILITY = {source: q.service_availability(counter, by="service") for source, counter in _COUNTERS.items()}
 
 
 def _failures_missed(missed_by: str, seen_by: str) -> str:
@@ -33,11 +33,11 @@ def _comparison(title: str, label: str) -> p.Panel:
     # Customers need not say their zone, and Grafana would merge a value without the label into every row. So
     # ``label_replace`` gives a missing label the value "unknown".
     columns = {
-        vantage.capitalize(): (
+        source.capitalize(): (
             scale,
             f'label_replace({q.service_availability(counter, by=label)}, "{label}", "unknown", "{label}", "")',
         )
-        for vantage, counter in _COUNTERS.items()
+        for source, counter in _COUNTERS.items()
     }
     description = "Present availability. A dash means that this vantage has no requests there."
     return p.value_table(title, description, (label,), columns, (label.capitalize(),))
@@ -46,7 +46,7 @@ def _comparison(title: str, label: str) -> p.Panel:
 BOARD = board(
     "three-vantages", "Three vantages", "A service as canaries, customers and its servers count it, and where they disagree.",
     [
-        *(p.single_stat(vantage.capitalize(), f"Present availability of single requests, as {vantage} count it.", p.AVAILABILITY, availability) for vantage, availability in _AVAILABILITY.items()),
+        *(p.single_stat(source.capitalize(), f"Present availability of single requests, as {source} count it.", p.AVAILABILITY, availability) for source, availability in _AVAILABILITY.items()),
         p.single_stat(
             "Customers, after retries", "Present availability of whole SDK calls.",
             p.AVAILABILITY, q.service_availability("customer_calls_total", by="service"),
@@ -60,18 +60,18 @@ BOARD = board(
         ),
         p.graph(
             "Requests", "The sample sizes. With few requests, vantages differ by chance.",
-            p.RATE, {vantage: q.service_rate(counter, q.VALID, by="service") for vantage, counter in _COUNTERS.items()},
+            p.RATE, {source: q.service_rate(counter, q.VALID, by="service") for source, counter in _COUNTERS.items()},
         ),
     ],
     "Where they disagree",
     [
         p.graph(
             "Failures that servers do not see", "The clients' failed share minus the servers'. Look at DNS, certificates and the network.",
-            p.FAILURE_RATIO, {vantage: _failures_missed("servers", vantage) for vantage in ("canaries", "customers")},
+            p.FAILURE_RATIO, {source: _failures_missed("servers", source) for source in ("canaries", "customers")},
         ),
         p.graph(
             "Failures that canaries do not see", "The others' failed share minus the canaries'. Look for a route or table without a check. Servers also count the extra probes that confirm a failure.",
-            p.FAILURE_RATIO, {vantage: _failures_missed("canaries", vantage) for vantage in ("customers", "servers")},
+            p.FAILURE_RATIO, {source: _failures_missed("canaries", source) for source in ("customers", "servers")},
         ),
     ],
     [_comparison("By table or route", "table"), _comparison("By the observer's zone", "zone")],

@@ -9,19 +9,19 @@ from cfa.alerts.per_service.monitor import ServiceMonitor
 from cfa.config.destinations import Destination, Route
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
-from cfa.detectors.rules.troubles import EVENT_SECONDS, evaluate
+from cfa.detectors.rules.internal_problems import EVENT_SECONDS, evaluate
 from cfa.engine.faults import HEALTHY_AFTER_SECONDS, FaultReporter
-from cfa.engine.troubles import TroubleMonitor
+from cfa.engine.internal_problems import InternalProblemMonitor
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import close_incident
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
 from collector.logs.condition import Condition
-from fivenines_core.io.troubles import TroubleBoard
+from fivenines_core.io.internal_problems import InternalProblemBoard
 from fivenines_core.model.disk_forecast import DiskForecast, DiskUsage
+from fivenines_core.wire.internal_problems import InternalProblem, InternalProblemKind, service_component
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
-from fivenines_core.wire.troubles import Trouble, TroubleKind, service_component
 from tests.cfa.detectors.checks.story import Story, down
 
 GB = 10**9
@@ -42,7 +42,7 @@ class Site:
 
     def restart(self):
         """Lose all reports."""
-        self.board, self.started_at = TroubleBoard(lambda: self.now), self.now
+        self.board, self.started_at = InternalProblemBoard(lambda: self.now), self.now
 
     def wait(self, seconds):
         """Let time pass, and return the headings of all messages so far."""
@@ -68,11 +68,11 @@ class Site:
 def test_a_full_disk_is_one_page_however_many_components_report_it():
     site = Site()
     for component in ("collector", "alarm engine"):
-        site.board.report(TroubleKind.CANNOT_STORE, component, "disk is full")
+        site.board.report(InternalProblemKind.CANNOT_STORE, component, "disk is full")
         assert site.wait(3) == ["PAGE"]
-    site.board.clear(TroubleKind.CANNOT_STORE, "collector")
+    site.board.clear(InternalProblemKind.CANNOT_STORE, "collector")
     assert site.wait(3600) == ["PAGE"]
-    site.board.clear(TroubleKind.CANNOT_STORE, "alarm engine")
+    site.board.clear(InternalProblemKind.CANNOT_STORE, "alarm engine")
     assert site.wait(3) == ["PAGE"]
     assert site.wait(30) == ["PAGE", "RESOLVED"]
     assert site.messages[1].is_all_clear
@@ -80,20 +80,20 @@ def test_a_full_disk_is_one_page_however_many_components_report_it():
 
 def test_the_wait_for_a_lasting_recovery_is_no_part_of_a_troubles_duration():
     site = Site()
-    site.board.report(TroubleKind.CANNOT_STORE, "collector", "disk is full")
+    site.board.report(InternalProblemKind.CANNOT_STORE, "collector", "disk is full")
     site.wait(45)
-    site.board.clear(TroubleKind.CANNOT_STORE, "collector")
+    site.board.clear(InternalProblemKind.CANNOT_STORE, "collector")
     site.wait(31)
     (incident,) = site.incidents.values()
     assert incident.duration_seconds == 45
     assert site.messages[-1].title.endswith("after 45 s")
 
 
-@pytest.mark.parametrize("kind", TroubleKind)
+@pytest.mark.parametrize("kind", InternalProblemKind)
 def test_each_message_has_the_error_and_a_remedy(kind):
     site = Site()
     site.board.report(kind, "collector", "/var/lib/fivenines/ledger.db: database or disk is full")
-    site.wait(REST_OF_TEN_MINUTES if kind is TroubleKind.COUNTERS_UNREADABLE else 3)
+    site.wait(REST_OF_TEN_MINUTES if kind is InternalProblemKind.COUNTERS_UNREADABLE else 3)
     assert [fact.label for fact in site.messages[0].facts] == ["Collector", "Next"]
 
 
@@ -104,7 +104,7 @@ def test_unreadable_counters_get_no_ticket_while_their_service_is_down(service, 
     story.run(60, down("shop"))
     outage = story.sent[-1].incident
     site.incidents[outage.id] = outage
-    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), "10.0.1.5:9090: timeout")
+    site.board.report(InternalProblemKind.COUNTERS_UNREADABLE, service_component(service), "10.0.1.5:9090: timeout")
     assert site.wait(REST_OF_TEN_MINUTES) == while_down
     site.incidents[outage.id] = close_incident(outage, site.now, RESOLVED).incident
     assert site.wait(3) == ["TICKET"]
@@ -156,7 +156,7 @@ def site_with_unreadable(*services):
     pager = Destination(name="pager", kind="webhook", url="http://pager.example", severities=("page",))
     site.planner = Planner(Routes({"pager": pager}), "local")
     for service in services:
-        site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(service), "timeout")
+        site.board.report(InternalProblemKind.COUNTERS_UNREADABLE, service_component(service), "timeout")
     return site
 
 
@@ -169,7 +169,7 @@ def test_an_unwatched_service_is_one_ticket_to_every_destination(watched_seconds
     assert "nothing watches api" in site.messages[0].title
     assert site.wait(3600) == ["TICKET"]
     site.unwatched = []
-    site.board.clear(TroubleKind.COUNTERS_UNREADABLE, "service api")
+    site.board.clear(InternalProblemKind.COUNTERS_UNREADABLE, "service api")
     assert site.wait(30) == ["TICKET", "RESOLVED"]
     assert len(site.incidents) == 1
 
@@ -178,7 +178,7 @@ def test_a_watched_service_waits_ten_minutes_whatever_becomes_of_another():
     site = site_with_unreadable("api", "shop")
     site.unwatched = ["api"]
     site.wait(30)
-    site.board.clear(TroubleKind.COUNTERS_UNREADABLE, "service api")
+    site.board.clear(InternalProblemKind.COUNTERS_UNREADABLE, "service api")
     assert site.wait(30) == ["TICKET", "RESOLVED"]
     site.wait(REST_OF_TEN_MINUTES - 61)
     assert len(site.incidents) == 1
@@ -201,7 +201,9 @@ def test_the_ticket_for_a_wrong_clock_names_the_service_and_the_file():
     for now in (0, 60):
         condition.note_writer("/var/log/web2.log", failures=0, lag_seconds=125, now=now)
     site = Site()
-    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api", "clients"), condition.problem().detail)
+    site.board.report(
+        InternalProblemKind.COUNTERS_UNREADABLE, service_component("api", "clients"), condition.problem().detail
+    )
     site.wait(REST_OF_TEN_MINUTES + 5)
     assert site.messages[0].title.endswith(" of api")
     assert "/var/log/web2.log is 2 min 5 s behind" in site.messages[0].body
@@ -210,7 +212,7 @@ def test_the_ticket_for_a_wrong_clock_names_the_service_and_the_file():
 def test_each_further_unreadable_service_is_announced_once():
     site = Site()
     for count, number in enumerate(range(25), 1):
-        site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component(f"s{number}"), "timeout")
+        site.board.report(InternalProblemKind.COUNTERS_UNREADABLE, service_component(f"s{number}"), "timeout")
         site.wait(REST_OF_TEN_MINUTES)
         assert site.wait(60) == ["TICKET"] * count
         assert site.messages[-1].facts[0].label == f"Service s{number}"
@@ -222,7 +224,7 @@ def test_each_further_unreadable_service_is_announced_once():
 
 def test_unreadable_counters_are_dated_from_the_first_failed_read():
     site = Site()
-    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
+    site.board.report(InternalProblemKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
     site.wait(REST_OF_TEN_MINUTES)
     (ticket,) = site.messages
     assert ticket.lead == "Ongoing since 01:44:40 UTC (10 min). An outage could go unnoticed."
@@ -230,11 +232,11 @@ def test_unreadable_counters_are_dated_from_the_first_failed_read():
 
 def test_a_restarted_collector_does_not_repeat_an_open_ticket():
     site = Site()
-    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
+    site.board.report(InternalProblemKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
     assert site.wait(REST_OF_TEN_MINUTES + 60) == ["TICKET"]
     site.board.reset()
     site.wait(120)
-    site.board.report(TroubleKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
+    site.board.report(InternalProblemKind.COUNTERS_UNREADABLE, service_component("api"), "timeout")
     assert site.wait(REST_OF_TEN_MINUTES) == ["TICKET"]
 
 
@@ -250,7 +252,7 @@ def test_each_team_hears_only_of_its_own_unreadable_service():
     )
     site.unwatched = ["api"]
     site.wait(REST_OF_TEN_MINUTES)
-    site.board.clear(TroubleKind.COUNTERS_UNREADABLE, "service api")
+    site.board.clear(InternalProblemKind.COUNTERS_UNREADABLE, "service api")
     site.wait(30)
     assert [(each.state, routes.destinations_for(each, "ticket")) for each in site.incidents.values()] == [
         ("closed", ("api-chat", "api-pager")),
@@ -264,7 +266,7 @@ def test_the_shared_ticket_of_an_older_release_is_not_sent_again():
     (ticket,) = site.incidents.values()
     site.incidents[ticket.id] = replace(ticket, scope={"trouble": "counters_unreadable"})
     site.wait(3600)
-    site.board.clear(TroubleKind.COUNTERS_UNREADABLE, "service api")
+    site.board.clear(InternalProblemKind.COUNTERS_UNREADABLE, "service api")
     site.wait(30)
     assert [each.closed_reason for each in site.incidents.values()] == ["trouble_over"]
 
@@ -272,17 +274,19 @@ def test_the_shared_ticket_of_an_older_release_is_not_sent_again():
 @pytest.mark.parametrize(
     ("kind", "is_pushed", "opened"),
     [
-        (TroubleKind.COUNTERS_UNREADABLE, False, 1),
-        (TroubleKind.COUNTERS_UNREADABLE, True, 0),
-        (TroubleKind.CANNOT_STORE, False, 1),
+        (InternalProblemKind.COUNTERS_UNREADABLE, False, 1),
+        (InternalProblemKind.COUNTERS_UNREADABLE, True, 0),
+        (InternalProblemKind.CANNOT_STORE, False, 1),
     ],
 )
 async def test_a_healthy_collector_ends_only_the_trouble_of_a_pushed_log(kind, is_pushed, opened):
     class Collector:
         def __init__(self, is_over):
-            self.report = Trouble(kind, "service shop", "", 100.0, is_over, may_have_moved=is_pushed and not is_over)
+            self.report = InternalProblem(
+                kind, "service shop", "", 100.0, is_over, may_have_moved=is_pushed and not is_over
+            )
 
-        async def troubles(self):
+        async def problems(self):
             return [self.report]
 
     events = []
@@ -290,13 +294,15 @@ async def test_a_healthy_collector_ends_only_the_trouble_of_a_pushed_log(kind, i
     async def decide(rule, since):
         events.extend(rule([]))
 
-    await TroubleMonitor(TroubleBoard(), [Collector(True), Collector(False)], SimpleNamespace(decide=decide)).poll()
+    await InternalProblemMonitor(
+        InternalProblemBoard(), [Collector(True), Collector(False)], SimpleNamespace(decide=decide)
+    ).poll()
     assert len({event.incident.id for event in events}) == opened
 
 
 def test_a_restart_is_no_all_clear():
     site = Site()
-    site.board.report(TroubleKind.BACKUP_FAILED, "backup", "denied")
+    site.board.report(InternalProblemKind.BACKUP_FAILED, "backup", "denied")
     site.wait(3)
     site.restart()
     assert site.wait(86_400) == ["TICKET"]
@@ -307,7 +313,7 @@ def test_a_restart_is_no_all_clear():
 def test_each_event_is_announced_once_and_its_ticket_ends_silently():
     site = Site()
     for detail in ("one file", "one file", "another file"):
-        site.board.report(TroubleKind.DATA_DAMAGED, "collector", detail)
+        site.board.report(InternalProblemKind.DATA_DAMAGED, "collector", detail)
         site.wait(3)
     site.wait(EVENT_SECONDS)
     assert site.wait(3) == ["TICKET", "TICKET"]
@@ -316,12 +322,12 @@ def test_each_event_is_announced_once_and_its_ticket_ends_silently():
 
 def test_a_trouble_resolved_by_hand_returns_only_when_it_begins_again():
     site = Site()
-    site.board.report(TroubleKind.DISK_NEARLY_FULL, "collector", "9 MB free")
+    site.board.report(InternalProblemKind.DISK_NEARLY_FULL, "collector", "9 MB free")
     site.wait(3)
     site.incidents = {name: close_incident(each, site.now, RESOLVED).incident for name, each in site.incidents.items()}
     assert site.wait(60) == ["TICKET"]
-    site.board.clear(TroubleKind.DISK_NEARLY_FULL, "collector")
-    site.board.report(TroubleKind.DISK_NEARLY_FULL, "collector", "8 MB free")
+    site.board.clear(InternalProblemKind.DISK_NEARLY_FULL, "collector")
+    site.board.report(InternalProblemKind.DISK_NEARLY_FULL, "collector", "8 MB free")
     assert site.wait(3) == ["TICKET", "TICKET"]
 
 
@@ -363,9 +369,9 @@ def test_an_exception_stays_with_its_service_or_detector_and_is_reported(monkeyp
 
 def test_an_end_that_an_older_release_stored_as_one_success_keeps_its_time():
     site = Site()
-    site.board.report(TroubleKind.CANNOT_STORE, "collector", "disk is full")
+    site.board.report(InternalProblemKind.CANNOT_STORE, "collector", "disk is full")
     site.wait(45)
-    site.board.clear(TroubleKind.CANNOT_STORE, "collector")
+    site.board.clear(InternalProblemKind.CANNOT_STORE, "collector")
     site.wait(31)
     (incident,) = site.incidents.values()
     stored = incident.to_json()

@@ -22,14 +22,14 @@ from cfa.incidents.silence import matches
 from cfa.statistics.run_tally import RunTally
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse, excused_incident, excused_times
-from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, TABLE_PROBES, TRAFFIC_SOURCES, LedgerShares, SourceCounts
+from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, RESOURCE_PROBES, TRAFFIC_SOURCES, LedgerShares, SourceCounts
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.masks import Mask
 from cfa.uptime.older_releases import failing_times_of
 from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
 from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
-from cfa.uptime.traffic_book import TrafficBook, read_back_by
+from cfa.uptime.traffic_calculator import TrafficCalculator, read_back_by
 from cfa.uptime.traffic_times import RequestTimes, traffic_times
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
@@ -55,7 +55,7 @@ class _KeptRequests(NamedTuple):
     """A service's cached ``traffic``. It is reused for as long as the inputs in ``basis`` stay the same."""
 
     basis: object
-    traffic: TrafficBook
+    traffic: TrafficCalculator
 
 
 KeptTraffic = dict[str, _KeptRequests]
@@ -102,7 +102,7 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
         return msgspec.structs.replace(self, failing_times=by_service)
 
 
-class UptimeBook:
+class UptimeCalculator:
     """The timelines of all services as of ``at``. :mod:`cfa.services.reading` fills ``shares`` from the ledger."""
 
     def __init__(
@@ -150,7 +150,7 @@ class UptimeBook:
         all_names = {*self.inventory.services, *self.shares.services, *watched}
         with_checks = {name for name in all_names if self._has_checks(name)}
         # The ledger keeps a service's counts by source: checks, probes of DynamoDB tables, or request counters.
-        counted = {name for name, sources in self.shares.services.items() if TABLE_PROBES not in sources}
+        counted = {name for name, sources in self.shares.services.items() if RESOURCE_PROBES not in sources}
         return sorted(with_checks | self._scraped | (counted - self.names_from_data()))
 
     def names_from_data(self) -> set[str]:
@@ -234,7 +234,7 @@ class UptimeBook:
             failing_times=self.failing_times(service),
         )
 
-    def traffic(self, service: str) -> TrafficBook:
+    def traffic(self, service: str) -> TrafficCalculator:
         """Return a service's requests by all sources, whether they count for its uptime or not."""
         readable = self._traffic_times(service, ALL_SOURCES).readable
         readable = clip(readable, -inf, min(ceil(self.at), self.shares.read_at))
@@ -243,7 +243,7 @@ class UptimeBook:
         basis = (self.shares, self.shares.revision, readable, len(older))
         if service not in self._kept or self._kept[service].basis != basis:
             settings = self.inventory.services.get(service)
-            traffic = TrafficBook(
+            traffic = TrafficCalculator(
                 self.inventory.renames.all_names(service),
                 self.shares.services.get(service, {}),
                 readable=readable,

@@ -5,12 +5,12 @@ from enum import StrEnum
 
 from fivenines_core.wire.traffic import TrafficSource
 
-TROUBLES_PATH = "/v1/troubles"
+INTERNAL_PROBLEMS_PATH = "/v1/troubles"
 UNREADABLE_SECONDS = 120.0
 """A collector reports ``counters_unreadable`` once it has failed to read a server or a log for this long."""
 
 
-class TroubleKind(StrEnum):
+class InternalProblemKind(StrEnum):
     """A cause of trouble, and the ``reason`` of its incident."""
 
     CANNOT_STORE = "cannot_store"
@@ -36,24 +36,28 @@ class TroubleKind(StrEnum):
     @property
     def is_event(self) -> bool:
         """True for something that happened once, rather than a condition that lasts until it is cleared."""
-        return self in (TroubleKind.DATA_DAMAGED, TroubleKind.STATE_LOST)
+        return self in (InternalProblemKind.DATA_DAMAGED, InternalProblemKind.STATE_LOST)
 
     @property
     def notifies_each_report(self) -> bool:
         """True if a further report is news although the ticket is open, as when another service is unwatched."""
-        lasting = (TroubleKind.COUNTERS_UNREADABLE, TroubleKind.RELOAD_REJECTED, TroubleKind.REPORT_REFUSED)
+        lasting = (
+            InternalProblemKind.COUNTERS_UNREADABLE,
+            InternalProblemKind.RELOAD_REJECTED,
+            InternalProblemKind.REPORT_REFUSED,
+        )
         return self.is_event or self in lasting
 
 
 @dataclass(frozen=True, slots=True)
-class Trouble:
+class InternalProblem:
     """A component's report on one kind of trouble. ``since`` is in UTC; ``detail`` is one line without secrets.
 
     ``is_over`` says that the component has seen the thing work, which is more than having reported nothing.
     ``may_have_moved`` is set for a pushed log, whose shipper may have turned to another collector.
     """
 
-    kind: TroubleKind
+    kind: InternalProblemKind
     component: str
     detail: str
     since: float
