@@ -84,7 +84,7 @@ class Objectives(Frozen):
         texts = [(str(name), read_text_file(Path(str(name)))) for name in files]
         imported = parse_objectives(texts, services=info.context or ())
         # What is written in this section takes precedence over the files.
-        merged = {} if imported.default is None else {"default": imported.default}
+        merged: dict[str, object] = {} if imported.default is None else {"default": imported.default}
         merged |= data
         for key, from_files in (("tables", imported.resources), ("slow", imported.slow)):
             written = data.get(key) or {}

@@ -16,6 +16,7 @@ from cfa.incidents.lifecycle import (
 )
 from cfa.reports.model.period import Period
 from cfa.state.database import EngineDatabase
+from fivenines_core.wire.scope import Scope
 
 WAITING = "drafts_waiting"
 NONE_WAITING = "no_drafts_waiting"
@@ -64,11 +65,11 @@ def _open_ticket(ticket_id: str, period: str, count: int, now: float) -> Inciden
         summary = f"1 customer's report for {period} is ready to send"
     else:
         summary = f"{count:,} customers' reports for {period} are ready to send"
-    details = internal_problem_details({"drafts": period}, now, summary)
+    details = internal_problem_details(Scope(drafts=period), now, summary)
     (opened,) = open_incident(Detection(AlarmSignal.TICKET, WAITING, now, details))
     return replace(opened, incident=replace(opened.incident, id=ticket_id))
 
 
 def _close_tickets(waiting: Mapping[str, int], now: float, open_incidents: list[Incident]) -> list[IncidentEvent]:
     tickets = [incident for incident in open_incidents if incident.is_about_drafts]
-    return [close_incident(ticket, now, NONE_WAITING) for ticket in tickets if ticket.scope["drafts"] not in waiting]
+    return [close_incident(ticket, now, NONE_WAITING) for ticket in tickets if ticket.scope.drafts not in waiting]

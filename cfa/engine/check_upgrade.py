@@ -143,7 +143,7 @@ def _firing_alert(service: str, incident: Incident) -> Alert:
     An incident about one canary location gives a ``location`` alert, and any other page an ``outage`` alert. The rest
     become ``chronic`` alerts, which are about a low failure rate that lasts.
     """
-    location = incident.scope.get("observer_zone", "")
+    location = incident.scope.location
     kind: AlertKind
     if location:
         kind = "location"

@@ -281,7 +281,7 @@ class EvaluatorState:
         """Return the zones that are the scope of an open page about failures."""
         paged = [triaged.incident for triaged in self.triage.incidents.values() if triaged.paged_at is not None]
         failing = [incident for incident in paged if incident.state == "open" and incident.category == "availability"]
-        return {incident.scope["zone"] for incident in failing if "zone" in incident.scope}
+        return {incident.scope.zone for incident in failing if incident.scope.zone}
 
     def _burn_severity_of(self, service: str) -> Severity | None:
         """Return the highest severity among the optional burn-rate rules that a service meets, or None.

@@ -25,6 +25,7 @@ from cfa.statistics.outage import WINDOWS_UP_TO_DAY, seconds_to_detect, to_json_
 from cfa.statistics.windows import BAD, EXCLUDED, GOOD, Counts
 from fivenines_core.wire.api_monitoring import MuteSettings, Target, UntrustedHost
 from fivenines_core.wire.api_status import Availability, Cell, Month, Status, Window
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import ScrapeState
 
 SHOWN_FAMILIES = (
@@ -234,4 +235,4 @@ def filter_by_kind(rows: list[Availability], kind: str) -> list[Availability]:
 
 def as_resources(rows: list[Availability]) -> list[Availability]:
     """Return copies of the service rows with the scope key ``table``, for queries and alerts that use that name."""
-    return [replace(row, scope={"table": row.scope["service"]}) for row in rows if set(row.scope) == {"service"}]
+    return [replace(row, scope=Scope(resource=row.scope.service)) for row in rows if set(row.scope) == {"service"}]

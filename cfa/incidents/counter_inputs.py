@@ -55,9 +55,9 @@ class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):
         if self.resource is None:
             # ``share_low`` is the lower confidence bound of the incident's failure ratio.
             return incident.evidence.share_low <= MAX_RATIO_FACTOR * self.share
-        resource = incident.scope.get("table", "")
+        resource = incident.scope.resource
         service_in_resource_name = service_of(resource)  # "shop" for "shop/orders"; None for an ordinary table
-        return self.resource in (resource, service_in_resource_name, incident.scope.get("service"))
+        return self.resource in (resource, service_in_resource_name, incident.scope.service)
 
 
 ActionPosition = tuple[int, float]

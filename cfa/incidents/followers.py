@@ -15,6 +15,7 @@ from cfa.incidents.silence import Mute
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import Span
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.scope import Scope
 
 MAX_LAG_SECONDS = 180.0
 """A follower's page waits at most this long for a result of the service that it needs."""
@@ -92,5 +93,5 @@ def needs_under(window: Mute, service: str, inventory: Inventory, region: str) -
     return sorted(
         needed
         for needed in inventory.dependencies_of(service)
-        if window.applies_to(severity="page", operations=("read",), full_scope={"region": region, "service": needed})
+        if window.applies_to(severity="page", operations=("read",), full_scope=Scope(region=region, service=needed))
     )

@@ -24,6 +24,7 @@ from fivenines_core.wire.flapping import Returns
 from fivenines_core.wire.incident import AffectedService, Episode, EventName, IncidentRecord, TimelineEntry
 from fivenines_core.wire.internal_problems import InternalProblemKind
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.scope import Scope
 
 CENTRE_CUT_OFF = "centre_cut_off"
 """The reason for closing a false alarm, raised while the centre (fivenines' own machine) had lost its network."""
@@ -46,11 +47,9 @@ Outage = tuple[float, float | None]
 """The start and the end of a failure. The end is None while it lasts."""
 
 
-def with_service_as_resource(scope: Mapping[str, str]) -> dict[str, str]:
-    """Return the scope with its ``service`` also under ``table``, so silences, routes and alerts match either key."""
-    if "service" in scope:
-        return {"table": scope["service"], **scope}
-    return dict(scope)
+def with_service_as_resource(scope: Scope) -> Scope:
+    """Return the scope with its service as the resource too, so that silences, routes and alerts match either."""
+    return scope.within(resource=scope.service) if scope.service else scope
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -64,6 +63,7 @@ class Incident(IncidentRecord):
     alerts: tuple[AlertStatus, ...] = ()
 
     def __post_init__(self) -> None:
+        IncidentRecord.__post_init__(self)  # ``super()`` does not work in a dataclass with slots
         # Older releases stored no source. It is inferred here, because incidents are loaded from several places.
         if self.source is DetectorKind.NOT_RECORDED:
             object.__setattr__(self, "source", infer_source(self))
@@ -71,7 +71,7 @@ class Incident(IncidentRecord):
     def service_of(self, alert: AlertStatus) -> str:
         """Return the service that one of its alerts is about, or "" if there is none."""
         if alert.service == WHOLE_INCIDENT:
-            return self.scope.get("service", "")
+            return self.scope.service
         return alert.service
 
     def affected_service(self, service: str | None) -> AffectedService | None:
@@ -153,7 +153,7 @@ class Incident(IncidentRecord):
     def is_about_services(self) -> bool:
         """True if only the user's own services fail, rather than a DynamoDB store or the monitoring."""
         affected_operations = self.blast_radius.operations
-        return "service" in self.scope or are_only_checks(affected_operations)
+        return bool(self.scope.service) or are_only_checks(affected_operations)
 
     @property
     def is_about_failing_tables(self) -> bool:
@@ -163,7 +163,7 @@ class Incident(IncidentRecord):
     @property
     def is_about_delivery(self) -> bool:
         """True if it is about a destination that accepts no pages (:mod:`cfa.detectors.rules.failing_destinations`)."""
-        return self.category == "monitoring" and "destination" in self.scope
+        return self.category == "monitoring" and bool(self.scope.destination)
 
     @property
     def is_internal(self) -> bool:
@@ -173,8 +173,8 @@ class Incident(IncidentRecord):
     @property
     def internal_problem(self) -> InternalProblemKind | None:
         """The kind of trouble that fivenines has itself, if the incident is about one."""
-        if self.is_internal and "trouble" in self.scope:
-            return InternalProblemKind(self.scope["trouble"])
+        if self.is_internal and self.scope.internal_problem:
+            return InternalProblemKind(self.scope.internal_problem)
         return None
 
     @property

@@ -39,6 +39,7 @@ from fivenines_core.wire.incident import (
     Side,
     TimelineEntry,
 )
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import CutOff
 
 
@@ -122,7 +123,7 @@ class IncidentDetails(TypedDict):
     """
 
     source: DetectorKind
-    scope: dict[str, str]
+    scope: Scope
     operations: tuple[str, ...]
     side: Side
     first_failure_at: float
@@ -258,9 +259,7 @@ def warning_example(at: float, reason: str, name: str, detail: str | None = None
     return FailureExample(at=at, host="", reason=reason, check=name, operation="", detail=detail)
 
 
-def internal_problem_details(
-    scope: dict[str, str], since: float, summary: str, error: str | None = None
-) -> IncidentDetails:
+def internal_problem_details(scope: Scope, since: float, summary: str, error: str | None = None) -> IncidentDetails:
     """Return the details for an incident about a problem in the alarm engine itself. Its example holds the ``error``."""
     # The scope's first value names what has the problem.
     name = next(iter(scope.values()))

@@ -51,7 +51,7 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
     if service := incident.service_of(alert):
         return {service}
     # A scope with an observer points at the canaries, the machines that send the probes, rather than at a service.
-    is_about_canaries = "observer" in incident.scope or "observer_zone" in incident.scope
+    is_about_canaries = "observer" in incident.scope or bool(incident.scope.location)
     if incident.category != "availability" or is_about_canaries:
         return set()
     owners = {owner_of_resource(resource, inventory) for resource in incident.blast_radius.resources}
@@ -64,7 +64,7 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
 
 def can_explain(cause: Incident, incident: Incident, affected: AffectedService | None, inventory: Inventory) -> bool:
     """Return whether ``cause``, a needed service's incident, explains the failure of ``affected`` in ``incident``."""
-    is_of_whole_service = "service" in cause.scope
+    is_of_whole_service = bool(cause.scope.service)
     # Failing checks, a failing job and a whole service's failing requests always explain it. The rest is about tables.
     if cause.source in (DetectorKind.CHECKS, DetectorKind.JOB):
         return True

@@ -28,7 +28,7 @@ def is_about_parts(incident: Incident) -> bool:
     if affected:
         return any(map(_may_spare_some_parts, affected))
     # An incident about slow requests has no affected services, but names its parts as tables.
-    return any(map(parse_part, (incident.scope.get("table", ""), *incident.blast_radius.resources)))
+    return any(map(parse_part, (incident.scope.resource, *incident.blast_radius.resources)))
 
 
 def _may_spare_some_parts(service: AffectedService) -> bool:

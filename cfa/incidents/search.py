@@ -36,9 +36,9 @@ def names_part(incident: Incident, name: ServiceOrPart) -> bool:
     """Return whether ``name`` is a part that the incident names as failed."""
     if isinstance(name, WholeService):
         return False
-    named = {incident.scope.get("table"), *incident.blast_radius.resources}
+    named = {incident.scope.resource, *incident.blast_radius.resources}
     for affected in incident.affected:
-        named.update(scope.get("table") for scope in affected.failure_scopes)
+        named.update(scope.resource for scope in affected.failure_scopes)
         if traffic := affected.traffic:
             parts = [*(part.name for part in traffic.worst_parts), *traffic.further_parts]
             named.update(str(Part(affected.service, part)) for part in parts)

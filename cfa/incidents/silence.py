@@ -21,6 +21,7 @@ from fivenines_core.model.part_scopes import parts_in, split_patterns
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.incident import SEVERITY_ORDER, AffectedService, Severity
 from fivenines_core.wire.marks import MuteScope, ServiceName, Timestamp
+from fivenines_core.wire.scope import Scope
 
 MuteKind = Literal["silence", "maintenance"]
 
@@ -165,9 +166,9 @@ def ids_covering_affected(
 ) -> list[str]:
     """Return the ids of the mutes that cover one service in an incident, or that together cover each of its failures."""
 
-    def covering(scope: Mapping[str, str]) -> list[str]:
+    def covering(scope: Scope) -> list[str]:
         # A check counts as a read.
-        return ids_covering(mutes, {"service": affected.service, **scope}, severity, ("read",), expand)
+        return ids_covering(mutes, scope.within(service=affected.service), severity, ("read",), expand)
 
     if not mutes:
         return []
@@ -212,26 +213,23 @@ def lies_inside(scope: Mapping[str, str], patterns: Iterable[tuple[str, str]]) -
 
 def expand_scope(
     scope: Mapping[str, str], region: str, zones: Mapping[str, str], services: Mapping[str, str] = MappingProxyType({})
-) -> dict[str, str]:
-    """Return a scope with its enclosing scopes added, such as a router's zone or a check's service.
+) -> Scope:
+    """Return a scope with its enclosing scopes added, such as an address's zone or a check's service.
 
     ``zones`` maps components to their zone, and ``services`` maps checks and addresses to the only service that uses
     them. A failure seen only by one zone's canaries (the probing machines, or *observers*) also lies in that zone.
     """
-    # In a scope about checks, ``endpoint`` holds the check and ``router`` the address. ``table`` may hold a service's
-    # route, such as ``shop/checkout``.
-    owner = services.get(scope.get("endpoint", "")) or services.get(scope.get("router", ""))
-    service = owner or service_of(scope.get("table", ""))
-    enclosing = {"region": region}
-    if service:
-        enclosing["service"] = service
-    # A mute may name a service as table=NAME too, so the service is added under both keys.
-    full_scope = with_service_as_resource({**enclosing, **scope})
+    scope = Scope(scope)
+    full_scope = scope.within(region=region)
+    if service := services.get(scope.check) or services.get(scope.address) or service_of(scope.resource):
+        full_scope = scope.within(region=region, service=service)
+    # A mute may name a service as table=NAME too.
+    full_scope = with_service_as_resource(full_scope)
     for key in ("router", "node", "observer"):
         if key in scope and scope[key] in zones:
             full_scope.setdefault("zone", zones[scope[key]])
-    if "observer_zone" in scope:
-        full_scope.setdefault("zone", scope["observer_zone"])
+    if scope.location:
+        full_scope.setdefault("zone", scope.location)
     return full_scope
 
 

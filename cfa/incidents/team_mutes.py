@@ -13,6 +13,7 @@ from cfa.incidents.actions import OperatorAction
 from cfa.incidents.followers import needs_under
 from cfa.incidents.silence import Mute, exact_services
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.scope import Scope
 
 
 def with_teams(mute: Mute, teams: Collection[str], inventory: Inventory) -> Mute:
@@ -20,7 +21,7 @@ def with_teams(mute: Mute, teams: Collection[str], inventory: Inventory) -> Mute
     services_by_team = {team: inventory.services_of(team) for team in teams}
     names = [name for services in services_by_team.values() for name in services]
     # If there are no names, ``service`` is empty and matches nothing. A scope without the key would match everything.
-    scope = mute.scope | {"service": exact_services(names)}
+    scope = mute.scope | Scope(service=exact_services(names))
     return replace(mute, teams=services_by_team, scope=scope)
 
 

@@ -31,6 +31,7 @@ from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import AffectedService, Severity, Span
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.scope import Scope
 
 LATELY_SECONDS = 300.0
 """For this long after a window of a repeating mute has ended, :meth:`Triage.times_muted` still returns it."""
@@ -238,7 +239,7 @@ class Triage:
         repeating mute, only one window is considered: the one that was current, or next, ``LATELY_SECONDS`` ago.
         """
         windows = [mute.window(at - LATELY_SECONDS) for mute in self.mutes.values()]
-        ids = ids_covering(windows, {"service": service}, "page", ("read",), self.expand_scope)
+        ids = ids_covering(windows, Scope(service=service), "page", ("read",), self.expand_scope)
         spans = [(each.starts_at, min(each.ends_at, each.over_at)) for each in windows if each.id in ids]
         return [(start, end) for start, end in spans if start < end <= at]
 

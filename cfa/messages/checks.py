@@ -47,7 +47,7 @@ def describe_checks(situation: Situation) -> Description:
     first = failing[0]
     examples = [example for example in incident.examples if example.check in first.checks]
     responses = response_facts(example_of(first.reason, examples))
-    if location := incident.scope.get("observer_zone"):
+    if location := incident.scope.location:
         return _describe_location(situation, location, failing, tuple(responses))
     rows = _rows(situation, affected_services, with_origin=not _share_locations(situation.inventory, failing))
     sentences = [
@@ -80,7 +80,7 @@ def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
     """Return the affected services of an incident from an older release, which kept only their totals."""
     reason = incident.main_reason
     example = example_of(reason, incident.examples)
-    names = incident.services or incident.blast_radius.resources or (incident.scope.get("service", "a service"),)
+    names = incident.services or incident.blast_radius.resources or ((incident.scope.service or "a service"),)
     return tuple(
         AffectedService(
             service=name,
@@ -110,8 +110,8 @@ def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
     first = failing[0]
     names = situation.names([each.service for each in failing])
     phrase = phrase_of(first.reason, first.status)
-    place = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
-    place += f" at {incident.scope['router']}" if "router" in incident.scope else ""
+    place = f" in {incident.scope.zone}" if incident.scope.zone else ""
+    place += f" at {incident.scope.address}" if incident.scope.address else ""
     if len(failing) == 1:
         return f"{names}{place}: {'intermittent ' if _is_partial(incident, first) else ''}{first.summary}"
     if is_mere_stop(*failing):
@@ -356,7 +356,7 @@ def _steps(situation: Situation, failing: Sequence[AffectedService]) -> Iterator
             yield "repair IPv6, or set ip: 4 to watch only IPv4"  # a page shows only the first step
         yield step
         if first.healthy_addresses and first.checks:
-            place = first.scope.get("zone") or first.scope.get("router") or "the failing addresses"
+            place = first.scope.zone or first.scope.address or "the failing addresses"
             yield f"take {place} out of the load balancer or DNS meanwhile"
 
 

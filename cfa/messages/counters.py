@@ -87,10 +87,10 @@ def describe_slowness(situation: Situation) -> Description:
             f"Slow since {situation.time(began)}, and earlier at {first}. {_counts(situation)} have taken {too_long}."
         )
     latencies = "; ".join(f"{each.name} {each.latency}".lstrip() for each in slow[:MAX_NAMES])
-    is_only_one_slow = len(slow) == 1 and "service" in incident.scope
+    is_only_one_slow = len(slow) == 1 and bool(incident.scope.service)
     on_check_or_part = f" on {slow[0].name}" if is_only_one_slow and slow[0].name else ""
-    zone = f" in {incident.scope['zone']}" if "zone" in incident.scope else ""
-    version = f" with version {incident.scope['version']}" if "version" in incident.scope else ""
+    zone = f" in {incident.scope.zone}" if incident.scope.zone else ""
+    version = f" with version {incident.scope.version}" if incident.scope.version else ""
     return Description(
         topic=f"{name}{where}",
         title=f"{name}: slow responses{where or on_check_or_part}{zone}{version}",
@@ -144,11 +144,11 @@ def _where(situation: Situation) -> str:
     services = services_in(situation.incident)
     has_database_tables = not all(map(situation.inventory.has_traffic_alert, services))
     if not has_database_tables:
-        part = _labelled_part(situation, scope.get("table", ""))
+        part = _labelled_part(situation, scope.resource)
         return f" for {part}" if part else ""
     is_store = services == (STORE,)
-    if "table" in scope:
-        return f" in table {scope['table']}" if is_store else f" on {without_owner(scope['table'])}"
+    if scope.resource:
+        return f" in table {scope.resource}" if is_store else f" on {without_owner(scope.resource)}"
     if "group" in scope:
         return f" in the tables of {scope['group']}"
     if len(resources) > 1:

@@ -7,7 +7,7 @@ from cfa.messages.message import Link
 def describe_drafts(situation: Situation) -> Description:
     """Describe the drafts of one period. The incident's summary has their number when the ticket opened."""
     incident = situation.incident
-    period = incident.scope["drafts"]
+    period = incident.scope.drafts
     return Description(
         topic=f"customers' reports for {period}",
         title=incident.summary,

@@ -11,7 +11,7 @@ MAX_LISTED = 3
 def describe_internal_problem(situation: Situation) -> Description:
     """Describe a trouble. Each example has a component's name as its ``endpoint``, and the error as its ``detail``."""
     incident = situation.incident
-    kind = InternalProblemKind(incident.scope["trouble"])
+    kind = InternalProblemKind(incident.scope.internal_problem)
     wording = INTERNAL_PROBLEM_WORDING[kind]
     examples = list(incident.examples)
     if kind.notifies_each_report:

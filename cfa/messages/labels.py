@@ -37,7 +37,7 @@ def alert_labels(incident: Incident, region: str) -> dict[str, str]:
     return {
         "alertname": alert_name(incident),
         "severity": incident.severity,
-        "region": incident.scope.get("region", region),
+        "region": incident.scope.region or region,
         **({"service": incident.services[0]} if len(incident.services) == 1 else {}),
         **scope,
         "operations": ",".join(incident.operations),

@@ -57,7 +57,7 @@ def describe_rejection(situation: Situation) -> Description:
     """
     incident = situation.incident
     examples = [example for example in incident.examples if example.reason in OWN_FAULTS]
-    names = some_of([example.check for example in examples] or [incident.scope.get("endpoint", "some endpoints")])
+    names = some_of([example.check for example in examples] or [incident.scope.check or "some endpoints"])
     causes = list(dict.fromkeys(OWN_FAULTS[example.reason] for example in examples))
     places = {example.detail for example in examples}
     if len(places) == 1 and (place := places.pop()):
@@ -75,7 +75,7 @@ def describe_rejection(situation: Situation) -> Description:
 
 def describe_destination(situation: Situation) -> Description:
     """Describe a destination that accepts no pages."""
-    name = situation.inventory.destination_title(situation.incident.scope["destination"])
+    name = situation.inventory.destination_title(situation.incident.scope.destination)
     return Description(
         topic=f"delivery to {name}",
         title=f"{name} does not accept notifications from fivenines",
@@ -88,7 +88,7 @@ def describe_destination(situation: Situation) -> Description:
 def describe_late_test(situation: Situation) -> Description:
     """Describe a destination that did not accept a test page in time."""
     incident = situation.incident
-    name = situation.inventory.destination_title(incident.scope["fire_drill"])
+    name = situation.inventory.destination_title(incident.scope.fire_drill)
     return Description(
         topic=f"delivery to {name}",
         title=f"a test page did not reach {name} in time",
@@ -101,7 +101,7 @@ def describe_late_test(situation: Situation) -> Description:
 
 def describe_task(situation: Situation) -> Description:
     """Describe a background task of the alarm engine that fails."""
-    name = shorten(situation.incident.scope["task"], 40)
+    name = shorten(situation.incident.scope.task, 40)
     return Description(
         topic=f"background task {name}",
         title=f"fivenines: background task {name} failed",

@@ -84,9 +84,9 @@ def place_of(scope: dict[str, str]) -> ScopeWording:
 
 def services_in(incident: Incident) -> tuple[str, ...]:
     """Return the services whose tables an incident is about. Tables of no service belong to the bundled store."""
-    if "service" in incident.scope:
-        return (incident.scope["service"],)
-    resources = incident.blast_radius.resources or (incident.scope.get("table", ""),)
+    if incident.scope.service:
+        return (incident.scope.service,)
+    resources = incident.blast_radius.resources or (incident.scope.resource,)
     return tuple(sorted({service_of(resource) or STORE for resource in resources}))
 
 
@@ -106,7 +106,7 @@ def describe_store(situation: Situation) -> Description:
     operations = operations_text(incident)
     phrase = failure_phrase(reason, incident.examples)
     if place.keys == "zone" and incident.servers.verdict == "silent" and services == (STORE,):
-        problem = f"down in zone {incident.scope['zone']}; {operations} fail there"
+        problem = f"down in zone {incident.scope.zone}; {operations} fail there"
     elif incident.finding == "correctness":
         problem = f"{phrase}{where}"
     else:

@@ -107,10 +107,10 @@ class ServiceCatalogue:
             return []
         if incident.services:
             return list(incident.services)
-        if "service" in incident.scope:
-            return [incident.scope["service"]]
+        if incident.scope.service:
+            return [incident.scope.service]
         # The blast radius lists what has failed. Without any table, the empty name selects the catch-all service.
-        resources = incident.blast_radius.resources or (incident.scope.get("table", ""),)
+        resources = incident.blast_radius.resources or (incident.scope.resource,)
         return sorted({self._service_of_resource(resource, incident.blast_radius.operations) for resource in resources})
 
     def _service_of_resource(self, resource: str, operations: Sequence[str]) -> str:

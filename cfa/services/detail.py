@@ -34,6 +34,7 @@ from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 from fivenines_core.model.spans import length
 from fivenines_core.wire.api_services import Blip, Check, CheckResult, ServiceComponent, ServiceDetail
 from fivenines_core.wire.api_status import Cell
+from fivenines_core.wire.scope import Scope
 
 MAX_LISTED_BLIPS = 20
 RESULTS = ("unknown", "ok", "failing")
@@ -63,7 +64,7 @@ def service_detail(
     lines = [*_probed_lines(evaluator, catalogue, number), *_counted_lines(evaluator, series_numbers, limit)]
     # ``removed`` has a key such as "endpoint=NAME" for everything that was taken out of the configuration.
     removed = evaluator.config.removed
-    current_lines = [each for each in lines if f"endpoint={each.scope.get('endpoint')}" not in removed]
+    current_lines = [each for each in lines if f"endpoint={each.scope.check}" not in removed]
     zones = zone_grid(evaluator, _own_scopes(evaluator, catalogue, number), board.at) if row.kind == "store" else ()
     counts_by_window = board.counts[:, number]
     spent = (
@@ -188,7 +189,7 @@ def _probed_lines(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int
         by_window_and_side = evaluator.statistics.windows.sums[:, scope_number, :, GOOD_AND_BAD]
         # The snapshot of an earlier release may hold negative counts.
         counts = np.maximum(by_window_and_side.sum(axis=1), 0)
-        yield ServiceComponent(scope=scope, source="canary", windows=windows_view(counts))
+        yield ServiceComponent(scope=Scope(scope), source="canary", windows=windows_view(counts))
 
 
 def _counted_lines(evaluator: Evaluator, series_numbers: list[int], limit: int | None) -> Iterator[ServiceComponent]:
@@ -204,7 +205,7 @@ def _counted_lines(evaluator: Evaluator, series_numbers: list[int], limit: int |
     shown = [series_numbers[index] for index in worst_first[:limit].tolist()]
     for series in sorted(shown, key=lambda series: (table_index.tables[series], series)):
         yield ServiceComponent(
-            scope={"table": table_index.tables[series]},
+            scope=Scope(resource=table_index.tables[series]),
             source=str(table_index.counted_by(series)),
             windows=windows_view(counts[:, series]),
             objective=round(1 - table_index.allowed(series), 15),

@@ -75,7 +75,7 @@ def _works_despite(incident: Incident, affected: AffectedService) -> bool:
         # Only one small client fails, so the checks decide.
         if not affected.checks:
             return True
-    is_of_one_location = "observer_zone" in affected.scope
+    is_of_one_location = bool(affected.scope.location)
     # A ticket for occasional failures has no downtime if too few locations see them.
     is_below_quorum = incident.severity == "ticket" and affected.downtime_seconds == 0
     return is_of_one_location or is_below_quorum
@@ -86,7 +86,7 @@ def recovered_at(incident: Incident, jobs: Mapping[str, Job]) -> float | None:
     if incident.state != "open":
         return None
     if incident.source is DetectorKind.JOB:
-        job = jobs.get(incident.scope.get("service", ""))
+        job = jobs.get(incident.scope.service)
         return _job_recovered_at(job) if job else None
     times = []
     for affected in incident.affected:

@@ -23,6 +23,7 @@ from cfa.config.policy import MAX_NODES
 from fivenines_core.model.resources import is_check, service_of
 from fivenines_core.wire.categories import Connection, OperationClass
 from fivenines_core.wire.observation import Observation
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX
 
@@ -122,21 +123,21 @@ def nodes_of(path: AttemptPath, region: str, via: Mapping[str, str]) -> list[Nod
     return [*nodes, ("observer", (path.host,)), ("observer_zone", (path.observer_zone,))]
 
 
-def scope_of(node: Node) -> dict[str, str]:
-    """Return a scope as a dict with the keys of ``docs/reference/api.md``.
+def scope_of(node: Node) -> Scope:
+    """Return the scope that a node stands for.
 
     The ``operation`` key is used only in the availability view.
     """
     kind, values = node
     if kind == "zone_endpoint":
-        return {"zone": values[0], "endpoint": values[1]}
+        return Scope(zone=values[0], check=values[1])
     if kind == "zone_service":
-        return {"zone": values[0], "service": values[1]}
+        return Scope(zone=values[0], service=values[1])
     if kind == "partition":
-        return {"table": values[0], "partition": values[1]}
+        return Scope({"table": values[0], "partition": values[1]})
     if kind == "path":
-        return {"from": values[0], "node": values[1]}
-    return {kind: values[0]}
+        return Scope({"from": values[0], "node": values[1]})
+    return Scope({kind: values[0]})
 
 
 class Cube:

@@ -9,7 +9,7 @@ import msgspec
 
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
+from fivenines_core.wire.marks import NEVER, ScopeMapping, ServiceName, Timestamp
 from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
@@ -49,7 +49,7 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     stretches: tuple[Stretch, ...]
     incident: str | None = None
     summary: str = ""
-    scope: Scope = {}
+    scope: ScopeMapping = {}
     hosts: tuple[str, ...] = ()
     is_blip: bool = False
     is_ongoing: bool = False

@@ -29,6 +29,7 @@ from fivenines_core.model.spans import Span, length, subtract, union
 from fivenines_core.wire.categories import OperationClass
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.part import Part
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.slots import whole_slots
 from fivenines_core.wire.traffic import SOURCE_BY_NAME, TrafficSource
 
@@ -152,7 +153,7 @@ class SourceRequests:
             by_part[mask.part].append(mask)
         for place, requests in self.places.items():
             applicable = [*by_part[None], *by_part[place.part]]
-            scopes = [{"table": str(Part(name, place.part))} for name in self.service_names]
+            scopes = [Scope(resource=str(Part(name, place.part))) for name in self.service_names]
             of_part = self._times(applicable, scopes)
             if place.host is None:
                 times = subtract(of_part, of_line)

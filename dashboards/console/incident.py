@@ -10,6 +10,7 @@ from dashboards.console import wording
 from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import AffectedService
+from fivenines_core.wire.scope import Scope
 
 INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble", "drafts"})
 """The scope keys of incidents about the alarm engine itself, which no silence covers."""
@@ -123,7 +124,7 @@ def narrowed(incident: Incident, services: str) -> Incident | None:
         return None
     names = [each.service for each in affected_services]
     scope = incident.scope | {"service": ",".join(names)}
-    return replace(incident, affected=tuple(affected_services), services=tuple(names), scope=scope)
+    return replace(incident, affected=tuple(affected_services), services=tuple(names), scope=Scope(scope))
 
 
 def unacknowledged(incident: Incident) -> list[str]:

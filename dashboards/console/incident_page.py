@@ -159,7 +159,7 @@ def with_recovery(incident: Incident, services: Mapping[str, Service]) -> Incide
 
 def services_of(incident: Incident) -> list[str]:
     """Return the names of the incident's services."""
-    return list(incident.services) or ([incident.scope["service"]] if "service" in incident.scope else [])
+    return list(incident.services) or ([incident.scope.service] if incident.scope.service else [])
 
 
 def graphed_services(incident: Incident) -> list[str]:
@@ -372,7 +372,7 @@ def result_of(example: FailureExample) -> str:
 def _own_service(incident: Incident, service: Service, now: float) -> Related:
     """Describe a service in the incident. If there are several, each has its own duration and downtime."""
     affected = next((affected for affected in incident.affected if affected.service == service.name), None)
-    is_about_location = "observer_zone" in incident.scope
+    is_about_location = bool(incident.scope.location)
     if affected is None or len(incident.affected) == 1 or is_about_location:
         display = overview.state(service)
         return Related(service.name, service.label, display.mood, f"in this incident · now {display.word.lower()}")

@@ -136,8 +136,8 @@ def resources(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, Wi
     """
     windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
     for part in service.parts:
-        if "table" in part.scope and part.source in COUNTED_BY:
-            name = _part_name(part) if service.has_uptime else part.scope["table"]
+        if part.scope.resource and part.source in COUNTED_BY:
+            name = _part_name(part) if service.has_uptime else part.scope.resource
             windows[name][COUNTED_BY[part.source]] = part.windows.get("5m", WindowCounts())
     worst = sorted(windows, key=lambda resource: (-sum(window.bad for window in windows[resource].values()), resource))
     rows = {resource: windows[resource] for resource in worst[:RESOURCES_MAX]}
@@ -147,12 +147,12 @@ def resources(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, Wi
 
 def _part_name(part: ServiceComponent) -> str:
     """Return the ``acme`` of ``api/acme``. Requests that are not divided into parts have the name ``UNSPLIT``."""
-    return without_owner(part.scope["table"]) or UNSPLIT
+    return without_owner(part.scope.resource) or UNSPLIT
 
 
 def resource_objective(service: ServiceDetail, resource: str | None) -> float:
     """Return a table's own objective, or else that of its service."""
-    own = (part.objective for part in service.parts if part.objective and part.scope.get("table") == resource)
+    own = (part.objective for part in service.parts if part.objective and part.scope.resource == resource)
     return next(own, service.objective)
 
 
@@ -191,7 +191,7 @@ def window_headings(service: ServiceDetail) -> dict[str, str]:
 
 def traffic_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service's real requests, such as "acme (clients)". Return "" for any other part."""
-    if not service.has_uptime or part.source == "canary" or "table" not in part.scope:
+    if not service.has_uptime or part.source == "canary" or not part.scope.resource:
         return ""
     return f"{_part_name(part)} ({SOURCES.get(part.source, part.source)})"
 

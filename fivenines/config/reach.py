@@ -14,6 +14,7 @@ from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.incident import Category
+from fivenines_core.wire.scope import Scope
 
 _ROUTED_CATEGORIES: tuple[Category, ...] = ("availability", "latency", "durability", "monitoring")
 
@@ -95,7 +96,7 @@ def _outage(scope: dict[str, str], category: Category = "availability") -> Incid
     return Incident(
         id="sample",
         severity="page",
-        scope=scope,
+        scope=Scope(scope),
         category=category,
         operations=(),
         side="both",

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 import msgspec
 
 from fivenines_core.wire.incident import FailureExample, IncidentRecord, Severity, Side
+from fivenines_core.wire.scope import Scope, StoredScope
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,7 +34,7 @@ class Incident(IncidentRecord):
 
     # The engine must set these, but a reader shows an incident of which it understands only the id.
     severity: Severity = "watch"
-    scope: dict[str, str] = field(default_factory=dict)
+    scope: StoredScope = field(default_factory=Scope)
     operations: tuple[str, ...] = ()
     side: Side = "client"
     opened_at: float = 0.0

@@ -5,6 +5,7 @@ import msgspec
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_status import Cell, WindowCounts
+from fivenines_core.wire.scope import Scope, StoredScope
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.steps import TimedStep
 
@@ -12,11 +13,14 @@ from fivenines_core.wire.steps import TimedStep
 class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
     """A check, zone, address or route of a service. ``vantage`` is the source of its counts, such as ``canary``."""
 
-    scope: dict[str, str]
+    scope: StoredScope
     source: str = msgspec.field(name="vantage", default="canary")
     windows: dict[str, WindowCounts] = {}
     objective: float | None = None
     """The objective of a table, which may differ from its service's. Set where servers or customers count it."""
+
+    def __post_init__(self) -> None:
+        msgspec.structs.force_setattr(self, "scope", Scope(self.scope))
 
 
 class CheckResult(msgspec.Struct, frozen=True, kw_only=True):

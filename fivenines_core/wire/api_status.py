@@ -3,6 +3,7 @@
 import msgspec
 
 from fivenines_core.wire.api_monitoring import Health, Target
+from fivenines_core.wire.scope import Scope, StoredScope
 
 
 class Cell(msgspec.Struct, frozen=True, kw_only=True):
@@ -59,11 +60,14 @@ class Month(Window, frozen=True, kw_only=True):
 class Availability(msgspec.Struct, frozen=True, kw_only=True):
     """The rolling availability of one scope (such as a zone or a table). ``side`` is ``read`` or ``write``."""
 
-    scope: dict[str, str]
+    scope: StoredScope
     side: str
     windows: dict[str, Window] = {}
     month: Month | msgspec.UnsetType | None = msgspec.UNSET
     outage_seen_after_seconds: float | None = None
+
+    def __post_init__(self) -> None:
+        msgspec.structs.force_setattr(self, "scope", Scope(self.scope))
 
 
 class Status(Health, msgspec.Struct, frozen=True, kw_only=True):

@@ -6,7 +6,8 @@ from typing import Literal, Self
 import msgspec
 
 from fivenines_core.wire.flapping import Returns
-from fivenines_core.wire.marks import Scope, ServiceName, Timestamp
+from fivenines_core.wire.marks import ServiceName, Timestamp
+from fivenines_core.wire.scope import Scope, StoredScope
 from fivenines_core.wire.steps import TimedStep
 from fivenines_core.wire.traffic import FailingTraffic
 
@@ -225,7 +226,7 @@ class AffectedService:
 
     service: ServiceName
     state: Literal["pending", "failing", "recovered"]
-    scope: Scope
+    scope: StoredScope
     checks: tuple[str, ...] = ()
     summary: str = ""
     was_due: bool = True
@@ -253,8 +254,12 @@ class AffectedService:
     blip_seconds: float = 0.0
     worsening: Worsening | None = None
     traffic: FailingTraffic | None = None
-    failing: tuple[Scope, ...] = ()
+    failing: tuple[StoredScope, ...] = ()
     acknowledged_by: str | None = None
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "scope", Scope(self.scope))
+        object.__setattr__(self, "failing", tuple(map(Scope, self.failing)))
 
     @property
     def outage_number(self) -> int:
@@ -264,7 +269,7 @@ class AffectedService:
     @property
     def failure_scopes(self) -> list[Scope]:
         """The scope of each check and each part that fails, and that of the service if it fails as a whole."""
-        of_checks = [self.scope | {"endpoint": check} for check in self.checks]
+        of_checks = [Scope(self.scope, check=check) for check in self.checks]
         return list(self.failing) or of_checks or [self.scope]
 
     @property
@@ -373,7 +378,7 @@ class IncidentRecord:
     id: str
     state: Literal["open", "closed"] = "open"
     severity: Severity
-    scope: Scope
+    scope: StoredScope
     category: Category = "availability"
     finding: Finding = "unknown"
     fates: dict[str, int] = field(default_factory=dict)
@@ -410,6 +415,9 @@ class IncidentRecord:
     related: tuple[ServiceName, ...] = ()
     faults: tuple[Fault, ...] = ()
 
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "scope", Scope(self.scope))
+
     @property
     def episode_number(self) -> int:
         """The number of its latest episode, counting from 0. Each reopening begins another."""
@@ -428,7 +436,7 @@ class IncidentRecord:
     @property
     def is_about_drafts(self) -> bool:
         """True if it only says that customers' reports wait to be sent."""
-        return "drafts" in self.scope
+        return bool(self.scope.drafts)
 
     @property
     def is_blip(self) -> bool:

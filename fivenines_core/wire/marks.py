@@ -31,8 +31,8 @@ PackedTimestamps = Annotated[dict[str, Any], Mark.PACKED_TIMESTAMPS]
 ServiceName = Annotated[str, Mark.SERVICE_NAME]
 """The name of a service, or of one of its routes or tables, such as ``shop`` or ``shop/checkout``."""
 
-Scope = Annotated[dict[str, str], Mark.SCOPE]
-"""The place of a problem, such as ``{"service": "shop", "zone": "az1"}`` (``docs/reference/scope.md``)."""
+ScopeMapping = Annotated[dict[str, str], Mark.SCOPE]
+"""A :class:`~fivenines_core.wire.scope.Scope` as it is stored, such as ``{"service": "shop", "zone": "az1"}``."""
 
 MuteScope = Annotated[dict[str, str], Mark.MUTE_SCOPE]
-"""A scope whose values are patterns, and whose ``service`` may list several of them."""
+"""Patterns as people write them, by the stored names of a scope's fields. ``service`` may list several, or none."""

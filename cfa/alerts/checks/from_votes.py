@@ -11,6 +11,7 @@ from cfa.detectors.checks.target import TargetKey, locations_needed
 from cfa.detectors.checks.votes import ServiceVotes
 from fivenines_core.model.inventory import UNLISTED_CHECK
 from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.scope import Scope
 
 MAX_SAMPLE_SECONDS = 300.0
 """The most downtime that one failed probe stands for, unless all of the service's checks run less often than this.
@@ -80,7 +81,7 @@ def update_scope(votes: ServiceVotes, alert: Alert) -> None:
     The scope of a ``location`` alert is that location, under the key ``observer_zone``.
     """
     if alert.kind == "location":
-        alert.scope = {"observer_zone": alert.location}
+        alert.scope = Scope(location=alert.location)
         return
     failing = set(alert.targets)
     # Targets whose first failure is not yet confirmed count too, or a total outage would first page for one address.

@@ -38,6 +38,7 @@ from fivenines_core.wire.incident import (
     ServerAssessment,
 )
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.traffic import TRAFFIC_STOPPED
 
 NO_SERVERS = ServerAssessment()
@@ -75,7 +76,7 @@ def plain_details(alerts: Sequence[Alert]) -> IncidentDetails:
     services = tuple(alert.service for alert in alerts)
     return IncidentDetails(
         source=DetectorKind.CHECKS,
-        scope={"service": services[0]},  # a scope can name only one; ``services`` lists them all
+        scope=Scope(service=services[0]),  # a scope can name only one; ``services`` lists them all
         operations=("read",),
         side="client",
         first_failure_at=min(alert.started_at for alert in alerts),
@@ -215,14 +216,14 @@ class IncidentWriter:
             return ordered, first
         return ordered, None
 
-    def _scope(self, alerts: Sequence[Alert]) -> dict[str, str]:
+    def _scope(self, alerts: Sequence[Alert]) -> Scope:
         """Return the scope that all alerts have in common, or else their common zone, or else the region."""
         first = alerts[0].scope
         if all(alert.scope == first for alert in alerts):
             return first
-        if "zone" in first and all(alert.scope.get("zone") == first["zone"] for alert in alerts):
-            return {"zone": first["zone"]}
-        return {"region": self._region}
+        if first.zone and all(alert.scope.zone == first.zone for alert in alerts):
+            return Scope(zone=first.zone)
+        return Scope(region=self._region)
 
     def _evidence(self, alerts: Sequence[Alert]) -> IncidentEvidence:
         failures = sum(alert.failures for alert in alerts)

@@ -65,7 +65,7 @@ def _record_past_outage(
     """Open and at once close an incident for an outage that is over, and return the closing event."""
     # ``key`` ends the incident's id. It adds the service if the scope does not name it, because several services
     # may have the same scope, such as a shared address.
-    key = reason if "service" in alert.scope else f"{alert.service}-{reason}"
+    key = reason if alert.scope.service else f"{alert.service}-{reason}"
     opened = open_incident(Detection(signal, reason, alert.started_at, registry.details([], [alert]), key=key))
     event = close_incident(opened[-1].incident, alert.ended_at or at, reason)
     registry.state.closed[event.incident.id] = event.incident

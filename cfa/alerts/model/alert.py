@@ -26,7 +26,8 @@ from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.spans import Stretch, added_up, whole_second
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, Returns
 from fivenines_core.wire.incident import FailureExample, Fault, Severity, Span
-from fivenines_core.wire.marks import NEVER, Scope, ServiceName, Timestamp
+from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
+from fivenines_core.wire.scope import Scope, StoredScope
 from fivenines_core.wire.series import CutOff
 from fivenines_core.wire.traffic import FailingTraffic
 
@@ -165,7 +166,7 @@ class Alert(msgspec.Struct, kw_only=True):
     """The rule by which it fired."""
     targets: list[TargetKey] = []
     """The targets that have failed and not yet recovered."""
-    scope: Scope = {}
+    scope: StoredScope = msgspec.field(default_factory=Scope)
     """The narrowest description that covers all of ``targets``, such as one address, one check or the whole service."""
     counts: AlertCounts = msgspec.field(default_factory=AlertCounts)
     downtime: DowntimeMeter = msgspec.field(default_factory=DowntimeMeter)
@@ -221,13 +222,17 @@ class Alert(msgspec.Struct, kw_only=True):
     """The downtime by real requests (:mod:`cfa.alerts.traffic.cost`), by *subject*: a part, or the whole service."""
     earlier_cost: dict[str, list[Stretch]] = {}
     """The same for the ``earlier`` alerts."""
-    failing: list[Scope] = []
+    failing: list[StoredScope] = []
     """With ``traffic``, the scope of each of its failures."""
     signs: list[str] = msgspec.field(default_factory=lambda: ["checks"])
     """Who sees the failure (checks, servers or clients), and which parts fail: see :mod:`cfa.alerts.model.signs`.
 
     A later failure with other signs is a new outage rather than a return of this one.
     """
+
+    def __post_init__(self) -> None:
+        self.scope = Scope(self.scope)
+        self.failing = list(map(Scope, self.failing))
 
     @property
     def last_failure_at(self) -> float:

@@ -15,6 +15,7 @@ from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.formatting import duration, join_names, percent, time_of_day
 from fivenines_core.wire.incident import FailureExample, Fault, IncidentEvidence
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.scope import Scope
 
 MAX_NAMES = 3
 """A headline names up to this many services. If there are more, it gives only their number."""
@@ -116,7 +117,7 @@ def _failing_checks(alerts: Sequence[Alert]) -> set[str]:
     return checks - recovered
 
 
-def headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]) -> str:
+def headline(alerts: Sequence[Alert], cause: Alert | None, scope: Scope) -> str:
     """Return which services fail, where and how.
 
     ``cause`` is the alert of a service that the other failing services need, such as their database. If there is a
@@ -130,23 +131,23 @@ def headline(alerts: Sequence[Alert], cause: Alert | None, scope: dict[str, str]
         followers = alerts[1:]
         verb = "fails" if len(followers) == 1 else "fail"
         return f"{cause.service}: {how_it_fails([cause])}, and {_names(followers)} {verb} with it"
-    if "region" in scope:
-        return f"{_names(alerts)} in region {scope['region']}: {how_it_fails(alerts)}"
+    if scope.region:
+        return f"{_names(alerts)} in region {scope.region}: {how_it_fails(alerts)}"
     return f"{_names(alerts)}{_place(alerts, scope)}: {how_it_fails(alerts)}"
 
 
-def _place(alerts: Sequence[Alert], scope: dict[str, str]) -> str:
+def _place(alerts: Sequence[Alert], scope: Scope) -> str:
     """Return the zone and the address to add to the services' names, where all failures have the same."""
     addresses = set()
     for alert in alerts:
         for address in alert.counts.addresses:
-            # Here an endpoint is an ``IP:port``. The port is shown only if the scope names this very address (under
-            # the key "router"), because the service may still work on another port of the same host.
+            # The port is shown only if the scope names this very address, because the service may still work on
+            # another port of the same host.
             host = address.rpartition(":")[0].strip("[]")
-            addresses.add(address if address == scope.get("router") else host)
+            addresses.add(address if address == scope.address else host)
     place = ""
-    if "zone" in scope:
-        place += f", {scope['zone']}"
+    if scope.zone:
+        place += f", {scope.zone}"
     if len(addresses) == 1:
         place += f" ({addresses.pop()})"
     return place

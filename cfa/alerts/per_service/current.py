@@ -10,6 +10,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.silence import ids_covering
 from cfa.incidents.triage import Triage
 from fivenines_core.model.spans import Span
+from fivenines_core.wire.scope import Scope
 
 TRAFFIC_UNKNOWN_SECONDS = 180.0
 """The age at which a count says nothing about the present: two samples a minute apart, and a minute of delay."""
@@ -78,7 +79,7 @@ class CurrentAlerts:
     def is_muted(self, service: str, at: float) -> bool:
         """Return whether a silence or a maintenance window covers the whole of a service."""
         mutes = self._triage.active_mutes(at)
-        return bool(ids_covering(mutes, {"service": service}, "page", ("read",), self._triage.expand_scope))
+        return bool(ids_covering(mutes, Scope(service=service), "page", ("read",), self._triage.expand_scope))
 
     def is_failing(self, incident: Incident, service: str, since: float) -> bool:
         """Return whether a service's alert in an incident is failing, with a failed probe at ``since`` or later."""
@@ -127,7 +128,7 @@ class CurrentAlerts:
         return failures
 
     def _is_check_muted(self, service: str, check: str) -> bool:
-        scope = {"service": service, "endpoint": check}
+        scope = Scope(service=service, check=check)
         mutes = [mute for mute in self._triage.active_mutes(self._monitors.now()) if "endpoint" in mute.scope]
         return bool(ids_covering(mutes, scope, "page", ("read",), self._triage.expand_scope))
 

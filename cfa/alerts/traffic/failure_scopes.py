@@ -1,6 +1,6 @@
 """Give each failure of a service's traffic its own scope, which mutes and routes look at (pure).
 
-A scope names a part as ``SERVICE/PART`` under the key ``table``. The routes in ``config.routes`` are not parts of a
+A scope names a part by the resource ``SERVICE/PART``. The routes in ``config.routes`` are not parts of a
 service: they decide where notifications go.
 """
 
@@ -13,14 +13,15 @@ from cfa.config import CfaConfig
 from cfa.detectors.traffic.model.report import WHOLE, TrafficFailure
 from cfa.incidents.silence import Mute, matches, patterns_in
 from fivenines_core.wire.part import Part, parse_name, parts_among
+from fivenines_core.wire.scope import Scope
 
 MAX_LISTED_PARTS = 20
 """An incident lists at most this many failing parts, plus every one that a notification route names."""
 
 
-def scope_of_part(service: str, part: str) -> dict[str, str]:
+def scope_of_part(service: str, part: str) -> Scope:
     """Return the scope of a tenant or a route."""
-    return {"table": str(Part(service, part))}
+    return Scope(resource=str(Part(service, part)))
 
 
 def routed_parts(config: CfaConfig) -> defaultdict[str, set[str]]:
@@ -65,6 +66,6 @@ def muted_parts(service: str, parts: Collection[str], mutes: Sequence[Mute], reg
         matching = {resource for each in patterns for resource in fnmatch.filter(parts_by_resource, each)}
         for resource in matching:
             # The incidents of services always have the operation "read".
-            if mute.applies_to("page", ("read",), {"region": region, "service": service, "table": resource}):
+            if mute.applies_to("page", ("read",), Scope(region=region, service=service, resource=resource)):
                 muted.add(parts_by_resource[resource])
     return muted

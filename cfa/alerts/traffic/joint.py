@@ -41,6 +41,7 @@ from fivenines_core.model.spans import Span
 from fivenines_core.wire.incident import LEARNED_LATE
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.traffic import TRAFFIC_STOPPED, FailingTraffic, TrafficSource
 
 SEVERE_SHARE = 0.5
@@ -395,9 +396,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """Set the scope of each failure, and the narrowest scope that holds them all. Traffic counts once it is due."""
         due = [failure for failure in self._failing(alert) if failure.is_due]
         scopes = [member.scope for member in failing_members]  # one for each member, and one for all of the traffic
-        of_each_failure = [
-            member.scope | {"endpoint": key.check} for member in failing_members for key in member.targets
-        ]
+        of_each_failure = [Scope(member.scope, check=key.check) for member in failing_members for key in member.targets]
         if alert.traffic and due:
             traffic_scope = _scope_of(alert, alert.traffic)
             scopes.append(traffic_scope)
@@ -413,10 +412,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         first = scopes[0]
         if all(scope == first for scope in scopes):
             alert.scope = first
-        elif "zone" in first and all(scope.get("zone") == first["zone"] for scope in scopes):
-            alert.scope = {"zone": first["zone"], "service": alert.service}
+        elif first.zone and all(scope.zone == first.zone for scope in scopes):
+            alert.scope = Scope(zone=first.zone, service=alert.service)
         else:
-            alert.scope = {"service": alert.service}
+            alert.scope = Scope(service=alert.service)
 
     # --- Ending ---
 
@@ -466,13 +465,13 @@ def _page(alert: Alert, reason: str) -> None:
         alert.fire(reason)
 
 
-def _scope_of(alert: Alert, traffic: FailingTraffic) -> dict[str, str]:
+def _scope_of(alert: Alert, traffic: FailingTraffic) -> Scope:
     if traffic.only_part:
         return scope_of_part(alert.service, traffic.only_part)
     # A zone's share of the failures varies by chance. The scope must not follow that back and forth.
-    if traffic.zone and (not alert.scope or alert.scope.get("zone") == traffic.zone):
-        return {"zone": traffic.zone, "service": alert.service}
-    return {"service": alert.service}
+    if traffic.zone and (not alert.scope or alert.scope.zone == traffic.zone):
+        return Scope(zone=traffic.zone, service=alert.service)
+    return Scope(service=alert.service)
 
 
 def _is_outdated_stop(latest: FailingTraffic, shown: FailingTraffic) -> bool:

@@ -15,6 +15,7 @@ from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, StandingReport
 from cfa.incidents.recovery_reasons import RECOVERED, STANDING_ERRORS
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.scope import Scope
 
 UPDATE_SECONDS = 86_400.0
 NEWLY_DEAD_SECONDS = 3_300.0
@@ -55,7 +56,7 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
             self.alert.fire(STANDING_ERRORS)
         worst = list(dict.fromkeys([*newly_dead, *report.description.worst_parts]))
         self.alert.traffic = replace(report.description, worst_parts=tuple(worst[:MAX_WORST_PARTS]))
-        self.alert.scope = {"service": service}
+        self.alert.scope = Scope(service=service)
         routed = [scope_of_part(service, part) for part in report.parts if part in routed_parts]
         self.alert.failing = [self.alert.scope, *routed]
         if now - self.told_at >= UPDATE_SECONDS:

@@ -9,6 +9,7 @@ from cfa.alerts.model.alert import Alert, Signal
 from cfa.detectors.traffic.model.report import StopReport
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.traffic import TRAFFIC_STOPPED
 
 
@@ -26,7 +27,7 @@ class StopTicketRule(msgspec.Struct, omit_defaults=True):
             return self._end(stop.until, stop.end_reason)
         if self.alert is None and stop.description.since > self.resolved_at:
             self.alert = Alert(service=service, kind="silent", severity="ticket", started_at=stop.description.since)
-            self.alert.scope = {"service": service}
+            self.alert.scope = Scope(service=service)
             self.alert.fire(TRAFFIC_STOPPED)
         if self.alert:
             self.alert.traffic = stop.description

@@ -23,6 +23,7 @@ from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, insert, intersect, subtract, union
 from fivenines_core.wire.incident import UNCONFIRMED_ENDS
 from fivenines_core.wire.part import ServiceOrPart, WholeService
+from fivenines_core.wire.scope import Scope
 
 MAX_GAP_SECONDS = 9.0
 """Failures this close together are listed as one outage."""
@@ -170,7 +171,7 @@ def planned_spans(
     for window in windows:
         # A window on the whole service explains any failure to its end. A narrower one, such as one on a single zone,
         # explains a failure only for as long as that stays within the window's scope.
-        whole_service = expand_scope({"service": service})
+        whole_service = expand_scope(Scope(service=service))
         failing = expand_scope({"service": service, **affected.scope} if affected else incident.scope)
         if window.mute.applies_to(incident.severity, incident.operations, whole_service):
             planned.append((window, window.end))

@@ -39,6 +39,7 @@ from fivenines_core.model.page_after import page_after
 from fivenines_core.model.spans import Span, insert, subtract, union
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.part import Part
+from fivenines_core.wire.scope import Scope
 
 
 class PartLineBuilder:
@@ -120,7 +121,7 @@ class PartLineBuilder:
 
     def _windows_on_all_of_it(self) -> list[MaintenanceWindow]:
         """Return the windows on this part or its service that are not limited to a zone or a check."""
-        scope = self._situation.evaluator.triage.expand_scope({"table": str(self._part)})
+        scope = self._situation.evaluator.triage.expand_scope(Scope(resource=str(self._part)))
         return [window for window in self._windows.started[self._part] if window.mute.covers(scope)]
 
     def _impacts(self) -> dict[str, Impact]:
@@ -188,8 +189,8 @@ class PartLineBuilder:
     def _was_last_to_fail(self, incident: Incident) -> bool:
         """Return whether the latest failures that an incident lists include this part, or the whole service."""
         affected = incident.affected_service(self._service)
-        # A scope names a part under the key "table". One without that key is about the whole service.
-        return affected is None or any(each.get("table") in (None, str(self._part)) for each in affected.failure_scopes)
+        # A scope without a resource is about the whole service.
+        return affected is None or any(each.resource in ("", str(self._part)) for each in affected.failure_scopes)
 
     def _planned_times(self, incident: Incident, since: float) -> list[Span]:
         """Return the times in which maintenance explains the part's failure, which began at ``since``."""

@@ -21,6 +21,7 @@ from cfa.incidents.lifecycle import (
     open_incident,
 )
 from cfa.incidents.notification import DrillDelivery
+from fivenines_core.wire.scope import Scope
 
 MAX_START_DELAY_SECONDS = 3600.0
 """A drill delayed longer than this, by a real page or by engine downtime, waits for its next scheduled day."""
@@ -51,15 +52,15 @@ def is_due(config: FireDrill, last_at: float | None, now: float) -> bool:
     return now - moment <= MAX_START_DELAY_SECONDS and (last_at is None or last_at < moment)
 
 
-def next_scope(config: FireDrill, region: str, last: Incident | None) -> dict[str, str]:
+def next_scope(config: FireDrill, region: str, last: Incident | None) -> Scope:
     """Return the next configured scope (such as a zone) for a test page. Drills rotate, to test every route."""
-    scopes = config.scopes or ({"region": region},)
+    scopes = config.scopes or (Scope(region=region),)
     if last is None or last.scope not in scopes:
-        return dict(scopes[0])
-    return dict(scopes[(scopes.index(last.scope) + 1) % len(scopes)])
+        return Scope(scopes[0])
+    return Scope(scopes[(scopes.index(last.scope) + 1) % len(scopes)])
 
 
-def start_drill(scope: dict[str, str], by: str, now: float) -> list[IncidentEvent]:
+def start_drill(scope: Scope, by: str, now: float) -> list[IncidentEvent]:
     """Return the events that open a test page. Its id begins with ``t``, unlike that of any real incident."""
     summary = f"TEST, nothing is wrong: a test page, started by {by}; acknowledge it as you would a real page"
     details: IncidentDetails = {**internal_problem_details(scope, now, summary), "category": "fire_drill"}
@@ -100,12 +101,12 @@ def update_late_tickets(
     again for the same drill.
     """
     # In the scope of such a ticket, the key ``fire_drill`` holds the name of the destination.
-    drill_tickets = [incident for incident in known if "fire_drill" in incident.scope]
-    open_tickets = {incident.scope["fire_drill"]: incident for incident in drill_tickets if incident.state == "open"}
+    drill_tickets = [incident for incident in known if incident.scope.fire_drill]
+    open_tickets = {incident.scope.fire_drill: incident for incident in drill_tickets if incident.state == "open"}
     # Whoever has resolved a ticket since this drill's pages became late does not want another for the same drill.
     late_at = drill.opened_at + config.objective_seconds
     resolved = {
-        incident.scope["fire_drill"]
+        incident.scope.fire_drill
         for incident in drill_tickets
         if incident.closed_reason == RESOLVED and (incident.closed_at or 0.0) >= late_at
     }
@@ -125,7 +126,7 @@ def _open_late_ticket(config: FireDrill, drill: Incident, delivery: DrillDeliver
     arrival = "has not arrived" if seconds is None else f"arrived after {seconds:.0f} s"
     error = f" ({delivery.error})" if delivery.error else ""
     summary = f"the test page {arrival} at {delivery.destination}{error}; {config.objective_seconds:g} s are allowed: a real page would be as late"
-    details = internal_problem_details({"fire_drill": delivery.destination}, drill.opened_at, summary, delivery.error)
+    details = internal_problem_details(Scope(fire_drill=delivery.destination), drill.opened_at, summary, delivery.error)
     return open_incident(Detection(AlarmSignal.TICKET, LATE, now, details))
 
 

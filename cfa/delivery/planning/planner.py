@@ -104,7 +104,7 @@ class Planner:
     def _broken_destinations(self) -> list[str]:
         """Return the destinations that have an open incident, because they accept no pages."""
         incidents = [tracked.incident for tracked in self.tracked.values() if tracked.incident.state == "open"]
-        return [incident.scope["destination"] for incident in incidents if incident.is_about_delivery]
+        return [incident.scope.destination for incident in incidents if incident.is_about_delivery]
 
     # --- Comparing ---
 

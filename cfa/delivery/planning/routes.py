@@ -12,6 +12,7 @@ from cfa.incidents.incident import Incident, with_service_as_resource
 from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 from fivenines_core.wire.internal_problems import InternalProblemKind
+from fivenines_core.wire.scope import Scope
 
 _PROBLEMS_THAT_CAN_WAIT = (
     InternalProblemKind.DISK_NEARLY_FULL,
@@ -139,7 +140,7 @@ class Routes:
             names = self._routed(incident, severity, affected)
         destinations = self._without_aliases(names)
         if incident.is_about_delivery:
-            return self._avoiding(incident.scope["destination"], broken, destinations, severity)
+            return self._avoiding(incident.scope.destination, broken, destinations, severity)
         return destinations
 
     def _routed(self, incident: Incident, severity: NotifiedSeverity, affected: AffectedService | None) -> list[str]:
@@ -236,12 +237,12 @@ class Routes:
 
 def _is_internal_problem_of_one_service(incident: Incident) -> bool:
     """Return whether fivenines has a problem with watching one service, such as counters that it cannot read."""
-    return incident.internal_problem is not None and "service" in incident.scope
+    return incident.internal_problem is not None and bool(incident.scope.service)
 
 
 def _as_outage(problem: Incident) -> Incident:
     """Return a trouble with one service's counters in the form in which that service's outages are routed."""
-    return replace(problem, category="availability", scope={"service": problem.scope["service"]})
+    return replace(problem, category="availability", scope=Scope(service=problem.scope.service))
 
 
 def _can_wait(incident: Incident) -> bool:
@@ -265,22 +266,22 @@ def _takes(route: Route, incident: Incident, severity: NotifiedSeverity) -> bool
     return not route.categories or category in route.categories
 
 
-def _matches(route: Route, scope: Mapping[str, str], further_resources: Collection[str]) -> bool:
+def _matches(route: Route, scope: Scope, further_resources: Collection[str]) -> bool:
     """Return whether a failure's scope, such as ``{"service": "shop", "zone": "az1"}``, meets a route's conditions."""
     for key, values in route.scope.items():
         if key not in scope:
             return False
         # Under ``service``, a route may name a part such as api/acme, which a scope has under ``table``.
-        names_part = key == "service" and scope.get("table") in values
+        names_part = key == "service" and scope.resource in values
         if "*" not in values and scope[key] not in values and not names_part:
             return False
     # Despite its name, ``route.tables`` lists services as well as database tables.
-    return _names_any(route.tables, [scope.get("table", ""), *further_resources])
+    return _names_any(route.tables, [scope.resource, *further_resources])
 
 
 def concerns(names: Sequence[str], incident: Incident, affected: AffectedService | None) -> bool:
     """Return whether ``affected``, or else the whole incident, is about one of the named services or tables."""
-    resources = [scope.get("table", "") for scope in _scopes(incident, affected)]
+    resources = [scope.resource for scope in _scopes(incident, affected)]
     return _names_any(names, [*resources, *_further_resources(incident, affected)])
 
 
@@ -299,7 +300,7 @@ def _further_resources(incident: Incident, affected: AffectedService | None) -> 
     return () if affected else incident.blast_radius.resources
 
 
-def _scopes(incident: Incident, affected: AffectedService | None) -> list[dict[str, str]]:
+def _scopes(incident: Incident, affected: AffectedService | None) -> list[Scope]:
     """Return the scope that encloses all of a service's failures, followed by the scope of each failing check or part.
 
     An incident that is routed as a whole has only its own scope. A scope that names a service but no table gets the
@@ -308,4 +309,4 @@ def _scopes(incident: Incident, affected: AffectedService | None) -> list[dict[s
     if affected is None:
         return [with_service_as_resource(incident.scope)]
     scopes = [affected.scope, *affected.failure_scopes]
-    return [with_service_as_resource({"service": affected.service, **scope}) for scope in scopes]
+    return [with_service_as_resource(scope.within(service=affected.service)) for scope in scopes]

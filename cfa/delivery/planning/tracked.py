@@ -47,12 +47,11 @@ class TrackedIncident:
         affected = self.affected_services.get(service)
         if affected is None:
             return ""
-        # A scope holds the failing address under the key "router".
-        places = [*affected.checks, affected.scope.get("zone", ""), affected.scope.get("router", "")]
+        places = [*affected.checks, affected.scope.zone, affected.scope.address]
         # Traffic that only confirms an outage of the checks is no news. It is news if it began to fail much later.
         late_from = (affected.since or NEVER) + CATCHING_UP_SECONDS
         if affected.traffic and (not affected.checks or affected.traffic.since > late_from):
-            places += [*affected.traffic_sources, affected.scope.get("table", "")]
+            places += [*affected.traffic_sources, affected.scope.resource]
             if affected.traffic.has_stopped:  # it is news if requests come back and fail
                 places.append("stopped")
         places += affected.further_parts

@@ -19,7 +19,8 @@ from cfa.detectors.checks.ended_stretches import EndedStretches
 from cfa.detectors.checks.target import Target
 from cfa.detectors.checks.vote import Timing
 from fivenines_core.model.spans import Stretch, whole_second, worst_of
-from fivenines_core.wire.marks import NEVER, Scope, Timestamp
+from fivenines_core.wire.marks import NEVER, ScopeMapping, Timestamp
+from fivenines_core.wire.scope import Scope
 
 
 class DownCheck(msgspec.Struct, kw_only=True):
@@ -74,7 +75,7 @@ class DowntimeMeter(EndedStretches):
     """The sampled downtime that has been added to ``ended`` so far."""
     sampled_until: Timestamp = NEVER
     """The end of the latest stretch of sampled downtime."""
-    scope: Scope | None = None
+    scope: ScopeMapping | None = None
     """What all failing targets had in common: any of their check, address and zone. None before the first failure.
 
     It goes into the uptime record. There it decides whether maintenance of, say, a single zone covers the downtime.
@@ -85,8 +86,7 @@ class DowntimeMeter(EndedStretches):
 
         A scope with fewer keys is wider: after a check has failed at two addresses, the scope names no address.
         """
-        # In a scope, a check is called "endpoint" and an address "router".
-        of_target = {"endpoint": check, "router": address, "zone": zone or ""}
+        of_target = Scope(check=check, address=address, zone=zone or "")
         so_far = of_target if self.scope is None else self.scope
         self.scope = {key: value for key, value in so_far.items() if value and of_target[key] == value}
 

@@ -17,6 +17,7 @@ from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.placement import IsGone
 from fivenines_core.model.resources import ProbedTarget
 from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.scope import Scope
 
 ROUNDS_UNTIL_RETIRED = 3
 """An address is *retired*, no longer in use, once its check has gone round its other addresses this many times."""
@@ -266,7 +267,7 @@ class ServiceResults:
 
         return StillHealthy(checks=working(by_check), addresses=working(by_address), locations=working(by_location))
 
-    def scope_of(self, failing: Collection[TargetKey]) -> dict[str, str]:
+    def scope_of(self, failing: Collection[TargetKey]) -> Scope:
         """Return the narrowest scope that holds the failing targets (``docs/reference/scope.md``).
 
         The scope names a zone, address or check only if it is the only one that fails, and the service has others. In a
@@ -282,14 +283,14 @@ class ServiceResults:
         address = _only_one_of({key.address for key in failing}, among={key.address for key in zone_by_target})
         check = _only_one_of({key.check for key in failing}, among={*self.checks, *self._service.checks})
         if zone and check:
-            return {"zone": zone, "endpoint": check}
+            return Scope(zone=zone, check=check)
         if zone:
-            return {"zone": zone, "service": self._service.name}
+            return Scope(zone=zone, service=self._service.name)
         if address:
-            return {"router": address}
+            return Scope(address=address)
         if check:
-            return {"endpoint": check}
-        return {"service": self._service.name}
+            return Scope(check=check)
+        return Scope(service=self._service.name)
 
     def _is_lookup(self, key: TargetKey) -> bool:
         """Return whether a target stands for the DNS lookup of a check with several addresses."""

@@ -9,6 +9,7 @@ from cfa.incidents.source import DetectorKind
 from cfa.phrases.locations import headline
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import BlastRadius, FailureExample
+from fivenines_core.wire.scope import Scope
 
 MAX_EXAMPLES = 20
 _STOPS_ALL_PROBES = (FleetReason.SILENT, FleetReason.NEVER_REPORTED, FleetReason.UNTRUSTED, FleetReason.CLOCK_WRONG)
@@ -36,7 +37,7 @@ def ticket_details(problems: Sequence[Problem], region: str, assessment: FleetAs
         services = {service for check, service in assessment.unwatched(at).items() if check in checks}
     return IncidentDetails(
         source=DetectorKind.LOCATIONS,
-        scope={"observer_zone": locations[0]} if len(locations) == 1 else {"region": region},
+        scope=Scope(location=locations[0]) if len(locations) == 1 else Scope(region=region),
         category="monitoring",
         finding="monitoring_blind" if services else "canaries_in_trouble",
         operations=(),

@@ -34,6 +34,7 @@ from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, RETURN_SECONDS
 from fivenines_core.wire.incident import MAX_FAULTS, BlastRadius, FailureExample, Fault, JobRuns, RecoveryEvidence
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.ping import HOLD_SECONDS, Ping
+from fivenines_core.wire.scope import Scope
 
 NEXT_RUN_SECONDS = 3_600.0
 """A page that was held back waits for the job's next run only if that is due within this time."""
@@ -188,7 +189,7 @@ class JobDetector:
         )
         return IncidentDetails(
             source=DetectorKind.JOB,
-            scope={"service": service},
+            scope=Scope(service=service),
             operations=("read",),
             side="server",
             first_failure_at=failure.since,
@@ -221,7 +222,7 @@ class JobDetector:
 
         An older failure counts only if the next run is overdue, or is too far off to wait for.
         """
-        job = self.jobs.get(incident.scope["service"])
+        job = self.jobs.get(incident.scope.service)
         if job is None or job.failure is None:
             return False
         if job.failure.at >= since:

@@ -19,6 +19,7 @@ from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.wire.incident import ServerAssessment, Severity
 from fivenines_core.wire.marks import Timestamp
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import DURABILITY_GAUGES, FeedEntry
 
 AGE, BUDGET = DURABILITY_GAUGES
@@ -151,9 +152,7 @@ class StalledArchiveDetector:
         signal, signal_reason = (AlarmSignal.PAGE, reason) if escalated else (AlarmSignal.NEWS, "scope_wider")
         return Detection(signal, signal_reason, at, self._details(unhealthy, scope, old), KEY)
 
-    def _details(
-        self, unhealthy: list[ArchiveReport], scope: dict[str, str], old: Incident | None = None
-    ) -> IncidentDetails:
+    def _details(self, unhealthy: list[ArchiveReport], scope: Scope, old: Incident | None = None) -> IncidentDetails:
         began = [report.at - report.age for report in unhealthy]
         spent = max(report.spent for report in unhealthy)
         return IncidentDetails(
@@ -173,16 +172,16 @@ class StalledArchiveDetector:
             return "page", BUDGET_REASON
         return "ticket", REASON
 
-    def _scope(self, unhealthy: list[ArchiveReport]) -> dict[str, str]:
+    def _scope(self, unhealthy: list[ArchiveReport]) -> Scope:
         """Return the narrowest scope that contains all unhealthy nodes: a node, a zone or the region."""
         zones = {report.zone for report in unhealthy}
         if len(zones) > 1:
-            return {"region": self._region}
+            return Scope(region=self._region)
         if len(unhealthy) > 1:
-            return {"zone": zones.pop()}
-        return {"node": unhealthy[0].node}
+            return Scope(zone=zones.pop())
+        return Scope({"node": unhealthy[0].node})
 
-    def _summary(self, unhealthy: list[ArchiveReport], scope: dict[str, str]) -> str:
+    def _summary(self, unhealthy: list[ArchiveReport], scope: Scope) -> str:
         worst = max(unhealthy, key=lambda report: report.age)
         since = time_of_day(worst.at - worst.age)
         name = " ".join(f"{kind} {value}" for kind, value in scope.items())
@@ -207,12 +206,12 @@ class StalledArchiveDetector:
         self.dismissed = state.get("answered", {})
 
 
-def _enclosing_scope(old: dict[str, str], new: dict[str, str], zone_of: dict[str, str], region: str) -> dict[str, str]:
+def _enclosing_scope(old: Scope, new: Scope, zone_of: dict[str, str], region: str) -> Scope:
     """Return the narrowest scope that contains both, since an open incident's scope never narrows."""
-    if old == new or "region" in old:
+    if old == new or old.region:
         return old
     # The zone of a node's scope is looked up, and a zone's scope names it. Any other scope gives "".
-    zones = {zone_of.get(scope.get("node", ""), scope.get("zone", "")) for scope in (old, new)}
-    if "region" in new or len(zones) > 1:
-        return {"region": region}
-    return {"zone": zones.pop()}
+    zones = {zone_of.get(scope.get("node", ""), scope.zone) for scope in (old, new)}
+    if new.region or len(zones) > 1:
+        return Scope(region=region)
+    return Scope(zone=zones.pop())

@@ -9,6 +9,7 @@ from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.incident import BlastRadius
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import FeedEntry, Reading
 
 RENEWED_SUCCESSES = 20
@@ -80,7 +81,7 @@ class CertificateExpiryDetector(WarningTicketDetector[CertificateWarning]):
         )
         return IncidentDetails(
             source=DetectorKind.RULE,
-            scope={"service": services[0]} if len(services) == 1 else {"region": self._region},
+            scope=Scope(service=services[0]) if len(services) == 1 else Scope(region=self._region),
             operations=(),
             side="server",
             first_failure_at=min(warning.since for warning in active.values()),

@@ -12,6 +12,7 @@ from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection, close_incident, internal_problem_details, open_incident
 from cfa.incidents.notification import DeliveryBacklog, PendingNotification
+from fivenines_core.wire.scope import Scope
 
 BROKEN, WORKS, REMOVED = "destination_takes_no_pages", "destination_works_again", "destination_removed"
 
@@ -56,7 +57,7 @@ def evaluate(
     waiting at that time does not open a new incident.
     """
     open_by_name = {
-        incident.scope["destination"]: incident
+        incident.scope.destination: incident
         for incident in open_now
         if incident.is_about_delivery and incident.state == "open"
     }
@@ -81,7 +82,7 @@ def resolved_by_hand(incidents: Iterable[Incident]) -> dict[str, float]:
     resolved_at: dict[str, float] = {}
     for incident in incidents:
         if incident.is_about_delivery and incident.closed_reason == RESOLVED and incident.closed_at is not None:
-            name = incident.scope["destination"]
+            name = incident.scope.destination
             resolved_at[name] = max(resolved_at.get(name, 0.0), incident.closed_at)
     return resolved_at
 
@@ -89,5 +90,5 @@ def resolved_by_hand(incidents: Iterable[Incident]) -> dict[str, float]:
 def _open_for_destination(name: str, backlog: DeliveryBacklog, now: float) -> list[IncidentEvent]:
     waited = now - backlog.waits_since
     summary = f"pages do not get through to {name}: one has waited for {waited:.0f} s ({backlog.error[:200]})"
-    details = internal_problem_details({"destination": name}, backlog.waits_since, summary, backlog.error[:200])
+    details = internal_problem_details(Scope(destination=name), backlog.waits_since, summary, backlog.error[:200])
     return open_incident(Detection(AlarmSignal.PAGE, BROKEN, now, details, key="pager"))

@@ -31,6 +31,7 @@ from fivenines_core.wire.internal_problems import (
     service_component,
     service_in,
 )
+from fivenines_core.wire.scope import Scope
 
 OVER, REPORTED, NOT_REPORTED = "trouble_over", "trouble_reported", "trouble_no_longer_reported"
 PAGING = frozenset(
@@ -104,7 +105,7 @@ def _grouped(
     groups: dict[tuple[InternalProblemKind, str | None], _ProblemGroup] = defaultdict(_ProblemGroup)
     for incident in known:
         if incident.internal_problem:
-            groups[incident.internal_problem, incident.scope.get("service")].incidents.append(incident)
+            groups[incident.internal_problem, incident.scope.service or None].incidents.append(incident)
     for problem in problems:
         # Up to 0.4.0, all services shared one ticket. If that is still open, it keeps those that it names.
         shared = groups[problem.kind, None].incidents
@@ -236,7 +237,7 @@ def _details(problems: Sequence[InternalProblem], unwatched: Sequence[str], idle
     summary = f"{INTERNAL_PROBLEM_WORDING[first.kind].title}: " + "; ".join(
         f"{t.component}: {t.detail}" for t in problems
     )
-    details = internal_problem_details({"trouble": first.kind.value}, _began_at(first), summary)
+    details = internal_problem_details(Scope(internal_problem=first.kind.value), _began_at(first), summary)
     if service := _service_of(first):
         details["scope"]["service"] = service
     details["examples"] = tuple(warning_example(t.since, "internal_error", t.component, t.detail) for t in problems)

@@ -12,6 +12,7 @@ from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import time_of_day
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.incident import RecoveryEvidence, ServerAssessment
+from fivenines_core.wire.scope import Scope
 
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
 REPEATED = "monitoring_keeps_stopping"
@@ -72,7 +73,7 @@ def detect_steadiness(at: float, gap_ended_at: float, tickets: OpenIncidents) ->
 def _details(region: str, since: float, problem: str) -> IncidentDetails:
     return IncidentDetails(
         source=DetectorKind.RULE,
-        scope={"region": region},
+        scope=Scope(region=region),
         category="monitoring",
         finding="monitoring_blind",
         operations=(),

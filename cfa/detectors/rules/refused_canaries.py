@@ -9,6 +9,7 @@ from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import join_names, time_of_day
 from fivenines_core.wire.categories import Level, OperationClass
 from fivenines_core.wire.own_faults import OUT_OF_FILES, OWN_FAULTS
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import FeedEntry
 
 SPOOLED_SECONDS = 3.0
@@ -59,7 +60,7 @@ class RejectedCanariesDetector(WarningTicketDetector[RejectionWarning]):
         reasons = "; ".join(f"{name}: {OWN_FAULTS[warning.reason]}" for name, warning in active.items())
         return IncidentDetails(
             source=DetectorKind.RULE,
-            scope={"endpoint": next(iter(active))} if len(active) == 1 else {"region": self._region},
+            scope=Scope(check=next(iter(active))) if len(active) == 1 else Scope(region=self._region),
             category="monitoring",
             finding="monitoring_blind",
             operations=(),

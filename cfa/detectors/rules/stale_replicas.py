@@ -10,6 +10,7 @@ from cfa.incidents.source import DetectorKind
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.incident import BlastRadius
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import FeedEntry
 
 FRESH_SECONDS = 6.0
@@ -57,7 +58,7 @@ class StaleReplicaDetector(WarningTicketDetector[StaleReplicaWarning]):
         descriptions = ", ".join(f"from {warning.sources} in {table}" for table, warning in active.items())
         return IncidentDetails(
             source=DetectorKind.RULE,
-            scope={"service": service} if service and not others else {"region": self._region},
+            scope=Scope(service=service) if service and not others else Scope(region=self._region),
             operations=(),
             side="server",
             first_failure_at=min(warning.since for warning in active.values()),

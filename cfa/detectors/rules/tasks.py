@@ -8,6 +8,7 @@ from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection, close_incident, internal_problem_details, open_incident
 from fivenines_core.wire.api_monitoring import FailedTask
+from fivenines_core.wire.scope import Scope
 
 FAILED, WORKS = "task_failed", "task_works_again"
 HEALTHY_AFTER_SECONDS = 600.0
@@ -62,7 +63,7 @@ class TaskStatus:
 
 def is_about_task(incident: Incident) -> bool:
     """Return whether an incident is about a failing background task."""
-    return incident.category == "monitoring" and "task" in incident.scope
+    return incident.category == "monitoring" and bool(incident.scope.task)
 
 
 def evaluate(tasks: Mapping[str, TaskStatus], known: Iterable[Incident], now: float) -> list[IncidentEvent]:
@@ -72,11 +73,9 @@ def evaluate(tasks: Mapping[str, TaskStatus], known: Iterable[Incident], now: fl
     failure.
     """
     tickets = [ticket for ticket in known if is_about_task(ticket)]
-    open_now = {ticket.scope["task"]: ticket for ticket in tickets if ticket.state == "open"}
+    open_now = {ticket.scope.task: ticket for ticket in tickets if ticket.state == "open"}
     resolved_at = {
-        ticket.scope["task"]: ticket.closed_at or 0.0
-        for ticket in reversed(tickets)
-        if ticket.closed_reason == RESOLVED
+        ticket.scope.task: ticket.closed_at or 0.0 for ticket in reversed(tickets) if ticket.closed_reason == RESOLVED
     }
     events = [
         event
@@ -93,5 +92,5 @@ def evaluate(tasks: Mapping[str, TaskStatus], known: Iterable[Incident], now: fl
 
 def _open_ticket(task: TaskStatus, now: float) -> list[IncidentEvent]:
     summary = f"a background task of the alarm engine failed and is restarted: {task.name} ({task.error})"
-    details = internal_problem_details({"task": task.name}, task.failed_at or now, summary, task.error)
+    details = internal_problem_details(Scope(task=task.name), task.failed_at or now, summary, task.error)
     return open_incident(Detection(AlarmSignal.TICKET, FAILED, now, details))

@@ -27,7 +27,7 @@ from cfa.statistics.impact import FailureTrend, budget_burned, projected_budget_
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
 from fivenines_core.model.resources import service_of
-from fivenines_core.wire.marks import NEVER, Scope, Timestamp
+from fivenines_core.wire.marks import NEVER, ScopeMapping, Timestamp
 
 MANY_ROWS = 50_000
 MAX_ROWS_SAMPLED = 100
@@ -41,7 +41,7 @@ class CounterAlert(msgspec.Struct, kw_only=True):
     """The index in ``VANTAGES`` of those who count the requests."""
     kind: str
     """The extent of the failure: ``table``, ``group``, ``tables`` or ``service``."""
-    scope: Scope
+    scope: ScopeMapping
     rows: Rows
     since: Timestamp
     """The estimated start. ``good`` and ``bad`` count the requests from then on."""

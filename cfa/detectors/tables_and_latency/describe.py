@@ -40,6 +40,7 @@ from fivenines_core.wire.incident import (
     Side,
 )
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.scope import Scope
 
 VANTAGE_LABELS = {Source.CUSTOMER: "customers", Source.SERVER: "servers"}
 
@@ -82,7 +83,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
     summary = _summary(alert, counter_set, context, evidence)
     details = IncidentDetails(
         source=DetectorKind.COUNTERS,
-        scope=alert.scope,
+        scope=Scope(alert.scope),
         category="availability" if context.limit_ms is None else "latency",
         finding=context.finding,
         operations=_operations(alert) or SIDES,

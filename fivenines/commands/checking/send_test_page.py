@@ -19,6 +19,7 @@ from cfa.delivery.planning.routes import Routes
 from cfa.delivery.sending.build import build_destinations
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import close_incident
+from fivenines_core.wire.scope import Scope
 
 
 class PageDeliveryResult(msgspec.Struct, frozen=True):
@@ -42,7 +43,7 @@ async def send_test_pages(config: CfaConfig, by: str) -> list[PageDeliveryResult
     """
     destinations = build_destinations(config, is_stored=False)
     now = time.time()
-    opening_events = start_drill({"region": config.region}, by, now)
+    opening_events = start_drill(Scope(region=config.region), by, now)
     events = [*opening_events, close_incident(opening_events[-1].incident, now, OVER)]
     aliases = Routes.from_config(config.destinations).aliases
     # ``aliases`` maps each name to the first name of the same address.

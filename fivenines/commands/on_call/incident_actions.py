@@ -30,7 +30,7 @@ def failing_services(incident: Incident, team: str, instance: Instance) -> list[
     if incident.affected:
         failing = [each.service for each in incident.affected if each.state == "failing"]
     else:
-        failing = [incident.scope.get("service", "")]
+        failing = [incident.scope.service]
     if not (own := [name for name in instance.services_by_team[team] if name in failing]):
         fail(f"No service of {team} is failing in {incident.id}. To acknowledge all of it, leave out --team.")
     return own

@@ -26,6 +26,7 @@ from fivenines_core.model.resources import service_of
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.categories import OperationClass, Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.scope import Scope
 
 AnywayOption = Annotated[bool, typer.Option("--anyway", help="Accept a name that does not exist yet.")]
 
@@ -135,7 +136,7 @@ def _known_names(client: AlarmEngineClient, instance: Instance) -> dict[str, set
     else:
         known["zone"] = set(instance.zones)
     for scope in scopes:
-        for key, name in with_service_as_resource(scope).items():
+        for key, name in with_service_as_resource(Scope(scope)).items():
             if name:
                 known[key].add(name)
     # These two keys name the zone from which a failure was seen.

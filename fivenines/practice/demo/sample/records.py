@@ -25,6 +25,7 @@ from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.incident import AffectedService, IncidentEvidence, RecoveryEvidence, TimelineEntry
 from fivenines_core.wire.part import Part
+from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, FailedShare, FailingTraffic
 
 VANTAGES = {"checks": Source.CANARY, "servers": Source.SERVER, "clients": Source.CUSTOMER}
@@ -207,9 +208,9 @@ class SampleRecords:
         )
 
 
-def _scope_of(outage: SampleOutage) -> dict[str, str]:
+def _scope_of(outage: SampleOutage) -> Scope:
     if outage.kind == "zone":
-        return {"zone": outage.zone}
+        return Scope(zone=outage.zone)
     if outage.kind == "tenant":
-        return {"service": SERVICE, "table": str(Part(SERVICE, BROKEN_TENANT))}
-    return {"service": SERVICE}
+        return Scope(service=SERVICE, resource=str(Part(SERVICE, BROKEN_TENANT)))
+    return Scope(service=SERVICE)

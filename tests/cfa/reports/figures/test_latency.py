@@ -30,7 +30,9 @@ async def world(tmp_path: Path) -> AsyncIterator[World]:
 
 def answers(fast: int, slow: int, *, failed: int = 0, **changes: object) -> Reading:
     """Some came within 500 ms, some within 1000 ms, and some were no good answers."""
-    series = make_series(**{"operation": OperationClass.CHECK, "resource": "shop", "endpoint": "shop-health", **changes})
+    series = make_series(
+        **{"operation": OperationClass.CHECK, "resource": "shop", "endpoint": "shop-health", **changes}
+    )
     latency = (0,) * 8 + (fast, slow, 0, 0, 0)
     counts = {Outcome.SUCCESS: fast + slow, Outcome.SERVER_FAULT: failed}
     return Reading(series=series, at=WEEK.start + 600, counts=counts, latency=latency)
@@ -55,10 +57,10 @@ async def test_slow_responses_count_against_their_own_objective(world: World) ->
 async def test_latency_is_reported_separately_for_each_source(world: World) -> None:
     """A service includes everything counted under its name, except confirmation probes."""
     customer = {
-        "vantage": Source.CUSTOMER,
+        "source": Source.CUSTOMER,
         "resource": "shop/orders",
         "operation": OperationClass.WRITE,
-        "endpoint": None,
+        "check": None,
     }
     await world.ingest(
         [
