@@ -110,10 +110,10 @@ class PathMap:
                 self._addresses_today[check] = seen
 
     def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> RequestPath:
-        """Return the path of a check's probe (as opposed to a table's), made at UTC time ``at``.
+        """Return the path of a check's probe (as opposed to a DynamoDB table's), made at UTC time ``at``.
 
-        Such a service usually has no configured routers. If it has several IP addresses, the IP address is reported as
-        the router, so that an alert can name the one server that fails. If it has only one address, no router is
+        Such a service usually has no configured routers. If it has several IP addresses, the one that was used is the
+        path's ``address``, so that an alert can name the one server that fails. If it has only one address, none is
         reported, because the alert would then show that address instead of the more useful name of the check.
         """
         path = self.path(address, headers, None)

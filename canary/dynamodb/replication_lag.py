@@ -18,7 +18,7 @@ PARTITION_KEY = "canary-heartbeat"
 async def exchange_heartbeats(context: HostContext, probed_table: ProbedTable) -> None:
     """Write our heartbeat and read the other regions' every ``cadence_seconds``, until cancelled.
 
-    A host that has failed its self-check (``recused``) pauses, because its clock may be wrong.
+    A host that has failed its self-check (``untrusted``) pauses, because its clock may be wrong.
     """
     await probed_table.keys.found.wait()
     table = probed_table.table

@@ -141,7 +141,7 @@ def _reading(series: Series, at: int, second: _SecondCounts) -> Reading:
 
 
 def as_unobserved(counts: dict[tuple[str, Connection, OperationClass, int, str], int]) -> tuple[Unobserved, ...]:
-    """Convert counts keyed by (endpoint, connection, operation, second, reason) to :class:`Unobserved` rows."""
+    """Convert counts keyed by (check, connection, operation, second, reason) to :class:`Unobserved` rows."""
     return tuple(
         Unobserved(check=e, connection=c, operation=o, at=at, count=count, reason=reason)
         for (e, c, o, at, reason), count in counts.items()

@@ -36,7 +36,7 @@ class DurationHistogram:
 
 
 class ProbeStats:
-    """Outcome counts and success latencies for one endpoint, operation and connection type."""
+    """Outcome counts and success latencies for one check, operation and connection type."""
 
     __slots__ = ("good", "others")
 

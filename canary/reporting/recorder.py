@@ -42,8 +42,8 @@ _NO_RESPONSE = (Outcome.UNREACHABLE, Outcome.TIMEOUT)
 class ProbeResult(msgspec.Struct, frozen=True, kw_only=True):
     """A finished probe. ``intended`` and ``started`` are monotonic; ``at`` is the intended start in UTC.
 
-    ``table`` is the DynamoDB table or a check's service. ``one_partition`` is False for a request that touches several
-    partitions. ``request_summary`` describes a check's request, such as ``GET https://shop.example/``, and
+    ``resource`` is the DynamoDB table or a check's service. ``one_partition`` is False for a request that touches
+    several partitions. ``request_summary`` describes a check's request, such as ``GET https://shop.example/``, and
     ``timeout_seconds`` is its timeout.
     """
 

@@ -13,7 +13,7 @@ nothing on disk. ``bind`` writes the batch that was made of them to its slot, an
 
 A slot stores the batch and the queue's read position in one record, so a kill -9 between any two writes neither loses
 nor duplicates results. Without ``fsync``, a power failure may lose or duplicate the last half minute. If a write fails,
-it is reported as a trouble, and results wait in memory, up to a limit.
+it is reported as an internal problem, and results wait in memory, up to a limit.
 """
 
 import contextlib

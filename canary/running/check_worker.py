@@ -5,7 +5,7 @@ location, are recorded at the level ``confirm``: they are evidence for alarms, b
 
 An ``OpenLoop`` starts the planned probes, and a ``RetrySender`` the retries. Both go through ``_start``, which makes a
 task for the probe. Its result goes to the recorder, and then to the ``RetrySender``, which plans the next retries. A
-probe's ``tick`` holds its intended start, and names its check as ``tick.cell.endpoint``.
+probe's ``tick`` holds its intended start, and names its check as ``tick.cell.check``.
 """
 
 import asyncio

@@ -46,7 +46,8 @@ BURST_SECONDS = 0.01
 class Cell(msgspec.Struct, frozen=True, gc=False):
     """One recurring probe. ``index`` is its position among the cells of tables.
 
-    For a check, ``endpoint`` is its name and ``index`` is 0, so that its cell stays the same when other checks change.
+    ``check`` is the name of a check or of a DynamoDB endpoint. A check's ``index`` is 0, so that its cell stays the
+    same when other checks change.
     """
 
     index: int

@@ -1,7 +1,7 @@
 """Decide from a canary host's self-checks if its probes of DynamoDB tables can be trusted (pure).
 
 A canary with a broken network or clock would blame the service for its own problem. So the host checks itself every
-second (:class:`SelfCheckResult`). It marks itself untrusted ("recused") when the same check fails twice in a row, or at
+second (:class:`SelfCheckResult`). It marks itself untrusted when the same check fails twice in a row, or at
 once if its event loop stalled for too long. It is trusted again after five good seconds.
 
 One check sends an echo request to the canary of each other zone. A refused connection does not count against this host,

@@ -1,6 +1,6 @@
 """Decide which failures canaries in other zones are asked to confirm, and limit the rate of such requests (pure).
 
-A *cell* is one combination of endpoint, operation and connection type. A cell's first failure creates a
+A *cell* is one combination of check, operation and connection type. A cell's first failure creates a
 :class:`ConfirmationRequest`. If the cell still fails ``AGAIN_SECONDS`` later, it gets another.
 
 Old failures create no request, and neither do those of tables that an untrusted host has seen. Failed
@@ -35,7 +35,7 @@ CellKey = tuple[str, OperationClass, Connection]
 class ConfirmationBoard:
     """The recent confirmation requests and their rate limits.
 
-    ``per_minute`` limits the requests for one endpoint; 0 disables them. Request numbers continue from ``first``, which
+    ``per_minute`` limits the requests for one check; 0 disables them. Request numbers continue from ``first``, which
     must exceed those of any earlier process run, for example the time in milliseconds.
     """
 

@@ -1,7 +1,7 @@
 """HTTP routes for the ledger's totals, availability, graph points and exclusions (shell).
 
 An *undoing* is a record that cancels an exclusion.
-``kind=cells`` means summed by zone and endpoint, and ``kind=checks`` by table too. ``version`` asks for the counts as
+``kind=cells`` means summed by zone and check, and ``kind=checks`` by resource too. ``version`` asks for the counts as
 they were before later corrections. ``parts`` is a :data:`fivenines_core.model.part_detail.PartDetail`.
 
 * ``GET /v1/totals?kind=tables|cells|checks|latency|locations&start&end[&parts][&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.

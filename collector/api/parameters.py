@@ -172,7 +172,7 @@ def parse_points(parameters: Mapping[str, str]) -> tuple[str, range]:
 def _parse_group_by(parameters: Mapping[str, str]) -> tuple[str, ...] | None:
     if "by" not in parameters:
         return None
-    # Rows are always kept apart by vantage and operation, so naming these changes nothing.
+    # Rows are always kept apart by source and operation, so naming these changes nothing.
     names = tuple(name for name in parameters["by"].split(",") if name not in ("", "vantage", "operation"))
     for name in names:
         if name not in rollup.DIMENSIONS:

@@ -69,7 +69,7 @@ _DEFAULT_PROBLEM_KINDS = (
     "cannot_store,disk_nearly_full,out_of_files,backup_failed,evaluation_failed,engine_name_taken,component_failed,"
     "replicas_indistinct,data_damaged,state_lost"
 )
-"""The kinds of trouble that are reported to an older alarm engine, which does not say which kinds it knows.
+"""The kinds of internal problem that are reported to an older alarm engine, which does not say which kinds it knows.
 
 Never add one: such an engine refuses the whole list if it holds an unknown kind.
 """

@@ -1,6 +1,6 @@
 """Expose the request counts that the collector has received on its own ``/metrics``, as running totals (shell).
 
-The totals cover canaries, clients and servers (the three vantages), and start at zero with the process. A cell is one
+The totals cover canaries, clients and servers (the three sources), and start at zero with the process. A cell is one
 set of label values. ``recused`` marks results from a canary host that failed its own health checks.
 
 Each outcome counter has an exemplar with the request id of its latest failure. Exemplars are shown only to clients that

@@ -1,6 +1,6 @@
 """Buffer clients' request counts, per series and second, until they are written to the ledger (pure).
 
-A client has a series for each combination of zone, table, operation, level and endpoint.
+A client has a series for each combination of zone, resource, operation, level and check.
 """
 
 from dataclasses import dataclass, field, replace
@@ -17,14 +17,14 @@ from fivenines_core.wire.series import Reading, Series, Unobserved
 MAX_FAILURE_DETAILS = 200
 """The number of failures per customer and flush that keep their details. Further ones are still counted."""
 METRICS_CHECK = "metrics"
-"""The endpoint name under which the metric receivers report unobserved requests."""
+"""The name that stands in for a check when the metric receivers report unobserved requests."""
 READINGS_MAX = 5_000
 """The maximum number of readings in one customer's batch. Further readings go into another batch."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PointDimensions:
-    """The customer, table, operation and outcome that a metric point counts. ``outcome`` is None if unrecognised."""
+    """The customer, resource, operation and outcome that a metric point counts. ``outcome`` is None if unrecognised."""
 
     customer: str
     zone: str
@@ -34,7 +34,7 @@ class PointDimensions:
     outcome: Outcome | None
     check: str | None = None
     is_of_service: bool = False
-    """True if ``table`` is that of a configured service, and not a name that the program reported."""
+    """True if ``resource`` is that of a configured service, and not a name that the program reported."""
     source: Source = Source.CUSTOMER
     part_attribute: str | None = None
     """The attribute that names a service's tenant or route, if its requests are divided into parts."""

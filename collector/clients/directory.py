@@ -1,4 +1,4 @@
-"""Map a program's reported identity to a configured customer, and limit the number of customers and tables (pure)."""
+"""Map a program's reported identity to a configured customer, and limit the customers and resources (pure)."""
 
 from dataclasses import dataclass
 from enum import StrEnum
@@ -6,7 +6,7 @@ from enum import StrEnum
 from collector.config.customers import CustomersConfig
 
 OTHER = "other"
-"""The name that stands for all customers, or tables, beyond the limit."""
+"""The name that stands for all customers, or resources, beyond the limit."""
 UNNAMED = "unnamed"
 """The customer name for programs that do not identify themselves."""
 NAME_LENGTH_MAX = 255
@@ -14,7 +14,7 @@ NAME_LENGTH_MAX = 255
 
 @dataclass(frozen=True, slots=True)
 class CustomerIdentity:
-    """A customer's name, zone and table. Unknown values are empty strings."""
+    """A customer's name, zone and resource. Unknown values are empty strings."""
 
     name: str
     zone: str
@@ -50,7 +50,7 @@ class CustomerDirectory:
         self.overflowed = 0
 
     def resolve_client_id(self, client_id: str) -> CustomerIdentity:
-        """Resolve an SDK monitoring client id, which may include a table: ``orders-service/orders``.
+        """Resolve an SDK monitoring client id, which may include a resource: ``orders-service/orders``.
 
         Surrounding quotes are stripped, because ``docker run --env-file`` leaves them in. See :meth:`resolve`.
         """
@@ -89,7 +89,7 @@ class CustomerDirectory:
         return CustomerIdentity(name, zone, self._admit_resource(name, resource))
 
     def _admit_resource(self, name: str, resource: str) -> str:
-        """Register a customer's table and return its name, or :data:`OTHER` if the customer has too many tables."""
+        """Register a customer's resource and return its name, or :data:`OTHER` if the customer has too many."""
         resources = self._resources[name]
         if resource in resources or not resource:
             return resource

@@ -1,4 +1,4 @@
-"""Map the OTLP metrics of a program to customer, table, operation and outcome (pure).
+"""Map the OTLP metrics of a program to customer, resource, operation and outcome (pure).
 
 The accepted metrics are the durations of OpenTelemetry's semantic conventions and two fivenines counters; see
 ``docs/dynamodb/sdk-metrics.md``. Both decoders (:mod:`collector.clients.otlp_protobuf` and

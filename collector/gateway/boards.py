@@ -1,6 +1,6 @@
 """Hold what the gateway hands out, assignments and confirmation requests, and wake the polls that wait (shell).
 
-A *confirmation request* asks canaries to probe an endpoint that has just failed elsewhere.
+A *confirmation request* asks canaries to repeat a probe that has just failed elsewhere.
 """
 
 import asyncio
@@ -92,7 +92,7 @@ class ConfirmationRelay:
             self.changed.fire()
 
     def list_after(self, cursor: int, checks: Collection[str]) -> ConfirmationRequests:
-        """Return the first page of the recent requests after ``cursor`` that concern one of ``endpoints``."""
+        """Return the first page of the recent requests after ``cursor`` that concern one of ``checks``."""
         oldest = self._clock() - OLD_SECONDS
         matching: deque[tuple[int, ConfirmationRequest]] = deque()
         for number, added_at, request in reversed(self._recent):

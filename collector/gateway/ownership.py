@@ -29,8 +29,8 @@ class _Result(msgspec.Struct, gc=False, kw_only=True):
     @property
     def target(self) -> AssignedProbe:
         """The check or endpoint that the result is for, in the form in which it was assigned."""
-        # For a check, ``table`` holds the service. For a probe of a DynamoDB table, the table's own name is left out of
-        # the target, because a canary may take it from an environment variable that the centre does not know.
+        # For a check, ``resource`` holds the service. For a probe of a DynamoDB table, the table's own name is left out
+        # of the target, because a canary may take it from an environment variable that the centre does not know.
         service = self.resource if is_check(self.operation) else service_of(self.resource, self.operation)
         return AssignedProbe(self.check or "", service, is_check(self.operation))
 
@@ -79,7 +79,7 @@ def owner_of_host(host: str, locations: Iterable[str]) -> str | None:
 
 
 def foreign_part(batch: BatchOutline, location: str, locations: Iterable[str]) -> str | None:
-    """Describe the first location, host or vantage in a batch that is not ``location``'s own; None if there is none.
+    """Describe the first location, host or source in a batch that is not ``location``'s own; None if there is none.
 
     ``locations`` are all that exist.
     """

@@ -4,5 +4,5 @@ The collector exports finished five-minute intervals of request counts from its 
 and reads them back to answer queries about older data.
 
 A *manifest* is a JSON file that lists the files of an hour or a day. A *roll-up* is a file of counts that are summed by
-table, or by zone and endpoint. An interval gets a new *version* with each correction.
+resource, or by zone and check. An interval gets a new *version* with each correction.
 """

@@ -1,11 +1,11 @@
 """Convert the ledger's finished intervals to Arrow tables and Parquet bytes for the history, and back (pure).
 
-The Parquet files replace each series id with the series' dimensions (table, host, operation, …), so that any tool can
-read them.
+The Parquet files replace each series id with the series' dimensions (resource, host, operation, …), so that any tool
+can read them.
 
 Two kinds of Arrow table are built. An interval table has one row for each series and interval. A roll-up sums those
-rows into groups, either by table or by zone and endpoint. Its *kind* is a key of ``ROLLUPS``, which lists the dimensions
-that it keeps. One of them is ``at_node``, which marks requests that a storage node has counted again.
+rows into groups, either by resource or by zone and check. Its *kind* is a key of ``ROLLUPS``, which lists the
+dimensions that it keeps. One of them is ``at_node``, which marks requests that a storage node has counted again.
 
 ``Table`` is the ledger's numpy array, which is indexed by ``[column, row]``, and ``pa.Table`` is Arrow's.
 """
@@ -32,7 +32,7 @@ Ints = NDArray[np.int64]
 
 INTERVAL_GROUP_ROWS = 32_768
 ROLLUP_GROUP_ROWS = 8_192
-"""Rows per row group. Rows are sorted, so a query about one table reads only one or two row groups of a file."""
+"""Rows per row group. Rows are sorted, so a query about one resource reads only one or two row groups of a file."""
 
 
 @dataclass(frozen=True, slots=True)

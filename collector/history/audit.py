@@ -252,7 +252,7 @@ def audit_index(folder: Path, storage: HistoryStorage, audit: Audit) -> None:
         history.refresh()
         manifests = {entry.digest: entry for entry in history.catalog.manifests.values()}
         database.execute("BEGIN")  # one snapshot
-        # The table ``files`` lists the indexed manifests, and ``shares`` has their counts by table, zone or endpoint.
+        # The table ``files`` lists the indexed manifests, and ``shares`` has their counts by selection.
         unchecked = {digest for (digest,) in database.execute("SELECT digest FROM files")}
         rows = database.execute("SELECT digest, subject, body FROM shares ORDER BY digest")
         for digest, digest_rows in groupby(rows, key=itemgetter(0)):

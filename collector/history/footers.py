@@ -8,7 +8,7 @@ from typing import Any
 import pyarrow.parquet as pq
 
 BYTES_MAX = 256 * 1024 * 1024
-"""The memory limit of all cached footers; 30 days of a thousand tables need about 60 MB."""
+"""The memory limit of all cached footers; 30 days of a thousand resources need about 60 MB."""
 MEMORY_FACTOR = 9
 """The ratio of a footer's size in memory to its size in the file (measured with pyarrow 21)."""
 

@@ -1,7 +1,7 @@
 """A small SQLite index that speeds up availability queries on the Parquet history (shell).
 
 The history's files are listed in *manifests*, one for each hour or day written. For each manifest, the index stores the
-summed counts of every *subject*: a table, zone or endpoint whose availability can be queried. A query about 30 days
+summed counts of every *selection*: a resource, zone or check whose availability can be queried. A query about 30 days
 then reads thirty adjacent rows and opens no Parquet file.
 
 Everything here is derived from the history's files: missing entries are rebuilt from them, and a damaged index is
@@ -30,7 +30,7 @@ _TABLES = (
     "CREATE TABLE manifests (path TEXT PRIMARY KEY, body BLOB NOT NULL) WITHOUT ROWID",
     # The indexed files, by the digest of their manifest.
     "CREATE TABLE files (digest TEXT PRIMARY KEY, start INTEGER NOT NULL) WITHOUT ROWID",
-    # The rows of a subject (such as a table or a zone) are adjacent, ordered by time.
+    # The rows of a selection (such as a resource or a zone) are adjacent, ordered by time.
     "CREATE TABLE shares (subject TEXT, start INTEGER, digest TEXT, body BLOB NOT NULL, PRIMARY KEY (subject, start, digest)) WITHOUT ROWID",
     f"PRAGMA user_version = {VERSION}",
 )
@@ -88,7 +88,7 @@ class HistoryIndex:
             return {digest for (digest,) in self._read_connection.execute("SELECT digest FROM files")}
 
     def add_counts(self, manifest: Manifest, counts_by_selection: Mapping[str, Sequence[PartialCounts]]) -> None:
-        """Store the partial availability counts of a manifest's files, by subject."""
+        """Store the partial availability counts of a manifest's files, by selection."""
         rows = (
             (selection, manifest.start, manifest.digest, msgspec.json.encode(counts))
             for selection, counts in counts_by_selection.items()

@@ -3,11 +3,11 @@
 The history is the long-term store of the ledger's request counts. ``LEDGER`` below is the ledger's name::
 
     intervals/date=2026-11-24/zone=az1/13-LEDGER-1.parquet   every series of the hour 13:00–14:00 UTC
-    hourly/tables/date=2026-11-24/13-LEDGER-1.parquet        that hour, summed by table
-    hourly/cells/date=2026-11-24/13-LEDGER-1.parquet         that hour, summed by zone and endpoint
+    hourly/tables/date=2026-11-24/13-LEDGER-1.parquet        that hour, summed by resource
+    hourly/cells/date=2026-11-24/13-LEDGER-1.parquet         that hour, summed by zone and check
     hourly/slots/date=2026-11-24/13-LEDGER-1.parquet         that hour's slots, if it has any
-    daily/tables/date=2026-11-24/LEDGER-1.parquet            the whole day, summed by table
-    daily/cells/date=2026-11-24/LEDGER-1.parquet             the whole day, summed by zone and endpoint
+    daily/tables/date=2026-11-24/LEDGER-1.parquet            the whole day, summed by resource
+    daily/cells/date=2026-11-24/LEDGER-1.parquet             the whole day, summed by zone and check
     manifests/date=2026-11-24/13-LEDGER-1.json               the list of the hour's files
     manifests/date=2026-11-24/day-LEDGER-1.json              the list of the day's files
 

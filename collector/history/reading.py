@@ -4,7 +4,7 @@ It serves the rows of one five-minute interval, totals over a time span, and ava
 roll-ups. Availability comes from a SQLite index of the roll-ups where possible.
 
 A *manifest* lists the files of one hour or day, and the *catalog* holds all manifests. A *roll-up* is a file whose
-counts are already summed by table, or by zone and endpoint. :mod:`collector.history.plan` chooses the files to read.
+counts are already summed by resource, or by zone and check. :mod:`collector.history.plan` chooses the files to read.
 Each of its *reads* names a manifest and the versions of intervals that are wanted from it. A read is ``whole`` if the
 manifest's files hold nothing else.
 
@@ -81,7 +81,7 @@ class History:
         self._is_loaded = False
         self._last_failure: tuple[float, str] | None = None
         self._readers = ThreadPoolExecutor(READERS, thread_name_prefix="history")
-        # A query about one table must not wait for the files of a whole report.
+        # A query about one resource must not wait for the files of a whole report.
         self._quick_readers = ThreadPoolExecutor(READERS, thread_name_prefix="history-quick")
 
     def close(self) -> None:
@@ -159,7 +159,7 @@ class History:
             return None
 
     def read_selection_counts(self, source: Manifest) -> dict[str, list[PartialCounts]]:
-        """Read a manifest's roll-ups and return the availability counts of each table, zone and endpoint in them.
+        """Read a manifest's roll-ups and return the availability counts of each resource, zone and check in them.
 
         The keys are those of the index, which :func:`collector.history.layout.selection_key` makes.
         """

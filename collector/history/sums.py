@@ -1,7 +1,7 @@
 """Convert the history's roll-up files to totals, and compute availability counts from them (pure).
 
-A *subject* is something whose availability can be queried, such as ``{"table": "orders"}`` or ``{"zone": "az1"}``. It
-can be a table, a zone, an endpoint, a zone and endpoint together, or everything.
+A *selection* is something whose availability can be queried, such as ``{"table": "orders"}`` or ``{"zone": "az1"}``. It
+can be a resource, a zone, a check, a zone and check together, or everything.
 """
 
 import msgspec
@@ -26,7 +26,7 @@ SELECTIONS: dict[str, tuple[tuple[str, ...], ...]] = {
 
 
 def split_by_selection(totals: Totals) -> dict[str, list[PartialCounts]]:
-    """Return the partial availability counts of each subject in ``totals``."""
+    """Return the partial availability counts of each selection in ``totals``."""
     by_selection: dict[str, list[PartialCounts]] = {}
     for names in SELECTIONS[totals.kind]:
         filters = [{name: stored_value(key, name) for name in names} for key in totals.keys]

@@ -13,7 +13,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import Unobserved
 
 CSM = "csm"
-"""The name of the receiver of SDK events (client-side monitoring), used as both sender and endpoint."""
+"""The name of the receiver of SDK events (client-side monitoring), used as both sender and ``check``."""
 REASON = "csm_away"
 ACTIVE_SECONDS = 300.0
 """A customer active within this time before and after the downtime is assumed to have been sending throughout."""

@@ -1,4 +1,4 @@
-"""Report a trouble of fivenines when a source's settings count 5xx responses as good (shell)."""
+"""Report an internal problem when a source's settings count 5xx responses as good (shell)."""
 
 from collections.abc import Mapping
 
@@ -12,7 +12,7 @@ SETTLE_SECONDS = 20.0
 class GoodErrors:
     """The sources that have done so under the present settings. A restart of their servers corrects nothing.
 
-    ``sources`` maps the name of each target or log to the name of its source in a trouble, such as ``clients of shop``.
+    ``sources`` maps the name of each target or log to the name of its source in a problem, such as ``clients of shop``.
     """
 
     def __init__(self, sources: Mapping[str, str], board: InternalProblemBoard) -> None:

@@ -1,7 +1,7 @@
 """Tell from a request's labels which part of a service it belongs to, and limit the number of parts (pure).
 
-The ``part`` setting names the label whose value is the part. The ledger stores each part in
-its ``table`` column as ``service/part``. For example, with ``part: route``, requests to the service ``shop`` with the
+The ``part`` setting names the label whose value is the part. The ledger stores each part as
+the resource ``service/part``. For example, with ``part: route``, requests to the service ``shop`` with the
 label ``route="/cart"`` are counted under ``shop/cart``. Tokens in a path are masked.
 """
 

@@ -37,7 +37,7 @@ class Overloads:
         Times of arrival are used, so that one long pause, whose probes are all reported together, is no overload.
         """
         losses = self._losses.setdefault(batch.host, {})
-        # A recused host gets a ticket of its own for its probes of DynamoDB tables, so then only its checks count here.
+        # An untrusted host gets a ticket of its own for its probes of DynamoDB tables, so only its checks count here.
         is_untrusted = batch.health is not None and batch.health.untrusted
         for row in batch.unobserved:
             if row.reason in (LATE, HOST_LAG) and (is_check(row.operation) or not is_untrusted):

@@ -1,4 +1,4 @@
-"""End the troubles of scraped servers that a reload has removed, even if no scraper is left (shell)."""
+"""End the internal problems of scraped servers that a reload has removed, even if no scraper is left (shell)."""
 
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget
@@ -7,12 +7,12 @@ from fivenines_core.wire.internal_problems import InternalProblemKind, service_c
 
 
 def server_component(target: ScrapeTarget) -> str:
-    """Return the name under which a target's troubles are reported."""
+    """Return the name under which a target's problems are reported."""
     return f"server {target.name}"
 
 
 def clear_removed_targets(config: CollectorConfig) -> None:
-    """End the troubles of the servers and services that this collector no longer scrapes."""
+    """End the problems of the servers and services that this collector no longer scrapes."""
     scraped = {service_component(log.service, log.counted_by) for log in config.own_logs}
     for counters in config.service_counters:
         for target in filter(config.should_scrape, counters.targets):

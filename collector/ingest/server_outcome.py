@@ -71,7 +71,7 @@ def decode(body: bytes) -> RouterReport | None:
 
 
 def select_traceable_failures(batch: Batch) -> Iterator[Observation]:
-    """Yield the failures that can be looked up at a router: canary attempts with a request id and a known router."""
+    """Yield the failures that can be looked up at a router: canary attempts with a request id and a known address."""
     for reading in batch.readings:
         if reading.series.source is Source.CANARY and reading.series.level is Level.ATTEMPT:
             for failure in reading.failures:

@@ -43,8 +43,9 @@ class ScrapeSubmission:
     ``targets`` is the state of each scraped server.
     ``fates`` are the routers' reports on what happened to requests that failed for a client.
 
-    ``unobserved`` records the scrapes that returned nothing, with the server's name as the endpoint. These records are
-    stored in the ledger but left out of the feed, because ``targets`` already shows that a server is not responding.
+    ``unobserved`` records the scrapes that returned nothing, with the server's name as their ``check``. These records
+    are stored in the ledger but left out of the feed, because ``targets`` already shows that a server is not
+    responding.
 
     ``cut_off`` is the collector's own finding that the centre had lost its network. ``tallies`` are kept only in memory.
     """

@@ -1,4 +1,4 @@
-"""Report a trouble of fivenines when any of a service's servers, clients or logs cannot be read for long (shell)."""
+"""Report an internal problem when any of a service's servers, clients or logs cannot be read for long (shell)."""
 
 from collections import defaultdict
 from typing import NamedTuple
@@ -13,9 +13,9 @@ class _Problem(NamedTuple):
 
 
 class UnreadableWriters:
-    """The servers and logs that cannot be read, by the name of their source in a trouble, such as ``clients of shop``.
+    """The servers and logs that cannot be read, by the name of their source in a problem, such as ``clients of shop``.
 
-    After a start, it takes ``round_seconds`` to try them all. Until then, those that work do not end a trouble.
+    After a start, it takes ``round_seconds`` to try them all. Until then, those that work do not end a problem.
     """
 
     def __init__(self, board: InternalProblemBoard, round_seconds: float = 0.0, *, are_pushed: bool = False) -> None:

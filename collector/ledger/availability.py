@@ -1,8 +1,8 @@
-"""Compute the availability of a table, zone or endpoint from the ledger's outcome counts (pure).
+"""Compute the availability of a resource, zone or check from the ledger's outcome counts (pure).
 
 Availability is good requests divided by good plus bad requests. :func:`compute_partial_counts` sums the counts of some
 five-minute intervals, such as those in one file. :func:`combine_partial_counts` adds up such sums and divides only
-once, at the end. There is a separate result for each *observer*, which is a vantage and a level.
+once, at the end. There is a separate result for each *observer*, which is a source and a level.
 
 The input is ``Totals``, a table in columns. Its row ``i`` has the dimensions ``keys[key[i]]``, the interval ``start[i]``,
 and one count for each outcome in ``counts[:, i]``.
@@ -26,12 +26,12 @@ Ints = NDArray[np.int64]
 
 
 class Availability(msgspec.Struct, frozen=True, kw_only=True):
-    """The availability seen from one vantage and level over a time span, with the counts behind it.
+    """The availability seen from one source and level over a time span, with the counts behind it.
 
     * ``availability``: good / (good + bad); None if both are zero.
     * ``not_counted``: throttled requests and customers' mistakes, which are neither good nor bad.
     * ``counts``: the number of requests with each outcome.
-    * ``recused``: attempts from untrusted hosts. They appear in no other field.
+    * ``untrusted``: attempts from untrusted hosts. They appear in no other field.
     * ``excluded``: attempts that an operator took out of the statistics. They appear in no other field.
     * ``intervals``: the length of the span in five-minute intervals.
     * ``seen``: the number of intervals that had attempts.
@@ -73,20 +73,20 @@ class PartialCounts(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 def sum_partial_counts(totals: Totals) -> list[PartialCounts]:
-    """Return the partial counts of all the ``totals`` together, one for each vantage and level."""
+    """Return the partial counts of all the ``totals`` together, one for each source and level."""
     only_selection = 0
     by_selection = compute_partial_counts(totals, [only_selection] * len(totals.keys))
     return by_selection.get(only_selection, [])
 
 
 def compute_partial_counts(totals: Totals, selections: Sequence[int]) -> dict[int, list[PartialCounts]]:
-    """Return the partial counts of each subject (such as a table or a zone), one for each vantage and level.
+    """Return the partial counts of each selection (such as a resource or a zone), one for each source and level.
 
-    ``subjects`` gives the subject number of each key of ``totals`` (-1: none). Storage nodes' counts are left out,
+    ``selections`` gives the selection number of each key of ``totals`` (-1: none). Storage nodes' counts are left out,
     because they repeat the routers' requests. Each interval must appear in one version only.
     """
     observers = sorted({(key.source, key.level) for key in totals.keys})
-    # Each pair of subject and observer is a group, whose number divmod takes apart below.
+    # Each pair of selection and observer is a group, whose number divmod takes apart below.
     group_of_keys = np.full(len(totals.keys), _LEFT_OUT, np.int64)
     for index, (key, selection) in enumerate(zip(totals.keys, selections, strict=True)):
         if selection >= 0 and not key.at_node:
@@ -150,7 +150,7 @@ def _sum_by_interval(group: Ints, rows: Totals) -> Totals:
 
 
 def combine_partial_counts(partial_counts: Iterable[PartialCounts], start: float, end: float) -> list[Availability]:
-    """Return the availability for each vantage and level, from counts that cover different intervals of the span."""
+    """Return the availability for each source and level, from counts that cover different intervals of the span."""
     by_observer: dict[tuple[Source, Level], list[PartialCounts]] = {}
     for part in partial_counts:
         by_observer.setdefault((part.source, part.level), []).append(part)

@@ -1,6 +1,6 @@
 """Exclusions: time spans that an operator takes out of the availability statistics afterwards (pure).
 
-An exclusion names a time span, and can be limited to a zone, table or other dimension. Nothing is erased. Each
+An exclusion names a time span, and can be limited to a zone, resource or other dimension. Nothing is erased. Each
 five-minute interval that the span overlaps is stored again as a new version, in which the matching counts have the flag
 :data:`collector.ledger.columns.EXCLUDED`. Undoing the exclusion makes a further version without the flag.
 """

@@ -12,7 +12,7 @@ GAP_SECONDS = 60.0
 class HealthSpanRow:
     """A period in which a host reported the same health.
 
-    ``recused`` means that the host declared its own results untrusted.
+    ``untrusted`` means that the host declared its own results untrusted.
     """
 
     since: float

@@ -129,7 +129,7 @@ class Pending:
         self.feed_bytes = 0
         self.first_at: float | None = None
         self.vectors: dict[Series, dict[tuple[int, bool], list[int]]] = {}
-        """The count vectors by series, and then by the interval's start and whether the host was recused."""
+        """The count vectors by series, and then by the interval's start and whether the host was untrusted."""
         self.part_sums: dict[tuple[Series, int], PartSums] = {}
         """The counts of services' parts that are not in ``vectors``, by series and interval. They are cheaper to store."""
         self.slots = SlotSums()
@@ -150,7 +150,7 @@ class Pending:
         return bool(self.feed.rows or self.unobserved)
 
     def counts(self) -> dict[Series, dict[tuple[int, bool], list[int]]]:
-        """Return all count vectors by series, then by interval and whether the host was recused."""
+        """Return all count vectors by series, then by interval and whether the host was untrusted."""
         for series, start in list(self.part_sums):
             self._settle_parts(series, start)
         return self.vectors
@@ -287,7 +287,7 @@ class Pending:
             del self.slots.sheets[place]
         self.vectors = {series: rows for series, rows in self.vectors.items() if rows}
         for (host, zone), count in (+dropped).items():  # the plus keeps only positive counts
-            # The sum belongs to no single check, so its endpoint is empty and the next two are mere placeholders.
+            # The sum belongs to no single check, so its ``check`` is empty and the next two are mere placeholders.
             key = UnobservedKey(starts[0], host, zone, "", Connection.FRESH, OperationClass.CHECK, MEMORY_FULL)
             self.unobserved[key] = count
 

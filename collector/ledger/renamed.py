@@ -14,7 +14,7 @@ from fivenines_core.wire.totals import Totals, merge_totals
 
 
 def stored_filters(where: Mapping[str, str], renames: Renames) -> list[dict[str, str]]:
-    """Return one filter for each name under which the service or table in ``where`` may be stored."""
+    """Return one filter for each name under which the resource in ``where`` may be stored."""
     choices = (renames.all_names(value) if key in ("table", "service") else [value] for key, value in where.items())
     return [dict(zip(where, values, strict=True)) for values in product(*choices)]
 

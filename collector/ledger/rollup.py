@@ -30,7 +30,7 @@ REQUIRED: tuple[str, ...] = ("host", "zone", "table")
 DIMENSIONS: tuple[str, ...] = (*REQUIRED, *OPTIONAL)
 """The dimensions that a query may group by.
 
-Three more are always kept, because sums across them are meaningless: vantage (canary, customer or server), operation,
+Three more are always kept, because sums across them are meaningless: source (canary, customer or server), operation,
 and level (single attempts or whole SDK calls).
 """
 

@@ -2,11 +2,11 @@
 
 Totals are kept per cell, which here means one set of label values.
 
-There are no labels for hosts, partitions, routers or storage nodes; only the collector's database has that detail. The
-level of a count (a single attempt, or a call with its retries) selects the metric's name, so that nobody adds levels
-together. Label sets beyond the limit are counted under ``_other``, so the totals stay correct, and are also counted as
-overflow. A service has cells for 200 parts at most, whatever its ``parts_max``; the rest are in ``service/other``.
-The *published* parts, which a status page or a report names, are outside both limits.
+There are no labels for hosts, partitions, addresses or storage nodes; only the collector's database has that detail.
+The level of a count (a single attempt, or a call with its retries) selects the metric's name, so that nobody adds
+levels together. Label sets beyond the limit are counted under ``_other``, so the totals stay correct, and are also
+counted as overflow. A service has cells for 200 parts at most, whatever its ``parts_max``; the rest are in
+``service/other``. The *published* parts, which a status page or a report names, are outside both limits.
 """
 
 from collections.abc import Iterable, Iterator
@@ -47,7 +47,7 @@ NAMES: dict[tuple[str, str], tuple[str, str]] = {
     (Source.CUSTOMER, Level.CONFIRM): ("customer_confirm_attempts", "customer_confirm_attempt_duration_seconds"),
     (Source.SERVER, Level.CONFIRM): ("server_confirm_requests", "server_confirm_request_duration_seconds"),
 }
-"""The names of the counter (without ``_total``) and the histogram, by vantage and level."""
+"""The names of the counter (without ``_total``) and the histogram, by source and level."""
 MISSED = "canary_probe_unobserved"
 """The name of the counter (without ``_total``) of planned probes that gave no usable result."""
 
@@ -96,7 +96,7 @@ class ExportTotals:
         self._published_cells = {cell for cell in self.cells if cell[_RESOURCE] in self._published_resources}
 
     def update_health(self, host: str, reports: Iterable[Health], at: float) -> bool:
-        """Record a host's health reports, and return True if the host is untrusted (``recused``).
+        """Record a host's health reports, and return True if the host is untrusted.
 
         If ``reports`` is empty, the host's previous report applies, for up to a minute. The ledger uses the same rule.
 

@@ -117,7 +117,7 @@ def record_lost_time(
     """Add to ``pending`` an estimate of the probes in a span whose results are lost, from the rate just before it."""
     first = interval_of(since) - INTERVAL_SECONDS
     attempts = _count_attempts_from(first, database, registry, pending)
-    # Sum them by the dimensions of unobserved probes: host, zone, endpoint, connection and operation.
+    # Sum them by the dimensions of unobserved probes: host, zone, check, connection and operation.
     cells: Counter[tuple[str, str, str, str, str]] = Counter()
     for (series, _), count in attempts.items():
         if series.level is Level.ATTEMPT and series.source is Source.CANARY:

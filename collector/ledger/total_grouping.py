@@ -1,11 +1,12 @@
 """Group the ledger's series for a totals query, and build the query's result (pure).
 
-The query's ``kind`` is ``tables`` (outcomes by table), ``cells`` (by zone and endpoint), ``checks`` (by all three),
-``latency`` (latency buckets by table), ``locations`` (outcomes and latency buckets by table and zone) or ``hosts``
-(outcomes by table, zone and host). A *group* is the series that agree in those dimensions.
+The query's ``kind`` is ``tables`` (outcomes by resource), ``cells`` (by zone and check), ``checks`` (by all three),
+``latency`` (latency buckets by resource), ``locations`` (outcomes and latency buckets by resource and zone) or
+``hosts`` (outcomes by resource, zone and host). A *group* is the series that agree in those dimensions.
 
-A ``Table`` is indexed by ``[column, row]``. In the ledger's, a row has a series' id, its flags (recused, excluded) and
-its counts. In ``Totals``, ``keys`` has the distinct combinations of dimensions, and ``key`` each row's index among them.
+A ``Table`` is indexed by ``[column, row]``. In the ledger's, a row has a series' id, its flags (untrusted, excluded)
+and its counts. In ``Totals``, ``keys`` has the distinct combinations of dimensions, and ``key`` each row's index among
+them.
 """
 
 from collections.abc import Mapping, Sequence

@@ -214,7 +214,7 @@ class LedgerWriter:
             self.status.on_commit(seconds, len(jobs))
 
     def _record_health(self, problem: str | None) -> None:
-        """Update the status and the reported troubles. An empty ``problem`` clears the trouble, and None leaves it."""
+        """Update the status and the internal problems. An empty ``problem`` clears the last one, and None leaves it."""
         self.status.problem = self._ledger.problem if problem is None else problem
         self.status.healthy = not self.status.problem
         if problem:

@@ -1,4 +1,4 @@
-"""Store what a log's worker has counted, and report the log's state and troubles (shell)."""
+"""Store what a log's worker has counted, and report the log's state and internal problems (shell)."""
 
 import asyncio
 import logging
@@ -63,7 +63,7 @@ class LogSource:
             self._note(_STUCK)
 
     def _note(self, problem: Problem | None) -> None:
-        """Log a new kind of problem at once, but report it as a trouble only once reading has failed for a while."""
+        """Log a new kind of error at once, but report an internal problem only once reading has failed for a while."""
         before = self._problem
         self._problem = problem
         if problem and (before is None or before.code != problem.code):

@@ -41,7 +41,7 @@ class StoredCounts:
         """The downtime of the checks and of each part, kept apart because each part has a verdict of its own."""
 
     def add(self, totals: Totals) -> None:
-        """Take in totals by table."""
+        """Take in totals by resource."""
         for key, rows in zip(totals.keys, totals.rows_by_key(), strict=False):
             if service_of_key(key) != self._service or key.level is Level.CONFIRM:
                 continue

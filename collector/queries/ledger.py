@@ -78,7 +78,7 @@ class LedgerReader:
         self._query_thread = ReadingThread(self._path, "ledger-query", on_new_file=self._forget_series)
         self.feed = FeedReader(self._path, feed_tail)
         self.canaries = CanaryRecords(self._query_thread, renames)
-        # A report reads files for half a minute; a query about one table must not wait for it.
+        # A report reads files for half a minute; a query about one resource must not wait for it.
         self._history_threads = ThreadPoolExecutor(HISTORY_THREADS, thread_name_prefix="ledger-history")
         self._forget_series()
 
@@ -134,7 +134,7 @@ class LedgerReader:
         version: int | None = None,
         where: Mapping[str, str] | None = None,
     ) -> Totals:
-        """Return sums by table, or by zone and endpoint, of the intervals that begin in ``[start, end)``.
+        """Return sums by resource, or by zone and check, of the intervals that begin in ``[start, end)``.
 
         ``kind`` chooses the dimensions and the counts (``KINDS`` in :mod:`fivenines_core.wire.totals`), and ``where``
         filters by those dimensions. ``parts`` says how much detail of services' parts is needed. It is ignored if
@@ -158,7 +158,7 @@ class LedgerReader:
     async def availability(
         self, start: float, end: float, *, version: int | None = None, where: Mapping[str, str]
     ) -> list[Availability]:
-        """Return the availability of a table, a zone, an endpoint or, with an empty ``where``, everything."""
+        """Return the availability of a resource, a zone, a check or, with an empty ``where``, everything."""
         kind, first = choose_rollup(where), interval_of(start)
         ledger, local_starts, local = await self._query_thread.run(
             lambda db: self._local.read(db, kind, first, end, max_version=version, where=where)
@@ -172,7 +172,7 @@ class LedgerReader:
         return combine_partial_counts(partial_counts, start, end)
 
     async def _read_under_all_names(self, read: Callable[..., T], where: Mapping[str, str]) -> list[T]:
-        """Query the history once for each name under which the table in ``where`` may be stored."""
+        """Query the history once for each name under which the resource in ``where`` may be stored."""
         loop = asyncio.get_running_loop()
         filters = stored_filters(where, self._renames)
         return [await loop.run_in_executor(self._history_threads, partial(read, where=stored)) for stored in filters]

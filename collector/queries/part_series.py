@@ -1,7 +1,7 @@
 """Reduce the counts of services' parts, such as their tenants, to the detail that a query needs (pure).
 
 :mod:`fivenines_core.model.part_detail` defines the levels of detail. A ``Table`` is an array of counts by series id
-(:mod:`collector.ledger.columns`). ``series.table`` is something else: a name, which for a part is like ``shop/acme``.
+(:mod:`collector.ledger.columns`).
 
 A sum of several series has no id of its own, so it borrows the id of its first series. The sum of a service's small
 parts uses the negative of that id, because its first series may belong to a large part, which keeps the positive id.
@@ -67,7 +67,7 @@ class PartSeries:
             return NO_PART, NO_PART, number
 
         def first_id(kind: str, table: str) -> int:
-            # ``kind`` selects the dimensions of the sum: "checks" keeps zones and endpoints apart, and "tables" does
+            # ``kind`` selects the dimensions of the sum: "checks" keeps zones and checks apart, and "tables" does
             # not.
             return self._first_ids.setdefault(replace(key_of(kind, series), resource=table), number)
 

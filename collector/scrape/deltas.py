@@ -3,7 +3,7 @@
 For example, a counter that reads 100 and then 130 has an increase of 30.
 
 In the bundled store (the demo database), a router forwards each request to storage nodes, and both count it. Their
-counts must never be added together, so a series has either a ``router`` label or a ``node`` label, but not both.
+counts must never be added together, so a series has either an ``address`` or a ``node``, but not both.
 """
 
 from collections.abc import Mapping

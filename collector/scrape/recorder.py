@@ -32,13 +32,13 @@ logger = logging.getLogger("collector")
 _WHOLE_TARGET = Server()
 """The server of a target that is not read address by address."""
 _READABLE = ("", "partial_response", INDISTINCT)
-"""A partial response is counted, and indistinct replicas are a trouble of their own."""
+"""A partial response is counted, and indistinct replicas are a problem of their own."""
 
 
 class ScrapeRecorder:
     """Records the scrapes of all targets.
 
-    ``sources`` maps each target of a service to the name under which its troubles are reported.
+    ``sources`` maps each target of a service to the name under which its problems are reported.
     Every server is tried once in ``round_seconds``.
     """
 
@@ -103,7 +103,7 @@ class ScrapeRecorder:
         self._report_problems(target, state, result, at)
         self._record_readability(target, server, result.problem)
         if result.instances:
-            # Instances are withheld if several processes respond there in turn. That is a trouble of its own.
+            # Instances are withheld if several processes respond there in turn. That is a problem of its own.
             lost = [instance for instance in result.instances.unreadable if instance not in result.withheld]
             self._record_instances(target, lost, now)
         # If the clock was set forward, the skipped time is taken off the time that the counts cover.
@@ -172,7 +172,7 @@ class ScrapeRecorder:
     def _record_instances(self, target: ScrapeTarget, unreadable: Sequence[str], now: float) -> None:
         """Record which instances a Prometheus cannot scrape. An empty detail says that one is readable again.
 
-        Each instance is timed separately, so that the short absences of a rolling restart do not add up to a trouble.
+        Each instance is timed separately, so that the short absences of a rolling restart do not add up to a problem.
         """
         source = self._sources.get(target.name)
         if source is None:

@@ -1,6 +1,6 @@
 """The Grafana dashboard *Canary fleet*, which shows if canaries probe on time and their results arrive (pure).
 
-A canary host is "recused" if it failed its own health checks, so that its results are not trusted.
+A canary host is untrusted if it failed its own health checks. Its results then have the label ``recused``.
 """
 
 from dashboards.boards import panels as p

@@ -90,7 +90,7 @@ def service_rate(metric: str, *matchers: str, by: str, services: str = select("c
     in :func:`fivenines_core.model.resources.service_of`.
     """
     # Routers and storage nodes count the same requests, so the storage nodes' series are left out. They are the only
-    # server series that have neither an endpoint nor the operation "check".
+    # server series that have neither an ``endpoint`` label nor the operation "check".
     if metric.startswith("server_"):
         alternatives: list[tuple[str, ...]] = [('endpoint!=""', 'operation!="check"'), ('operation="check"',)]
     else:

@@ -1,6 +1,6 @@
 """The Grafana dashboard *Three vantages*, which compares the three sources of request counts (pure).
 
-The sources, called vantages, are the canaries' probes, the customers' own programs and the servers' own counters.
+The sources (the label ``vantage``) are the canaries' probes, the customers' own programs and the servers' own counters.
 """
 
 from dashboards.boards import panels as p
@@ -24,7 +24,7 @@ _AVAILABILITY = {source: q.service_availability(counter, by="service") for sourc
 
 
 def _failures_missed(missed_by: str, seen_by: str) -> str:
-    """Return PromQL for how much larger the failed share is at the vantage ``seen_by`` than at ``missed_by``."""
+    """Return PromQL for how much larger the failed share is at the source ``seen_by`` than at ``missed_by``."""
     return f"clamp_min(({_AVAILABILITY[missed_by]}) - ({_AVAILABILITY[seen_by]}), 0)"
 
 

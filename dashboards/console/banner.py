@@ -1,11 +1,11 @@
 """Choose the one-line summary of the region's health at the top of ``fivenines status`` (pure).
 
-Canaries probe each combination of zone, endpoint, operation and connection type. Such a combination is called a cell,
+Canaries probe each combination of zone, check, operation and connection type. Such a combination is called a cell,
 and the matrix lists the last minute's results of all cells. The first of these cases that applies decides the banner:
 
 1. The alarm engine does not respond.
 2. There is no fresh data: say for how long.
-3. A probed endpoint has never responded and no incident is paging: name the endpoint.
+3. A check or DynamoDB endpoint has never responded and no incident is paging: name it.
 4. Incidents are open: count them, apart from long-lived tickets for a steady share of errors or for unsent reports.
 5. The first measurements are still under way: show the progress.
 6. Some cells have no usable result.
@@ -73,7 +73,7 @@ def choose_banner(
 
 
 def _never_responded_banner(matrix: Sequence[Cell]) -> Banner | None:
-    """Return a banner for probed endpoints without any usable response, as when a key, table or function is missing."""
+    """Return a banner for checks without any usable response, as when a key, table or function is missing."""
     silent = [cell for cell in matrix if cell.last_at is None and cell.unobserved >= MIN_UNANSWERED_PROBES]
     if not silent:
         return None

@@ -40,7 +40,7 @@ def few(names: list[str]) -> str:
 
 
 def warnings(fleet: Fleet) -> list[str]:
-    """Return a sentence for each kind of trouble in the fleet, worst first."""
+    """Return a sentence for each kind of problem in the fleet, worst first."""
     sentences = []
     for state, (singular, plural) in _PREDICATES.items():
         if names := sorted(location.name for location in fleet.locations if location.state == state):

@@ -1,6 +1,6 @@
-"""Build the store's probe matrix: the last minute's results by zone, endpoint and operation (pure).
+"""Build the store's probe matrix: the last minute's results by zone, check and operation (pure).
 
-A cell is one combination of zone, endpoint, operation and connection type (fresh or pooled). Each cell is shown as one
+A cell is one combination of zone, check, operation and connection type (fresh or pooled). Each cell is shown as one
 tile. Its verdict is the result of comparing its availability with the objective.
 """
 
@@ -51,7 +51,7 @@ class OperationLine:
 
 @dataclass(frozen=True, slots=True)
 class CheckCard:
-    """One endpoint as probed from one zone."""
+    """One check as probed from one zone."""
 
     check: str
     lines: tuple[OperationLine, ...]
@@ -145,7 +145,7 @@ def build_matrix(cells: Sequence[Cell]) -> Matrix:
 
 
 def summarise(cells: Sequence[Cell] | Sequence[ZoneCell]) -> tuple[tuple[str, ...], dict[str, list[Tile]]]:
-    """Return the endpoints, and for each zone one tile per endpoint that sums up its cells."""
+    """Return the checks, and for each zone one tile per check that sums up its cells."""
     checks = _ordered({cell.check for cell in cells}, CHECK_ORDER)
     return checks, {
         zone: [_total_tile([cell for cell in cells if (cell.zone, cell.check) == (zone, name)]) for name in checks]

@@ -287,7 +287,7 @@ class OperatorPages:
 
 
 def _request_sources(service: Service) -> list[str]:
-    """Return who counts a service's real requests. The store's are counted by table, and have no such graph."""
+    """Return who counts a service's real requests. The store's are counted by resource, and have no such graph."""
     return [] if service.kind == "store" else list(service.traffic)
 
 

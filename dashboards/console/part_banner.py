@@ -9,7 +9,7 @@ from fivenines_core.wire.api_parts import PartWithOutages
 
 @dataclass(frozen=True, slots=True)
 class PartBanner:
-    """A part's present trouble. ``mood`` selects the colour. ``since`` and ``incident`` are None if it has none yet."""
+    """A part's present problem. ``mood`` selects the colour. ``since`` and ``incident`` are None if it has none yet."""
 
     mood: str
     state: str

@@ -1,7 +1,7 @@
 """Build the console's table of rolling availability per scope, for reads and writes (pure).
 
-A scope is the thing measured, such as the region, a service, a zone or a table. The ``/scopes`` page shows the table.
-It has no budgets: one made from a scope's probes would contradict the service's own.
+A scope is the thing measured, such as the region, a service, a zone or a resource. The ``/scopes`` page shows the
+table. It has no budgets: one made from a scope's probes would contradict the service's own.
 """
 
 from collections.abc import Mapping, Sequence

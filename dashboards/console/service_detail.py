@@ -1,7 +1,7 @@
-"""Arrange a service's checks, locations and tables for its page, and explain a missed objective (pure).
+"""Arrange a service's checks, locations and resources for its page, and explain a missed objective (pure).
 
 In the API, ``service.parts`` is wider than the glossary's *parts*. It lists every component that has counts of its own:
-checks, zones, addresses, and under the scope key ``table`` a database's tables or a service's tenants and routes.
+checks, zones, addresses, and resources, which are a database's tables or a service's tenants and routes.
 """
 
 from collections import defaultdict
@@ -129,10 +129,10 @@ def failed_checks(series: Series | None, location: str) -> str:
 
 
 def resources(service: ServiceDetail) -> tuple[list[str], dict[str, dict[str, WindowCounts]]]:
-    """Return the column headings and the rows of the list of worst tables, with their counts of the last five minutes.
+    """Return the column headings and the rows of the worst resources, with their counts of the last five minutes.
 
-    The result looks like ``(["Servers"], {"orders": {"Servers": counts}})``. For a service with an uptime, the "tables"
-    are its parts, such as tenants.
+    The result looks like ``(["Servers"], {"orders": {"Servers": counts}})``. For a service with an uptime, the
+    resources are its parts, such as tenants.
     """
     windows: dict[str, dict[str, WindowCounts]] = defaultdict(dict)
     for part in service.parts:
@@ -151,13 +151,13 @@ def _part_name(part: ServiceComponent) -> str:
 
 
 def resource_objective(service: ServiceDetail, resource: str | None) -> float:
-    """Return a table's own objective, or else that of its service."""
+    """Return a resource's own objective, or else that of its service."""
     own = (part.objective for part in service.parts if part.objective and part.scope.resource == resource)
     return next(own, service.objective)
 
 
 def resources_heading(service: ServiceDetail) -> str:
-    """Return the heading above :func:`tables`, such as "By tenant"."""
+    """Return the heading above :func:`resources`, such as "By tenant"."""
     if not service.has_uptime:
         return "Tables"
     labels = dict.fromkeys(source.part_label for source in service.sources if source.part_label)

@@ -1,6 +1,6 @@
 """Format numbers, times and scopes for display in the console, whose templates call this module ``say`` (pure).
 
-A scope is the thing that is measured or failing, such as a zone or a table. Uptimes are rounded down, so 99.99991 %
+A scope is the thing that is measured or failing, such as a zone or a resource. Uptimes are rounded down, so 99.99991 %
 is never shown as 100 %. A ``zone`` argument is the IANA name of the time zone to show times in.
 """
 

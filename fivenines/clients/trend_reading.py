@@ -3,8 +3,8 @@
 Decompressing the five-minute counts is most of the work, in steps too short for threads to share. As a program, this
 module sums the part that it gets on standard input, and prints the sums.
 
-The *book* computes each service's uptime from the record of outages and from its ``shares``, which hold the five-minute
-counts that have been read from the ledger.
+The *calculator* computes each service's uptime from the record of outages and from its ``shares``, which hold the
+five-minute counts that have been read from the ledger.
 
 ``records`` is where the installation keeps its data, and opens the ledger. ``sums`` is what the trends are made of.
 """
@@ -40,7 +40,7 @@ CHILD_SHARE = 0.55
 async def fill_counts(
     records: Records, sums: TrendCounts, outage_record: UptimeRecord, now: float, progress: Progress
 ) -> UptimeCalculator:
-    """Add everything that the empty ``sums`` needs, and return the book of the same time. Raises ``OSError``."""
+    """Add everything that the empty ``sums`` needs, and return the calculator of the same time. Raises ``OSError``."""
     calculator = await _begin_calculator(records, outage_record, sums.since, sums.until, now)
     seconds = sums.until - sums.since
     is_ledger_local = isinstance(records.counts, CollectorConfig)
@@ -68,7 +68,7 @@ async def fill_counts(
 async def _begin_calculator(
     records: Records, outage_record: UptimeRecord, since: int, until: int, now: float
 ) -> UptimeCalculator:
-    """Return a book with the exclusions, and with the counts that uptime needs from outside the period."""
+    """Return a calculator with the exclusions, and with the counts that uptime needs from outside the period."""
     # The exclusions are complete whichever span is opened, so open little: the period's last second, and the interval
     # that follows it.
     last_second = until - 1
@@ -85,7 +85,7 @@ async def _begin_calculator(
 
 
 def _calculator_for_child(calculator: UptimeCalculator, start: int, end: int) -> UptimeCalculator:
-    """Return a book with shares of its own, and without the outages if it can, because they are slow to copy."""
+    """Return a calculator with shares of its own, and without the outages if it can, because they are slow to copy."""
     # For times that the engine did not record, downtime is estimated from the counts, less the known outages.
     has_unrecorded_time = bool(calculator.unrecorded(start, end))
     # Maintenance and exclusions (the excuses) may cover a service for as long as one that it needs has an outage.

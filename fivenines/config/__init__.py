@@ -459,7 +459,7 @@ def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
     only_probed -= {counters.service for counters in config.collector.service_counters if counters.duration}
     only_probed -= {log.service for log in config.collector.logs}
     only_probed -= {source.service for source in config.collector.customers.pushed_sources}
-    # ``table`` is the name of a DynamoDB table, a service, or a part such as api/acme, whose owner is the service api.
+    # A resource is a DynamoDB table, a service, or a part such as api/acme, whose owner is the service api.
     for resource, objective in config.cfa.objectives.slow.items():
         try:
             if resource not in only_probed:

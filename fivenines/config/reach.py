@@ -38,7 +38,7 @@ def paged_destinations(cfa: CfaConfig) -> set[str]:
 
 
 def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
-    """Yield an outage of each service or table, and outages that fit each route with a scope or with categories."""
+    """Yield an outage of each resource, and outages that fit each route with a scope or with categories."""
     services = cfa.inventory.services
     has_tables = _has_tables(cfa)
     named = {name for route in cfa.routes for name in _resources_of(route)}
@@ -74,7 +74,7 @@ def _has_tables(cfa: CfaConfig) -> bool:
 
 
 def _known_endpoints(route: Route, cfa: CfaConfig) -> list[str]:
-    """Return those of a route's values of ``endpoint`` that name something that can fail."""
+    """Return the checks and DynamoDB endpoints in a route's scope that exist, and so can fail."""
     names = list(route.scope["endpoint"])
     if _has_tables(cfa):
         return names
@@ -83,7 +83,7 @@ def _known_endpoints(route: Route, cfa: CfaConfig) -> list[str]:
 
 
 def _resources_of(route: Route) -> list[str]:
-    """Return the services and tables that a route names."""
+    """Return the resources that a route names."""
     names = (*route.tables, *route.scope.get("service", ()), *route.scope.get("table", ()))
     return [name for name in names if name != "*"]
 

@@ -3,8 +3,8 @@
 For example, ``shop: https://shop.example/health`` becomes an HTTP check named ``shop-health`` in ``canary.checks``,
 labelled with the service ``shop``.
 
-The alarm engine (section ``cfa``) keeps availability objectives per table, as for DynamoDB. A service's objective is
-therefore stored as the objective of a table that has the service's name.
+The alarm engine (section ``cfa``) keeps availability objectives per resource, in ``objectives.tables``. A service's
+objective is stored there under its name.
 """
 
 import re
@@ -255,7 +255,7 @@ class Service(Defaults):
         return (self.url, *self.checks) if self.url else self.checks
 
     def tables(self, name: str) -> tuple[str, ...]:
-        """Return the table names under which the counts of this service, called ``name``, are stored."""
+        """Return the resources under which the counts of this service, called ``name``, are stored."""
         return (name, f"{name}/{self.table}") if self.dynamodb else (name,)
 
     @property
@@ -320,7 +320,7 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
 
 
 def _own_objective(service: Service, defaults: Defaults) -> float | None:
-    """Return the objective of a service's tables, or None if ``cfa.objectives.default`` applies to them."""
+    """Return the objective of a service's resources, or None if ``cfa.objectives.default`` applies to them."""
     if service.objective is not None:
         return service.objective
     if service.replicas:

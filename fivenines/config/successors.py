@@ -56,7 +56,7 @@ def _kept_destination_names(config: Config, previous: Saved) -> dict[str, str]:
     # The names that the user wrote, and those of the teams' destinations, do not come from a service's name.
     chosen = {notice.destination.name for service in config.services.values() for notice in service.notify}
     chosen |= {destination.name for destination in config.cfa.destinations if destination.team}
-    # The route for a service's own ``notify`` has the service's name as its first table.
+    # The route for a service's own ``notify`` has the service's name first in ``tables``.
     owners = {name: route.tables[0] for route in config.cfa.routes if route.tables for name in route.to}
     derived = {name: service for name, service in owners.items() if name not in chosen}
     in_use = {destination.name or "" for destination in config.cfa.destinations}

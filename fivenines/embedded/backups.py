@@ -1,6 +1,7 @@
 """Take the scheduled backups in the process that has the ledger: ``up`` or ``collector run`` (shell).
 
-Alarm engines ask every collector for its troubles, so a failed backup opens a ticket even on a pair's standby machine.
+Alarm engines ask every collector for its internal problems, so a failed backup opens a ticket even on a pair's standby
+machine.
 """
 
 import asyncio

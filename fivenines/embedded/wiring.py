@@ -77,7 +77,7 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
 def _required_cells(canary: CanaryConfig, rare_operations: Collection[str]) -> int:
     """Count the cells that must have a result before the alarm engine reports that it is ready.
 
-    A cell is one combination of zone, endpoint, operation and connection type that the canaries probe. Cells of rarely
+    A cell is one combination of zone, check, operation and connection type that the canaries probe. Cells of rarely
     probed operations are not counted, so that startup does not wait for them. Nor does it wait for joined locations.
     """
     shares = (canary.share_of(zone) for zone in canary.zones)

@@ -1,4 +1,4 @@
-"""Report a trouble before the disk of a data folder is full (shell)."""
+"""Report an internal problem before the disk of a data folder is full (shell)."""
 
 import asyncio
 import contextlib

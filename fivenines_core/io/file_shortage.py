@@ -37,13 +37,13 @@ class FileShortages:
             INTERNAL_PROBLEMS.report(*key, "its limit of open files is too low for all waiting probes")
 
     def record_batch(self, batch: Batch, at: float) -> None:
-        """Record a batch that arrived at UTC time ``at``. Old skips from a host's spool are no trouble now."""
+        """Record a batch that arrived at UTC time ``at``. Old skips from a host's spool are no problem now."""
         if any(row.reason == OUT_OF_FILES and at - row.at < OVER_SECONDS for row in batch.unobserved):
             self.record_skip(batch.host, at)
         self.poll(batch.host, at)
 
     def poll(self, host: str, at: float) -> None:
-        """End a host's trouble if it has skipped no probe for a while."""
+        """End a host's problem if it has skipped no probe for a while."""
         if host in self._skipped_at and at - self._skipped_at[host] >= OVER_SECONDS:
             del self._skipped_at[host]
             INTERNAL_PROBLEMS.clear(InternalProblemKind.OUT_OF_FILES, f"canary {host}")

@@ -1,8 +1,8 @@
-"""Collect the troubles of this process in memory, from any thread, for the alarm engine to announce (shell).
+"""Collect the internal problems of this process in memory, from any thread, for the alarm engine to announce (shell).
 
-The engine reads :data:`TROUBLES` of its own process, and that of each collector through ``GET /v1/troubles``.
+The engine reads :data:`INTERNAL_PROBLEMS` of its own process, and that of each collector through ``GET /v1/troubles``.
 
-Most troubles last until they are cleared, like a nearly full disk. An *event* happens once, like the loss of a file.
+Most problems last until they are cleared, like a nearly full disk. An *event* happens once, like the loss of a file.
 """
 
 import logging
@@ -19,7 +19,7 @@ MAX_DETAIL_CHARS = 300
 
 
 class InternalProblemBoard:
-    """The latest report of each component on each kind of trouble. Repeated calls are cheap and log nothing."""
+    """The latest report of each component on each kind of problem. Repeated calls are cheap and log nothing."""
 
     def __init__(self, clock: Callable[[], float] = time.time) -> None:
         self._clock = clock
@@ -35,10 +35,10 @@ class InternalProblemBoard:
         may_have_moved: bool = False,
         since: float | None = None,
     ) -> None:
-        """Raise a trouble, or update its detail. An event with another detail counts as a new one.
+        """Raise a problem, or update its detail. An event with another detail counts as a new one.
 
-        A caller that has stored the start of its trouble passes it as ``since``, so that the trouble does not look new
-        after a restart. ``may_have_moved`` is as in :class:`Trouble`.
+        A caller that has stored the start of its problem passes it as ``since``, so that the problem does not look new
+        after a restart. ``may_have_moved`` is as in :class:`InternalProblem`.
         """
         detail = shorten(one_line(detail), MAX_DETAIL_CHARS)
         with self._lock:
@@ -54,7 +54,7 @@ class InternalProblemBoard:
             logger.error("%s: %s: %s", component, kind.replace("_", " "), detail)
 
     def clear(self, kind: InternalProblemKind, component: str) -> None:
-        """Record that a component does not have this trouble. Events need no clearing."""
+        """Record that a component does not have this problem. Events need no clearing."""
         with self._lock:
             old = self._reports.get((kind, component))
             if old is not None and old.is_over:

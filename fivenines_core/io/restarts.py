@@ -1,4 +1,4 @@
-"""Restart a task that fails unexpectedly, and report that as a trouble (shell)."""
+"""Restart a task that fails unexpectedly, and report that as an internal problem (shell)."""
 
 import asyncio
 import logging
@@ -13,7 +13,7 @@ logger = logging.getLogger("fivenines")
 
 BACKOFF_SECONDS = (1.0, 2.0, 4.0, 8.0, 15.0, 30.0)
 HEALTHY_AFTER_SECONDS = 600.0
-"""After this long without a failure, the trouble is over and the backoff starts again."""
+"""After this long without a failure, the problem is over and the backoff starts again."""
 
 
 async def keep_running(

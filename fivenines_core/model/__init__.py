@@ -1,1 +1,1 @@
-"""The model of monitored services, their checks, and the subjects of probe results."""
+"""The model of monitored services, their checks, and the resources that results are about."""

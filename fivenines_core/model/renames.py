@@ -39,7 +39,7 @@ class Renames:
         return replace(stored, service=self.current[stored.service])
 
     def resource(self, stored: str, operation: str) -> str:
-        """Return the current form of a ``table`` dimension. A database table that has a former name is left alone."""
+        """Return the current form of a resource. A database table that has a former name is left alone."""
         return self.name(stored) if service_of(stored, operation) else stored
 
     def all_names(self, name: str) -> list[str]:

@@ -1,7 +1,8 @@
-"""Translate the stored columns of a series into the subject that its counts are about (pure).
+"""Tell which service, check and address a series is about (pure).
 
-Stored series keep the columns of a database: a service is stored as ``table``, a check as ``endpoint``, and an address
-as ``router``. No other module compares an operation with ``check``.
+A *resource* is a service such as ``shop``, a part of one such as ``shop/checkout``, or a database table. A *check*
+probes a service, at each *address* of its servers. For DynamoDB, a series' ``check`` is the name of an endpoint, and
+its ``address`` is a router. Only the operation tells the two apart, and no other module compares it with ``check``.
 """
 
 from collections.abc import Sequence
@@ -45,7 +46,7 @@ def are_only_checks(operations: Sequence[str]) -> bool:
 
 
 def is_untrusted(series: Series, *, host_is_untrusted: bool) -> bool:
-    """Return whether a series' counts are ignored because their host is recused.
+    """Return whether a series' counts are ignored because their host is untrusted.
 
     This never applies to checks, for which the canary has already decided whether to trust each single result.
     """
@@ -58,11 +59,10 @@ def trusted_readings(readings: tuple[Reading, ...], *, host_is_untrusted: bool) 
 
 
 def service_of(resource: str, operation: str = "") -> str | None:
-    """Return the service that the ``table`` dimension names, or None if it names an ordinary database table.
+    """Return the service that a resource belongs to, or None for an ordinary database table.
 
-    Counts of other services reuse the ``table`` dimension. The service ``shop`` appears as ``shop`` in its checks, and
-    as ``shop/part`` otherwise. No DynamoDB table has ``/`` in its name. Without ``operation``, only the second
-    form is recognised.
+    The service ``shop`` appears as ``shop`` in its checks, and as ``shop/part`` otherwise. No DynamoDB table has
+    ``/`` in its name. Without ``operation``, only the second form is recognised.
     """
     name, slash, _ = resource.partition("/")
     return name if name and (slash or is_check(operation)) else None
@@ -74,7 +74,7 @@ def service_of_key(key: "TotalKey") -> str | None:
 
 
 def counted_name(series: Series) -> str:
-    """Return the series' ``table``, with a slash added if it is a whole service: ``shop`` becomes ``shop/``.
+    """Return the series' resource, with a slash added if it is a whole service: ``shop`` becomes ``shop/``.
 
     :func:`service_of` can then tell the name from that of a database table, even without the series' operation.
     """
@@ -84,23 +84,23 @@ def counted_name(series: Series) -> str:
 
 
 def owner_of(resource: str) -> str:
-    """Return the service of a stored ``table`` such as ``shop/checkout``, and any other table as it is."""
+    """Return the service of a resource such as ``shop/checkout``, and any other resource as it is."""
     return resource.partition("/")[0]
 
 
 def without_owner(resource: str) -> str:
-    """Return the ``checkout`` of a stored ``table`` such as ``shop/checkout``, and any other table as it is."""
+    """Return the ``checkout`` of a resource such as ``shop/checkout``, and any other resource as it is."""
     part = parse_part(resource)
     return part.name if part else resource
 
 
 def with_owner(resource: str, service: str) -> str:
-    """Return a stored ``table`` such as ``shop`` or ``shop/checkout`` with another service in place of ``shop``."""
+    """Return a resource such as ``shop`` or ``shop/checkout`` with another service in place of ``shop``."""
     return service + resource.removeprefix(owner_of(resource))
 
 
 def probed_target_of(series: Series) -> ProbedTarget | None:
-    """Return the subject of a canary's series, or None if the series is not about a check."""
+    """Return what a canary's series has probed, or None if the series is not about a check."""
     if not is_check(series.operation):
         return None
     return ProbedTarget(

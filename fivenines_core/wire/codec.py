@@ -10,7 +10,7 @@ The endpoints take a bearer token in ``Authorization`` if one is configured:
   (``{"oldest": cursor}``). Only a request with ``BY_PART_HEADER`` gets ``by_part``; others get a reading for each part.
   Cursors increase, may skip numbers, and are never reused. After a 410, continue from ``oldest - 1``.
 * ``GET /v1/intervals?start=EPOCH&end=EPOCH[&vantage=…][&by=zone,endpoint][&version=N]`` → JSON list of
-  :class:`IntervalRow`, ordered by ``start``. ``by`` sums over the other dimensions, which are then null or ""; vantage,
+  :class:`IntervalRow`, ordered by ``start``. ``by`` sums over the other dimensions, which are then null or ""; source,
   operation and level are always kept. ``version`` selects the newest version up to N. A sealed version never changes; 0
   is not sealed yet.
 * ``GET /v1/unobserved?start&end`` → list of :class:`UnobservedRow`.
@@ -60,7 +60,7 @@ class IntervalRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     """Integer counts of one series (a combination of dimensions) in the five-minute interval from ``start``.
 
     ``version`` is the interval's revision: 0 while it is still open, and higher each time it is sealed (made final).
-    ``recused`` means that the reporting host had marked its own results as untrusted.
+    ``untrusted`` means that the reporting host had marked its own results as untrusted.
     """
 
     series: Series
@@ -89,7 +89,7 @@ class UnobservedRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
 class HealthSpan(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A period in which a canary host reported the same health, from its first to its last such report.
 
-    ``since`` and ``until`` are UTC epoch seconds. ``recused`` means that the host marked its results as untrusted.
+    ``since`` and ``until`` are UTC epoch seconds. ``untrusted`` means that the host marked its results as untrusted.
     """
 
     host: str
@@ -103,10 +103,10 @@ class HealthSpan(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
 class FailureRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """One failed or excluded attempt in full, with the host that observed it.
 
-    An excluded attempt is neither good nor bad, because it was throttled or was the customer's own mistake. ``recused``
-    means that the host had marked its results as untrusted. ``fate`` and ``fate_detail`` are the outcome that the
-    router reported for the request (:class:`collector.ingest.server_outcome.ServerOutcome`), or None if the router was
-    not queried.
+    An excluded attempt is neither good nor bad, because it was throttled or was the customer's own mistake.
+    ``untrusted`` means that the host had marked its results as untrusted. ``fate`` and ``fate_detail`` are the outcome
+    that the router reported for the request (:class:`collector.ingest.server_outcome.ServerOutcome`), or None if the
+    router was not queried.
     """
 
     host: str

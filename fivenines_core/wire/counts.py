@@ -31,7 +31,7 @@ _NO_LATENCY = (0,) * BUCKETS
 
 @dataclass(frozen=True, slots=True)
 class LedgerKey:
-    """The key of a ledger row. ``recused`` separates counts from a host that had marked its results as untrusted."""
+    """The key of a ledger row. ``untrusted`` separates counts from a host that had marked its results as untrusted."""
 
     start: int
     series: Series

@@ -1,4 +1,4 @@
-"""Define the troubles of fivenines itself, which its components report and the alarm engine announces (pure)."""
+"""Define the internal problems of fivenines, which its components report and the alarm engine announces (pure)."""
 
 from dataclasses import dataclass
 from enum import StrEnum
@@ -11,7 +11,7 @@ UNREADABLE_SECONDS = 120.0
 
 
 class InternalProblemKind(StrEnum):
-    """A cause of trouble, and the ``reason`` of its incident."""
+    """The cause of an internal problem, and the ``reason`` of its incident."""
 
     CANNOT_STORE = "cannot_store"
     DISK_NEARLY_FULL = "disk_nearly_full"
@@ -51,7 +51,7 @@ class InternalProblemKind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class InternalProblem:
-    """A component's report on one kind of trouble. ``since`` is in UTC; ``detail`` is one line without secrets.
+    """A component's report on one kind of problem. ``since`` is in UTC; ``detail`` is one line without secrets.
 
     ``is_over`` says that the component has seen the thing work, which is more than having reported nothing.
     ``may_have_moved`` is set for a pushed log, whose shipper may have turned to another collector.
@@ -66,7 +66,7 @@ class InternalProblem:
 
 
 def service_component(service: str, source: TrafficSource = "servers") -> str:
-    """Return the component name under which a trouble with a service's servers, or clients, is reported."""
+    """Return the component name under which a problem with a service's servers, or clients, is reported."""
     return f"service {service}" if source == "servers" else f"clients of {service}"
 
 

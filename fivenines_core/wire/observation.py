@@ -16,11 +16,16 @@ WARNING_REPEAT_SECONDS = 60.0
 class Observation(msgspec.Struct, frozen=True, kw_only=True):
     """One failed or excluded attempt in full. Durations are in ms; ``at`` is the intended start in UTC epoch seconds.
 
-    ``router`` is the front-end server that received the request, and ``node`` the storage node that served it. They are
-    known only as far as the address and the response's ``x-router``, ``x-replica`` and ``x-partition`` headers reveal
-    them. ``software_version`` is the router's ``x-fivenines-version`` header. ``reason`` is a short code from a bounded
-    set, e.g. ``dns_empty``, ``connect_refused``, ``certificate_expired``, ``http_500``, ``deadline``, ``crc_mismatch``,
-    ``stale_read``.
+    ``resource``, ``check`` and ``address`` are as in :class:`fivenines_core.wire.series.Series`: the service or
+    database table, the name of the check or DynamoDB endpoint, and the server that received the request. ``peer`` is
+    the IP address and port that the attempt connected to.
+
+    For DynamoDB, ``address`` is a router, and ``node`` the storage node that served the request. They are known only as
+    far as the peer and the response's ``x-router``, ``x-replica`` and ``x-partition`` headers reveal them.
+    ``software_version`` is the router's ``x-fivenines-version`` header.
+
+    ``reason`` is a short code from a bounded set, e.g. ``dns_empty``, ``connect_refused``, ``certificate_expired``,
+    ``http_500``, ``deadline``, ``crc_mismatch``, ``stale_read``.
     """
 
     at: float

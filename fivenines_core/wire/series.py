@@ -36,9 +36,12 @@ DURABILITY_GAUGES = ("store_archive_oldest_unarchived_age_seconds", "store_wal_b
 class Series(msgspec.Struct, frozen=True, kw_only=True):
     """The dimensions of a count. ``None`` means that the observer could not know.
 
-    ``vantage`` says who counted: a canary, a customer's client or the server itself. ``host`` and ``zone`` are that
-    observer's name and zone. ``router`` is the front-end server that received the request, and ``node`` the storage
-    node that served it.
+    * ``source`` says who counted: a canary, a customer's client or the server itself. ``host`` and ``zone`` are that
+      observer's name and zone.
+    * ``resource`` is what the requests were for: a service, a part of one such as ``api/acme``, or a database table.
+    * ``check`` is the name of the check that sent them. For DynamoDB, it is the name of an endpoint.
+    * ``address`` is the server that received them, if a service has several, and ``address_zone`` is where it runs.
+      For DynamoDB, it is a router (a front-end server), and ``node`` is the storage node behind it.
 
     ``software_version`` is that of the responding router or service. It is in the feed, so that the alarm engine can
     compare versions, but not in the long-term counts (:func:`fivenines_core.wire.counts.collect`).
@@ -99,7 +102,7 @@ class Reading:
 class PartReadings:
     """The readings of all parts of one service from one scrape, with what they share stated once.
 
-    ``series.table`` is the service. ``counts`` holds each outcome's counts by part, and ``latency`` each part's
+    ``series.resource`` is the service. ``counts`` holds each outcome's counts by part, and ``latency`` each part's
     buckets. ``has_overflowed`` says that some parts are counted as ``other``, because there are too many.
 
     ``statuses`` holds the failed requests by part for each status, such as ``HTTP 503`` or ``outcome=error``. It may
@@ -135,7 +138,7 @@ class PartReadings:
     covered_seconds: int = 1
 
     def readings(self) -> list[Reading]:
-        """Return a reading for each part, whose ``table`` is ``service/part``."""
+        """Return a reading for each part, whose ``resource`` is ``service/part``."""
         by_part: dict[str, dict[Outcome, int]] = {part: {} for part in self.latency}
         for outcome, counts in self.counts.items():
             for part, count in counts.items():
@@ -208,7 +211,7 @@ class Unobserved(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Health(msgspec.Struct, frozen=True, kw_only=True):
-    """A canary host's assessment of itself. ``recused`` means that its results are stored but not trusted."""
+    """A canary host's assessment of itself. ``untrusted`` means that its results are stored but not trusted."""
 
     host: str
     zone: str

@@ -23,8 +23,8 @@ class Point(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True, gc
 
     ``source`` is an index into ``SOURCES``. ``counts`` holds the latency histogram if the query's kind is ``latency``,
     and otherwise the numbers of good and bad requests. For the kind ``cells``, ``service`` is the name of a check or
-    an endpoint, and ``location`` is where it was probed from. For the kind ``locations`` there is one point for each
-    service and location over all steps, with the counts of :mod:`fivenines_core.model.location_counts`.
+    a DynamoDB endpoint, and ``location`` is where it was probed from. For the kind ``locations`` there is one point for
+    each service and location over all steps, with the counts of :mod:`fivenines_core.model.location_counts`.
     """
 
     service: str

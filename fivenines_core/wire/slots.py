@@ -3,7 +3,7 @@
 A sample that covers several slots is spread evenly over them, so slots hold thousandths of a request.
 
 Slots travel as totals of the kind ``slots``, with a row for each service or part, source and interval. All columns can
-be added up. A part's row has a table such as ``api/acme``, and the service's own row has ``api/``.
+be added up. A part's row has a resource such as ``api/acme``, and the service's own row has ``api/``.
 """
 
 from math import ceil

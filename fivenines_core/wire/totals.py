@@ -1,9 +1,9 @@
 """Sums of request counts per five-minute interval, held in numpy arrays, from which reports are computed (pure).
 
-There are seven *kinds* of totals. ``tables`` sums outcomes by table, ``cells`` by zone and endpoint, and ``checks`` by
-all three. ``latency`` sums the latency histograms of successes by table. ``locations`` sums outcomes and latency by
-table and zone. The last two are only about services' real requests: ``hosts`` has the outcomes by table, zone and host
-wherever one has failures, and ``slots`` is described in :mod:`fivenines_core.wire.slots`.
+There are seven *kinds* of totals. ``tables`` sums outcomes by resource, ``cells`` by zone and check, and ``checks`` by
+all three. ``latency`` sums the latency histograms of successes by resource. ``locations`` sums outcomes and latency by
+resource and zone. The last two are only about services' real requests: ``hosts`` has the outcomes by resource, zone and
+host wherever one has failures, and ``slots`` is described in :mod:`fivenines_core.wire.slots`.
 
 A week of a large region has millions of such sums, which would take minutes to handle as objects. They are sent as JSON
 in which each column is base64 of packed integers (:mod:`fivenines_core.wire.packed_integers`).
@@ -53,10 +53,12 @@ Packing = Callable[[Ints], bytes]
 class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The dimensions of a sum. A dimension is None if this kind of totals adds up all of its values.
 
-    ``vantage`` says who counted: a canary, a customer's client or a server. ``at_node`` means that a storage node
-    counted. ``recused`` means that the counting host had marked its results as untrusted. ``excluded`` means that an
-    operator removed the counts from the statistics. ``level`` says what was counted, such as single attempts or whole
-    calls with their retries.
+    ``source`` says who counted: a canary, a customer's client or a server. ``resource`` is a service, a part of one or
+    a database table, and ``check`` is the name of a check or of a DynamoDB endpoint. ``level`` says what was counted,
+    such as single attempts or whole calls with their retries.
+
+    ``at_node`` means that a storage node counted. ``untrusted`` means that the counting host did not trust its own
+    results. ``excluded`` means that an operator removed the counts from the statistics.
     """
 
     source: Source = msgspec.field(name="vantage")
@@ -73,7 +75,7 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     @property
     def part(self) -> Part | None:
-        """The part that it counts, or None for a service's checks, a database table of no service, or all tables."""
+        """The part that it counts, or None for a service's checks, a database table of no service, or all resources."""
         return parse_part(self.resource or "")
 
 

@@ -60,28 +60,28 @@ def check_scope(scope: Mapping[str, str], client: AlarmEngineClient, instance: I
 
 
 def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], client: AlarmEngineClient) -> None:
-    """Report each pattern that matches no ``known`` name, no table with request counts and no past incident."""
+    """Report each pattern that matches no ``known`` name, no resource with request counts and no past incident."""
     patterns = [(key, pattern) for key, value in scope.items() for pattern in patterns_in(key, value)]
     for key, pattern in patterns:
         names = known.get(key, set())
         if key not in SCOPE_KEYS or _matches_any(pattern, names):  # the alarm engine itself rejects unknown keys
             continue
         # A service or table that nobody probes may still have request counts. The alarm engine keeps those of a service
-        # under a table's name too.
+        # under a resource's name too.
         resources = resource_names(client, pattern) if key in ("table", "service") else set()
         names_with_counts = {service for resource in resources if (service := service_of(resource))}
         if key == "table":
             names_with_counts |= resources
         in_incidents = {incident.scope[key] for incident in client.incidents() if key in incident.scope}
         if not _matches_any(pattern, names_with_counts | in_incidents):
-            # A router may be named by its address, which the lists of names need not have.
+            # The lists of names need not have an address that is given as an IP address.
             is_address = key == "router" and any(sign in pattern for sign in ".:")
             is_list_complete = key in known and not is_address and len(resources) < MAX_RESOURCES
             _report_unknown(key, pattern, (names | names_with_counts) if is_list_complete else None)
 
 
 def resource_names(client: AlarmEngineClient, name: str) -> set[str]:
-    """Return ``{name}`` if the alarm engine knows that table; otherwise return up to ``MAX_TABLES`` known tables."""
+    """Return ``{name}`` if the alarm engine knows that resource; otherwise return up to ``MAX_RESOURCES`` known ones."""
     with contextlib.suppress(RequestRejected):
         if client.table(name)["views"]:
             return {name}
