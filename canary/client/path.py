@@ -56,18 +56,18 @@ class PathMap:
         # Longest first: eu-west-node-1 is in zone eu-west, even if there is also a zone eu.
         self._zone_prefixes = tuple((f"{zone}-", zone) for zone in sorted(config.zones, key=len, reverse=True))
 
-    def party_at(self, address: str) -> Party | None:
+    def party_at(self, peer: str) -> Party | None:
         """Return the router at ``IP:port``, if it is configured."""
-        router = self._router(address)
+        router = self._router(peer)
         return Party(router, self._zone_by_router[router], "router") if router else None
 
-    def path(self, address: str | None, headers: dict[str, str], partition: str | None) -> RequestPath:
-        """Return the path of a request that was sent to ``address``.
+    def path(self, peer: str | None, headers: dict[str, str], partition: str | None) -> RequestPath:
+        """Return the path of a request that was sent to ``peer`` (``IP:port``).
 
-        The router is the one that the response headers name, or else the one configured for the address.
+        The router is the one that the response headers name, or else the one configured for that address.
         """
         key = (
-            address,
+            peer,
             headers.get("x-router"),
             headers.get("x-replica"),
             headers.get("x-partition") or partition,
@@ -82,13 +82,13 @@ class PathMap:
 
     def _path(
         self,
-        address: str | None,
+        peer: str | None,
         router: str | None,
         node: str | None,
         partition: str | None,
         software_version: str | None,
     ) -> RequestPath:
-        router = router or (self._router(address) if address else None)
+        router = router or (self._router(peer) if peer else None)
         node = node or None
         return RequestPath(
             router,
@@ -99,8 +99,8 @@ class PathMap:
             version_text(software_version or "") or None,
         )
 
-    def _router(self, address: str) -> str | None:
-        return self._router_by_address.get(address) or self._router_by_address.get(_ip(address))
+    def _router(self, peer: str) -> str | None:
+        return self._router_by_address.get(peer) or self._router_by_address.get(_ip(peer))
 
     def continue_from(self, previous: "PathMap") -> None:
         """Keep the addresses that checks have seen, so that a reload does not put their results under another name."""
@@ -109,20 +109,20 @@ class PathMap:
             if self._configured_addresses.get(check) == previous._configured_addresses.get(check):
                 self._addresses_today[check] = seen
 
-    def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> RequestPath:
+    def path_of_check(self, check: str, peer: str | None, headers: dict[str, str], at: float) -> RequestPath:
         """Return the path of a check's probe (as opposed to a DynamoDB table's), made at UTC time ``at``.
 
         Such a service usually has no configured routers. If it has several IP addresses, the one that was used is the
         path's ``address``, so that an alert can name the one server that fails. If it has only one address, none is
         reported, because the alert would then show that address instead of the more useful name of the check.
         """
-        path = self.path(address, headers, None)
+        path = self.path(peer, headers, None)
         if check in self._version_sources:
             header, versions = self._version_sources[check]
             # The number of versions is limited too, because each adds a set of counters.
             version = versions.admit(header_text(headers.get(header, "")), at)
             path = msgspec.structs.replace(path, software_version=version and HEADER_VERSION_PREFIX + version)
-        if path.address or not address:
+        if path.address or not peer:
             return path
         if at // DAY_SECONDS != self._day:
             self._day = at // DAY_SECONDS
@@ -130,7 +130,7 @@ class PathMap:
         known = self._addresses_today.get(check)
         if known is None:
             known = self._addresses_today[check] = set(self._configured_addresses.get(check, ()))
-        server = address if address in known else _ip(address)  # the port counts only where it is configured
+        server = peer if peer in known else _ip(peer)  # the port counts only where it is configured
         if len(known) < ADDRESSES_MAX:
             known.add(server)
         # An address beyond ``ADDRESSES_MAX`` was not added, and is not named.

@@ -143,8 +143,8 @@ def _reading(series: Series, at: int, second: _SecondCounts) -> Reading:
 def as_unobserved(counts: dict[tuple[str, Connection, OperationClass, int, str], int]) -> tuple[Unobserved, ...]:
     """Convert counts keyed by (check, connection, operation, second, reason) to :class:`Unobserved` rows."""
     return tuple(
-        Unobserved(check=e, connection=c, operation=o, at=at, count=count, reason=reason)
-        for (e, c, o, at, reason), count in counts.items()
+        Unobserved(check=check, connection=connection, operation=operation, at=at, count=count, reason=reason)
+        for (check, connection, operation, at, reason), count in counts.items()
     )
 
 

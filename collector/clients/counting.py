@@ -16,8 +16,8 @@ from fivenines_core.wire.series import Reading, Series, Unobserved
 
 MAX_FAILURE_DETAILS = 200
 """The number of failures per customer and flush that keep their details. Further ones are still counted."""
-METRICS_CHECK = "metrics"
-"""The name that stands in for a check when the metric receivers report unobserved requests."""
+RECEIVER_NAME = "metrics"
+"""The ``check`` under which the metric receivers report unobserved requests."""
 READINGS_MAX = 5_000
 """The maximum number of readings in one customer's batch. Further readings go into another batch."""
 
@@ -195,7 +195,7 @@ def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series,
     )
     unobserved = tuple(
         Unobserved(
-            check=METRICS_CHECK,
+            check=RECEIVER_NAME,
             connection=Connection.POOLED,
             operation=series.operation,
             at=at,

@@ -66,10 +66,10 @@ class PartSeries:
         if series.source is Source.CANARY or part is None:
             return NO_PART, NO_PART, number
 
-        def first_id(kind: str, table: str) -> int:
+        def first_id(kind: str, resource: str) -> int:
             # ``kind`` selects the dimensions of the sum: "checks" keeps zones and checks apart, and "tables" does
             # not.
-            return self._first_ids.setdefault(replace(key_of(kind, series), resource=table), number)
+            return self._first_ids.setdefault(replace(key_of(kind, series), resource=resource), number)
 
         together = small_parts_of(series.resource)
         # A service's own requests are stored with the operation "check". Any other operation is one of DynamoDB.

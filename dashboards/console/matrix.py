@@ -20,7 +20,7 @@ VERDICT_LABELS = {
 }
 OPERATION_ORDER = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control", "check")
 CONNECTION_ORDER = ("fresh", "pooled")
-CHECK_ORDER = ("standard", "fips", "dualstack", "account")
+ENDPOINT_ORDER = ("standard", "fips", "dualstack", "account")
 FEW_FAILURES_RATIO = 0.05
 """Below this failure ratio a summary tile is amber, so that a zone that is down stands out from those it disturbs."""
 
@@ -118,7 +118,7 @@ def build_matrix(cells: Sequence[Cell]) -> Matrix:
     """Build the matrix in a stable order, whatever the order of ``cells``."""
     by_key = {(cell.zone, cell.check, cell.operation, cell.connection): cell for cell in cells}
     zones = sorted({cell.zone for cell in cells})
-    checks = _ordered({cell.check for cell in cells}, CHECK_ORDER)
+    checks = _ordered({cell.check for cell in cells}, ENDPOINT_ORDER)
     operations = _ordered({cell.operation for cell in cells}, OPERATION_ORDER)
     connections = _ordered({cell.connection for cell in cells}, CONNECTION_ORDER)
     probed = {(cell.check, cell.operation, cell.connection) for cell in cells}
@@ -146,7 +146,7 @@ def build_matrix(cells: Sequence[Cell]) -> Matrix:
 
 def summarise(cells: Sequence[Cell] | Sequence[ZoneCell]) -> tuple[tuple[str, ...], dict[str, list[Tile]]]:
     """Return the checks, and for each zone one tile per check that sums up its cells."""
-    checks = _ordered({cell.check for cell in cells}, CHECK_ORDER)
+    checks = _ordered({cell.check for cell in cells}, ENDPOINT_ORDER)
     return checks, {
         zone: [_total_tile([cell for cell in cells if (cell.zone, cell.check) == (zone, name)]) for name in checks]
         for zone in sorted({cell.zone for cell in cells})

@@ -33,7 +33,7 @@ PAGE_SIZE = 20
 SEARCH_LENGTH_MAX = 200
 TIME_DIGITS_MAX = 10
 RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
-HOME_TABLES = 24
+HOME_PARTS = 24
 """The most parts, such as tables, that are fetched for a service on the home page."""
 SERVICE_PARTS = 40
 """The same limit for a service's own page."""
@@ -147,7 +147,7 @@ class OperatorPages:
 
     async def _details(self, names: Sequence[str]) -> dict[str, ServiceDetail]:
         """Return these services in detail, or none if that fails: their rows are worth showing without it."""
-        paths = (f"/v1/services/{segment(name)}?limit={HOME_TABLES}" for name in names)
+        paths = (f"/v1/services/{segment(name)}?limit={HOME_PARTS}" for name in names)
         with suppress(Unavailable):
             services = await asyncio.gather(*(self._read(path, ServiceDetail) for path in paths))
             return {service.name: service for service in services}

@@ -73,7 +73,7 @@ class PartPages:
             "part": part,
             "parts": parts,
             "now": part.at,
-            "trouble": part_banner(part, latest),
+            "banner": part_banner(part, latest),
             "times": times,
             "in_period": in_period,
             "statuses": statuses,

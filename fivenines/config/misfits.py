@@ -29,13 +29,13 @@ def misfit_references(cfa: CfaConfig, public_services: Iterable[str] = ()) -> It
     inventory = cfa.inventory
     if not inventory.services:
         return
-    has_tables = bool(inventory.endpoints or cfa.counters_feed)  # then a table need not be a service
+    has_tables = bool(inventory.endpoints or cfa.counters_feed)  # then a resource need not be a service
     references: list[tuple[KeyPath, str]] = [
         (("console", "public_services", index), name) for index, name in enumerate(public_services)
     ]
     references += _service_references(cfa)
     if not has_tables:
-        references += _table_references(cfa)
+        references += _resource_references(cfa)
     for location, name in references:
         # "*" stands for all services, and "store" for a monitored DynamoDB store as a whole.
         if owner_of(name) in inventory.services or name == "*" or (has_tables and name == "store"):
@@ -82,7 +82,7 @@ def _service_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
         yield ("cfa", "report", "services", index), name
 
 
-def _table_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
+def _resource_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     for number, route in enumerate(cfa.routes):
         for index, name in enumerate(route.tables):
             yield ("cfa", "routes", number, "tables", index), name

@@ -56,10 +56,10 @@ def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
         # A route lists the values that it accepts for each key, and one of them is enough to match.
         scope = {key: values[0] for key, values in route.scope.items() if values}
         if "endpoint" in scope:
-            endpoints = _known_endpoints(route, cfa)
-            if not endpoints:
+            checks = _known_checks(route, cfa)
+            if not checks:
                 continue
-            scope["endpoint"] = endpoints[0]
+            scope["endpoint"] = checks[0]
         scopes = [scope]
         if names := _resources_of(route):
             scopes = [scope | {"service": name, "table": name} for name in names if name in resources]
@@ -73,7 +73,7 @@ def _has_tables(cfa: CfaConfig) -> bool:
     return not cfa.inventory.services or bool(cfa.inventory.endpoints or cfa.counters_feed)
 
 
-def _known_endpoints(route: Route, cfa: CfaConfig) -> list[str]:
+def _known_checks(route: Route, cfa: CfaConfig) -> list[str]:
     """Return the checks and DynamoDB endpoints in a route's scope that exist, and so can fail."""
     names = list(route.scope["endpoint"])
     if _has_tables(cfa):
@@ -143,8 +143,8 @@ def unreachable_destinations(tree: Node, cfa: CfaConfig) -> Iterator[str]:
 
 
 def _remedy(destination: str, cfa: CfaConfig) -> str:
-    routes_by_endpoint = (route for route in cfa.routes if destination in route.to and route.scope.get("endpoint"))
-    if any(not _known_endpoints(route, cfa) for route in routes_by_endpoint):
+    routes_by_check = (route for route in cfa.routes if destination in route.to and route.scope.get("endpoint"))
+    if any(not _known_checks(route, cfa) for route in routes_by_check):
         return "a route's endpoint must name a check, so correct the name or route by service"
     return "name it in a route that fits a service, in an escalation or as a fallback"
 

@@ -298,24 +298,24 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
                 | inherited_settings(check, definition, defaults)
             )
     probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _path_hops(services.values())}
-    table_objectives = {
-        table: objective
+    availability_objectives = {
+        resource: objective
         for service, definition in services.items()
         if (objective := _own_objective(definition, defaults)) is not None
-        for table in definition.tables(service)
+        for resource in definition.tables(service)
     }
     latency_objectives = {
-        table: definition.slow.settings
+        resource: definition.slow.settings
         for name, definition in services.items()
         if definition.slow
-        for table in definition.tables(name)
+        for resource in definition.tables(name)
     }
     jobs = {name: definition.heartbeat.settings for name, definition in services.items() if definition.heartbeat}
     return {
         "canary": {"zones": [OWN_LOCATION], "hosts_per_zone": 1, **probe_settings},
         # The Parquet history takes 30 MB more memory, so it is off unless the user enables it.
         "collector": {"history": {"enabled": False}, **_traffic_settings(services)},
-        "cfa": {"objectives": {"tables": table_objectives, "slow": latency_objectives}, "jobs": jobs},
+        "cfa": {"objectives": {"tables": availability_objectives, "slow": latency_objectives}, "jobs": jobs},
     }
 
 

@@ -45,12 +45,12 @@ class LogLedger:
         source: TrafficSource = "clients",
         kept_share: float = BAD_MINUTE_SHARE,
     ) -> None:
-        counted_by = Source.CUSTOMER if source == "clients" else Source.SERVER
+        series_source = Source.CUSTOMER if source == "clients" else Source.SERVER
         self._kept_share = kept_share
         self._sums = sums
         self._series = [
             Series(
-                source=counted_by,
+                source=series_source,
                 host="log",
                 zone="",
                 operation=OperationClass.CHECK,
