@@ -132,7 +132,7 @@ def look_after_engine(
 class Ports:
     """The alarm engine's replaceable dependencies: the evaluator class, its network connections and its clocks.
 
-    Simulations and tests pass their own. ``troubles`` builds the background tasks that watch fivenines itself.
+    Simulations and tests pass their own. ``internal_problems`` builds the tasks that watch fivenines itself.
     ``call_hook`` replaces the real call of a mitigation hook.
     """
 

@@ -30,11 +30,11 @@ Stored = dict[str, Any]
 _JOINT = 4
 """The position of the joint rule in a stored monitor."""
 
-# --- Snapshots of versions 14 to 16, which name a subject by a text such as ``servers/acme`` ---
+# --- Snapshots of versions 14 to 16, which name a series by a text such as ``servers/acme`` ---
 
 
 def name_series(monitor: list[Any]) -> None:
-    """Give the failures of a stored monitor their subjects, in place.
+    """Give the failures of a stored monitor their series, in place.
 
     A ``TrafficSeries`` is stored as its source, its part and its kind. For example, the old key ``servers/acme``
     becomes ``("servers", "acme", "requests")``, and ``lone client/acme`` becomes ``("clients", "acme", "lone client")``.
@@ -62,12 +62,12 @@ def name_series(monitor: list[Any]) -> None:
     if muted := joint.get("muted"):
         muted["left_out"] = [series_of(key) for key in muted.get("left_out", ())]
     coverage = joint.get("coverage", {})
-    # The checks used to be stored among the subjects, under the key "checks". They now have fields of their own.
+    # The checks used to be stored among the series, under the key "checks". They now have fields of their own.
     coverage["news_of_checks"] = coverage.get("covered", {}).pop("checks", {}).get("news")
     coverage["checks_recovered_at"] = coverage.get("recovered_at", {}).pop("checks", NEVER)
     for covered in coverage.get("covered", {}).values():
         covered["known"] = {name: covered[name] for name in ("share", "requests")}
-    # These fields of ``Coverage`` are dictionaries by subject.
+    # These fields of ``Coverage`` are dictionaries by series.
     for name in ("covered", "recovered_at", "passed_over_at"):
         coverage[name] = {series_of(key): value for key, value in coverage.get(name, {}).items()}
 

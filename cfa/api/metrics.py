@@ -2,7 +2,7 @@
 
 Names and labels are listed in ``docs/reference/metrics.md``. Availability is exported per scope, such as a zone or a
 service. The ``cfa_matrix_*`` metrics show the last minute's probe results per cell, which is one combination of zone,
-endpoint, operation and connection type.
+check, operation and connection type.
 """
 
 import asyncio

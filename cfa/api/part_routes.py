@@ -1,7 +1,7 @@
 """HTTP endpoints that list the parts of a service, such as its tenants, and show one of them (shell).
 
 A service that has parts is *divided*. Its *ranking* has a line of figures for each part, and is computed in the
-background. Its *book* gives the uptime and the outages of any one part.
+background. Its *calculator* gives the uptime and the outages of any one part.
 """
 
 from collections.abc import Iterator

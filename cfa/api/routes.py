@@ -272,7 +272,7 @@ class Api:
         engine = self._engine
         if not engine.is_receiving:
             return f"not fed: {engine.feed_error or 'the collector has nothing new'}"
-        # The engine waits for a result from each cell, a combination of zone, endpoint, operation and connection type.
+        # The engine waits for a result from each cell, a combination of zone, check, operation and connection type.
         # But an ``unusable`` check, such as one that lacks a file, never has a result. It gets a ticket, and must not
         # keep the engine unready for ever.
         locations = engine.evaluator.fleet.locations

@@ -1,6 +1,6 @@
 """Read availability and latency objectives from OpenSLO v1 and v1alpha files (pure).
 
-Each ``kind: SLO`` document must have one target. The annotation ``fivenines/table`` names the table that it applies
+Each ``kind: SLO`` document must have one target. The annotation ``fivenines/table`` names the resource that it applies
 to. Without it, the SLO applies to its ``spec.service`` if that is configured, and is otherwise the default for all.
 
 Anything that cannot be honoured as written is rejected with file, line and remedy, because a silently altered objective
@@ -55,7 +55,7 @@ class OpenSloObjectives:
 
 def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str] = ()) -> OpenSloObjectives:
     """Parse the objectives in ``(name, text)`` pairs of files. Raises ``FileError``."""
-    ratios: dict[str | None, float] = {}  # availability targets by table; the key None holds the default
+    ratios: dict[str | None, float] = {}  # availability targets by resource; the key None holds the default
     slow: dict[str, SlowObjective] = {}
     objects = [
         (_document_kind(document), document) for name, text in files for document in _parse_documents(text, name)
@@ -64,11 +64,11 @@ def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str]
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
     slos = [document for kind, document in objects if kind == "SLO"]
     warnings: list[str] = []
-    # Read the SLOs that name a table first. If one of them covers a service, another SLO of the same type with that
+    # Read the SLOs that name a resource first. If one of them covers a service, another SLO of the same type with that
     # spec.service then finds the service taken, and is read as the default instead of as a duplicate.
     for slo in sorted(slos, key=lambda slo: _resource_name(slo) is None):
         ratio, limit = _parse_objective(slo, indicators)
-        # A table may have one objective of each type: availability (which has no limit) and latency.
+        # A resource may have one objective of each type: availability (which has no limit) and latency.
         taken = ratios if limit is None else slow
         resource = _resource_name(slo) or _service_name(slo, [name for name in services if name not in taken])
         if resource is None and (service := slo.get("spec", "service")):
@@ -76,7 +76,7 @@ def parse_objectives(files: Iterable[tuple[str, str]], services: Collection[str]
             remedy = f"name an entry of services that has no other SLO, or annotate it with {TABLE_KEY}"
             warnings.append(str(service.error(problem, remedy)))
         # A default for latency and a second default for availability are both rejected below. If the SLO has a
-        # misspelt annotation, report that instead, since it is the likely reason why no table was found.
+        # misspelt annotation, report that instead, since it is the likely reason why no resource was found.
         if resource is None and (limit is not None or None in ratios):
             for node, problem, remedy in _unknown_keys(slo):
                 raise node.error(problem, remedy)

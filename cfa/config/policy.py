@@ -1,7 +1,7 @@
 """The fixed thresholds and time limits by which the alarm engine opens, pages, merges and closes incidents (pure).
 
 An incident pages when three things hold. The failures are too many to be chance (evidence). They can be located in a
-scope, such as a zone, a router or a table; the search for the narrowest such scope is called the scan. And they are
+scope, such as a zone, an address or a table; the search for the narrowest such scope is called the scan. And they are
 severe and long enough to matter (impact). For example, a zone pages once half of its probes have kept failing for two
 seconds.
 
@@ -236,7 +236,7 @@ VERDICT_ALPHA = 1e-4
 """A window is in breach when a service at its objective would look so bad with at most this probability."""
 
 MIN_CELL_ATTEMPTS = 5
-"""Minimum probes per minute for a verdict on one combination of zone, endpoint, operation and connection type."""
+"""Minimum probes per minute for a verdict on one combination of zone, check, operation and connection type."""
 
 MAX_NODES = 32_000
 """Maximum number of tracked scopes, which bounds memory against runaway labels.

@@ -1,4 +1,4 @@
-"""Find when a subject had an outage, to the minute, whatever the length of its contract's intervals (pure)."""
+"""Find when a service or part had an outage, to the minute, whatever the length of its contract's intervals (pure)."""
 
 from typing import NamedTuple
 

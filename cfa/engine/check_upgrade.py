@@ -1,12 +1,11 @@
 """Move open incidents about checks from the scan to the detector for checks, for snapshots up to version 10 (pure).
 
-The scan (``evaluator.tables``) is the detector that searches for the scope of failed DynamoDB probes. Up to snapshot
-version 10 it handled the checks of services too, which now have their own alerts (``evaluator.alerts``). A moved
-incident keeps its id, its acknowledgement and its recipients. It is neither resolved nor paged again.
+The scan (``evaluator.table_probes``) is the detector that searches for the scope of failed DynamoDB probes. Up to
+snapshot version 10 it handled the checks of services too, which now have their own alerts (``evaluator.alerts``). A
+moved incident keeps its id, its acknowledgement and its recipients. It is neither resolved nor paged again.
 
-The scan counts failures by *path*: the canary host, the endpoint, the address and the other dimensions of a probe. In
-the path of a check, ``table`` is the service, ``endpoint`` the check, ``router`` the address that was probed, and
-``observer_zone`` the canary's location.
+The scan counts failures by *path*: the canary host, the check, the address and the other dimensions of a probe. In
+the path of a check, ``resource`` is the service, and ``observer_zone`` the canary's location.
 """
 
 from dataclasses import replace

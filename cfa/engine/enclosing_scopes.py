@@ -1,11 +1,11 @@
 """Learn from the probes which zone and which service each machine belongs to (pure).
 
-A scope says what an incident or a silence is about, such as ``{"router": "10.0.0.5:443"}``. A silence for a zone must
-also cover the routers in that zone, and a silence for a service must cover the checks of that service. No configuration
-says what belongs where, so this module learns it from the *paths* that probes have taken.
+A scope says what an incident or a silence is about, such as ``Scope(address="10.0.0.5:443")``. A silence for a zone
+must also cover the addresses in that zone, and a silence for a service must cover the checks of that service. No
+configuration says what belongs where, so this module learns it from the *paths* that probes have taken.
 
-A path names the canary host, the endpoint, the router and the storage node of a probe. In the path of a check,
-``endpoint`` is the check's name, ``router`` the address that was probed, and ``table`` the service.
+A path names the canary host, the check, the address and the storage node of a probe. In the path of a check,
+``resource`` is the service.
 """
 
 from collections.abc import Mapping

@@ -160,7 +160,7 @@ class Evaluator(EvaluatorState):
             self.require_table_probes().follow_episode(entry)
 
     def _resolve_removed(self) -> list[IncidentEvent]:
-        """Close the open incidents about services or endpoints that were removed from the configuration."""
+        """Close the open incidents about services or checks that were removed from the configuration."""
         if not self.config.removed:
             return []
         events = []
@@ -169,7 +169,7 @@ class Evaluator(EvaluatorState):
             # A removed service's monitor ends its alert by itself, and the others of its incident stay open.
             if incident.state == "closed" or incident.source is DetectorKind.CHECKS:
                 continue
-            full_scope = self.scopes.expand(incident.scope)  # adds what contains it, such as an endpoint's service
+            full_scope = self.scopes.expand(incident.scope)  # adds what contains it, such as a check's service
             if is_removed(incident, full_scope, self.config.removed, self.at):
                 events += self._resolve(incident.id, NO_LONGER_WATCHED)
         return events
@@ -319,7 +319,7 @@ class Evaluator(EvaluatorState):
         return events + self._triage(closed, self.at)
 
     def _resolve(self, incident_id: str, reason: str) -> list[IncidentEvent]:
-        """Close an incident that an operator resolved, or whose service or endpoint is no longer configured."""
+        """Close an incident that an operator resolved, or whose service or check is no longer configured."""
         events = []
         for detector in self.detectors.values():
             events += detector.resolve(incident_id, reason, self.at)

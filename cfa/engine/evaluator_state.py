@@ -196,7 +196,7 @@ class EvaluatorState:
         return self.counters.paged_before_upgrade(resource) if self.counters else None
 
     def require_table_probes(self) -> "TableProbeDetector":
-        """Return ``tables``, which is created if need be."""
+        """Return ``table_probes``, which is created if need be."""
         if self.table_probes is None:
             self.table_probes = table_probe_detector_class()(
                 config=self.config,
@@ -222,7 +222,7 @@ class EvaluatorState:
 
     @property
     def counted_resources(self) -> Sequence[str]:
-        """The names of the tables and routes whose requests the ``counters`` detector follows."""
+        """The names of the tables and parts whose requests ``counters``, the tables' detector, follows."""
         return self.counters.counter_set.table_index.tables if self.counters else ()
 
     def uptime_record(self, since: float, windows: Sequence[Excuse] = ()) -> UptimeRecord:
@@ -252,7 +252,7 @@ class EvaluatorState:
         statistics = self.statistics
         since = self.at - SCAN_WINDOW_SECONDS
         # ``rows`` is a structured array of recent attempts. Its column "received" is their time of arrival, and "place"
-        # is the index of the path that they took (canary host, endpoint, server and so on).
+        # is the index of the path that they took (canary host, check, server and so on).
         rows = statistics.without_checks(statistics.attempts.rows())
         recent = rows.compress(rows["received"] >= since)
         node = statistics.cube.node_index(("observer", (host,)))

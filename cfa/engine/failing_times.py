@@ -4,10 +4,10 @@ Each unbroken failure at a source gets a ``FailingTime``, here called a *time* f
 the failed requests belong, and so says what excluding that incident covers. The tenants or routes that are found in
 the same tick share one time, so that thousands of them cost only a few rows.
 
-A time is *open* while some of its subjects still fail. In each tick, :func:`follow_failing_times` assigns every failing
-subject to its open time or to a new one, extends those times, and ends the open times that got no subject.
+A time is *open* while some of its parts still fail. In each tick, :func:`follow_failing_times` assigns every failing
+part to its open time or to a new one, extends those times, and ends the open times that got no part.
 
-A *subject* is a part, or the service as a whole (``WHOLE``). An *echo* is a failure of the whole that only counts the
+The service as a whole (``WHOLE``) is treated like a part. An *echo* is a failure of the whole that only counts the
 other source's failing parts again. A *lone client* is a small client that fails while the others work. A failure's
 ``traced_to`` is the earliest time to which the detector has traced it back.
 """
@@ -26,7 +26,7 @@ from fivenines_core.model.spans import Span
 
 
 class _Failing(NamedTuple):
-    """A subject that a report shows failing. ``share`` is its failed requests, as a share of all the service's."""
+    """A part or the whole that fails in a report. ``share`` is its failed requests, as a share of all the service's."""
 
     failure: TrafficFailure
     part_or_whole: str

@@ -1,4 +1,4 @@
-"""Log the exceptions that evaluation has survived, and report them as one trouble while they recur (shell)."""
+"""Log the exceptions that evaluation has survived, and report them as one internal problem while they recur (shell)."""
 
 import asyncio
 import logging
@@ -34,7 +34,7 @@ class FaultReporter:
         self._board.report(InternalProblemKind.EVALUATION_FAILED, COMPONENT, f"{name}: {type(error).__name__}: {error}")
 
     def poll(self) -> None:
-        """Clear the trouble if nothing has failed for a while."""
+        """Clear the internal problem if nothing has failed for a while."""
         if self._monotonic() - self._failed_at >= HEALTHY_AFTER_SECONDS:
             self._logged.clear()
             self._board.clear(InternalProblemKind.EVALUATION_FAILED, COMPONENT)
@@ -47,7 +47,7 @@ class FaultReporter:
 
 
 class LeadFaultLog:
-    """The handler for exceptions in finding leads. They hide no outage, so they are no trouble to wake anybody for."""
+    """The handler for exceptions in finding leads. They hide no outage, so nobody is woken for them."""
 
     def __init__(self) -> None:
         self._logged: set[type[Exception]] = set()

@@ -1,7 +1,7 @@
-"""Poll the troubles of this process and of the collectors, and commit the incidents about them (shell).
+"""Poll the internal problems of this process and of the collectors, and commit the incidents about them (shell).
 
-This process posts its own troubles on a :class:`InternalProblemBoard`, and each collector is asked for its troubles over the
-network.
+This process posts its own problems on an :class:`InternalProblemBoard`, and each collector is asked for its problems
+over the network.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ POLL_SECONDS = 3.0
 
 
 class InternalProblemMonitor:
-    """A background task that polls for troubles. If a collector does not respond, its last report stays in force.
+    """A background task that polls for problems. If a collector does not respond, its last report stays in force.
 
     Three functions say how urgent it is that a service's counters or logs cannot be read. ``unchecked_services``
     returns the services that only their traffic watches, and ``unwatched_services`` those of them whose traffic is no
@@ -72,7 +72,7 @@ class InternalProblemMonitor:
             idle=self._idle_services(),
         )
         # It passes the open incidents, and those closed after ``since``. Without the closed ones, an incident that an
-        # operator has resolved by hand would open again while its trouble lasts.
+        # operator has resolved by hand would open again while its problem lasts.
         await self._committer.decide(events_for, since=oldest_began_at)
 
     async def _fetch(self, collector: CollectorClient) -> None:
@@ -91,9 +91,9 @@ class InternalProblemMonitor:
 
 
 def _precedence(report: InternalProblem) -> tuple[bool, bool, float]:
-    """Return the sort key for reports about the same kind of trouble and component. The last in order is kept.
+    """Return the sort key for reports about the same kind of problem and component. The last in order is kept.
 
-    A trouble lasts while any collector has it, so a report that it lasts beats one that it is over. The exception is a
+    A problem lasts while any collector has it, so a report that it lasts beats one that it is over. The exception is a
     report that ``may_have_moved``, which loses to any other: it is about a pushed log, whose shipper may have turned
     to another collector. Among equals, the newest report wins.
     """

@@ -7,7 +7,7 @@ before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The st
 * ``heard_at`` and ``zones``: the time of each canary host's latest report, and the host's location.
 * ``recused``: the canary hosts that are not trusted, because they proved faulty themselves.
 * ``cube``: the index of scopes. Each of its ``nodes`` is one scope, stored as its kind (``family``) and its values.
-  Each of its ``paths`` is a combination of canary host, endpoint, table and so on that a probe has used.
+  Each of its ``paths`` is a combination of canary host, check, resource and so on that a probe has used.
 * ``open``, ``closed`` and ``candidates``: the alerts of the ``scan``, the detector for probes of DynamoDB tables.
 * ``others``, ``durability``, ``refused``, ``expiring`` and ``stale``: the state of the detector now called ``rules``.
 * ``desk``: the incident triage, with one of its ``dossiers`` for each incident.
@@ -105,7 +105,7 @@ def _group_by_detector(state: dict[str, Any]) -> dict[str, Any]:
     if has_seen_failure or scan["open"] or state["recused"]:
         state["scan"] = scan
     counters = state.pop("counters", None)
-    # The list of tables that canaries probe used to be stored within ``counters``, as ``asked``.
+    # The list of resources that canaries probe used to be stored within ``counters``, as ``asked``.
     state["probed"] = counters["asked"] if counters else []
     if counters and counters["fleet"]["tables"]:
         state["counters"] = counters
@@ -178,8 +178,8 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
     This applies to the scope index, the alerts and the incidents. Otherwise an open incident would no longer match its
     scope, and would page again.
     """
-    # A path's ``table`` is either a DynamoDB table or, for a check, the service's name. ``service_of`` returns None for
-    # the first, and the name for the second. A name becomes a service only if no DynamoDB probe has used it too.
+    # A path's ``resource`` is either a DynamoDB table or, for a check, the service's name. ``service_of`` returns None
+    # for the first, and the name for the second. A name becomes a service only if no DynamoDB probe has used it too.
     services_by_table: dict[str, set[str | None]] = {}
     for path in (AttemptPath(*values) for values in state["cube"]["paths"]):
         services_by_table.setdefault(path.resource, set()).add(service_of(path.resource, path.operation))

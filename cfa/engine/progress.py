@@ -51,7 +51,7 @@ class FeedProgress:
         self.missed_entries = asyncio.Event()
         """Set when the statistics may lack results that have left the feed. :mod:`cfa.engine.rebuild` waits for it."""
         self.responding_cells: set[Cell] = set()
-        """The combinations of zone, endpoint, operation and connection type that have responded to a probe.
+        """The combinations of zone, check, operation and connection type that have responded to a probe.
 
         The API reports the engine as ready only once there are enough of them.
         """

@@ -29,7 +29,7 @@ RETRY_SECONDS = 30.0
 PATH_HOURS_PER_REQUEST = 5_000
 """The size limit of one read from a ledger: the hours that it covers, times the number of paths.
 
-A *path* is one combination of canary host, endpoint, operation and so on. With 1,000 paths, a read covers five hours.
+A *path* is one combination of canary host, check, operation and so on. With 1,000 paths, a read covers five hours.
 """
 SETTLED_SECONDS = 60
 """An hour is taken from the ledger once it has been over for this long. Later ones come from the feed."""

@@ -15,7 +15,7 @@ from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading
 
 Cell = tuple[str, str, str, str]
-"""A cell's zone, endpoint, operation and connection type."""
+"""A cell's zone, check, operation and connection type."""
 
 STATE_LOST = "judgement_state_lost"
 """The reason for closing an orphaned incident."""

@@ -10,7 +10,7 @@ Besides the detectors' sections, these sections of the snapshot are changed here
 * ``desk``: the state of triage, whose ``mutes`` are the silences and maintenance windows.
 * ``cube``: the index for probe counts. Its ``nodes`` are *scopes*, the things for which probes are counted, each stored
   as a kind and its values, such as ``["zone_service", ["az1", "shop"]]``. Its ``paths`` are the combinations of host,
-  endpoint, table and so on that probes have had. For a check, ``table`` holds the service's name.
+  check, resource and so on that probes have had. For a check, the resource is the service's name.
 * ``windows``: the counts of each scope over rolling periods of time.
 
 ``renames.current`` maps each former name to the current one.

@@ -39,7 +39,7 @@ SHOWN_FAMILIES = (
     "table",
     "partition",
 )
-"""The kinds of scope that are shown. Routers, storage nodes and canary hosts are counted only to locate failures."""
+"""The kinds of scope that are shown. Addresses, storage nodes and canary hosts are counted only to locate failures."""
 LONGEST_WINDOW = -1
 """The index of the longest rolling window, which is the last."""
 

@@ -121,7 +121,7 @@ class _Comparison:
 
         record = structs.replace(self._record, excluded=proposal.of_incidents, recorded_times=proposal.recorded_times)
         proposed = UptimeCalculator(inventory, record, self._now, proposal.of_ledger, calculator.shares)
-        # The counts are shared with ``book``. A new excuse for only some parts also needs the failures of each part.
+        # The counts are shared with ``calculator``. A new excuse for only some parts also needs each part's failures.
         await add_excused_places(proposed, ledger, period.start - REACH_SECONDS, counted_until + REACH_SECONDS)
         return Lines(calculator, counts, volumes, period), Lines(proposed, counts, volumes, period)
 

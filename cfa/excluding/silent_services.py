@@ -21,7 +21,7 @@ def on_the_same_logs(inventory: Inventory, names: Collection[str]) -> set[str]:
 
 
 async def without_requests(calculator: UptimeCalculator, ledger: LedgerSource, start: float, end: float) -> list[str]:
-    """Return the services whose logs have no request in a time. ``book`` must hold no counts yet.
+    """Return the services whose logs have no request in a time. ``calculator`` must hold no counts yet.
 
     The intervals at its edges are left out, because they also have the requests from before and after it.
     """

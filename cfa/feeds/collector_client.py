@@ -95,7 +95,7 @@ class CollectorClient:
         return _decode_body("/v1/exclusions", msgspec.json.Decoder(list[LedgerExclusion]).decode, body)
 
     async def problems(self) -> list[InternalProblem]:
-        """Fetch the collector's reports on its own troubles; raise :class:`FeedUnavailable`."""
+        """Fetch the collector's reports on its internal problems; raise :class:`FeedUnavailable`."""
         body = await self._get(
             INTERNAL_PROBLEMS_PATH, {"kinds": ",".join(InternalProblemKind)}, RESPONSE_TIMEOUT_SECONDS
         )

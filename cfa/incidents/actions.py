@@ -85,17 +85,17 @@ _KINDS_WITH_SERVICES: tuple[ActionKind, ...] = (
 
 
 class OperatorAction(msgspec.Struct, frozen=True, kw_only=True):
-    """An action by the operator ``by`` on ``subject``, the id of an incident, mute or notice.
+    """An action by the operator ``by`` on ``object_id``, the id of an incident, mute or notice.
 
     The kind ``mute`` creates the mute in the field ``mute``, and ``expire`` ends a mute early. ``publish`` shows
     ``text`` as a public update of an incident on the status page, and ``retract`` takes an update back. If
     ``services`` is not empty, an acknowledgement, an update or a notice applies only to those services.
 
     ``exclude`` takes an incident's downtime out of the figures of ``services``, or of all, for the reason in ``text``.
-    ``include`` undoes that. The subject of both may also be the id of an outage.
+    ``include`` undoes that. The ``object_id`` of both may also be the id of an outage.
 
     ``record_downtime``, ``record_idle`` and ``explain`` record a time for ``services``, and ``undo_record`` takes that
-    back. Their subject ends in an outage's id, and so holds the times.
+    back. Their ``object_id`` ends in an outage's id, and so holds the times.
     """
 
     kind: ActionKind
@@ -113,14 +113,14 @@ class OperatorAction(msgspec.Struct, frozen=True, kw_only=True):
     public_reason: str = ""
     """For an exclusion, recorded downtime or an explanation: the reason that customers read."""
     own_times: tuple[OwnTime, ...] = ()
-    """For a recorded time: the services whose times are not those in the subject."""
+    """For a recorded time: the services whose times are not those in ``object_id``."""
     update: int | None = None
     """For a retraction: the number of the public update. None means the newest that has not been retracted."""
 
     def names(self, object_id: str, service: str | None) -> bool:
-        """Return whether this action is about ``subject``, and applies to the service or part ``service``.
+        """Return whether this action is about ``object_id``, and applies to the service or part ``service``.
 
-        Callers pass the subject and the service of an earlier exclusion or recorded time, to learn whether this action
+        Callers pass the id and the service of an earlier exclusion or recorded time, to learn whether this action
         replaces or undoes it. ``service`` is None for an exclusion that applies to all services.
         """
         return object_id == self.object_id and (not self.services or service in self.services)

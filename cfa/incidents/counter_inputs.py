@@ -31,7 +31,7 @@ class PossibleCause(msgspec.Struct, frozen=True, kw_only=True):
     """An incident that has paged and may explain table failures.
 
     Of all requests for these ``operations`` in the region, at most the fraction ``share`` fails because of it.
-    ``table`` is set if the incident affects only that table or service.
+    ``resource`` is set if the incident affects only that table or service.
     """
 
     id: str

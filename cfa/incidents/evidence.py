@@ -46,7 +46,7 @@ class Evidence:
     """
 
     expand_scope: Callable[[Mapping[str, str]], Mapping[str, str]]
-    """``(scope)``: return the scope with its enclosing scopes added. A router's scope gains the router's zone."""
+    """``(scope)``: return the scope with its enclosing scopes added. The scope of an address gains its zone."""
     explaining_ids: Callable[[Incident, float], Iterable[str]] = lambda *_: ()
     """``(incident, at)``: return the ids of other incidents that have paged for the same failures by the time ``at``.
 

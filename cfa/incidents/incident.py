@@ -172,7 +172,7 @@ class Incident(IncidentRecord):
 
     @property
     def internal_problem(self) -> InternalProblemKind | None:
-        """The kind of trouble that fivenines has itself, if the incident is about one."""
+        """The kind of problem that fivenines has itself, if the incident is about one."""
         if self.is_internal and self.scope.internal_problem:
             return InternalProblemKind(self.scope.internal_problem)
         return None
@@ -225,7 +225,7 @@ def alerts_of(incident: Incident) -> tuple[AlertStatus, ...]:
 
 def _alert_of_whole(incident: Incident) -> AlertStatus:
     alert = _derived_alert(incident, affected=None)
-    # Most kinds of trouble (problems of fivenines itself) are announced only once, so their updates are not counted.
+    # Most kinds of internal problem are announced only once, so their updates are not counted.
     if incident.internal_problem and not incident.internal_problem.notifies_each_report:
         return alert
     # Otherwise each update counts as a change that destinations are told of, unless it only records statistics.

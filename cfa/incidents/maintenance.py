@@ -99,7 +99,7 @@ class MaintenanceLog:
         for recorded in journal:
             self.applied = recorded.number
             action = recorded.action
-            # The subject of each of these actions is the id of the mute or of the notice.
+            # The ``object_id`` of each of these actions is the id of the mute or of the notice.
             if action.mute is not None and action.mute.revision > 0:
                 self._revise_mute(action.mute, recorded.at)
             elif action.mute is not None:

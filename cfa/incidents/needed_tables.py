@@ -33,7 +33,7 @@ It depends on who sees them fail: counters page only after 30 s, at their next t
 
 
 def owner_of_resource(resource: str, inventory: Inventory) -> str:
-    """Return the name by which a ``needs`` list refers to a table, or "" if there is no such name.
+    """Return the name by which a ``needs`` list refers to a resource, or "" if there is no such name.
 
     A name such as ``shop/checkout`` is not a database table but a route, and belongs to the service ``shop``.
     """

@@ -27,7 +27,7 @@ def is_about_parts(incident: Incident) -> bool:
     affected = [service for episode in incident.episodes for service in episode.affected]
     if affected:
         return any(map(_may_spare_some_parts, affected))
-    # An incident about slow requests has no affected services, but names its parts as tables.
+    # An incident about slow requests has no affected services, but names its parts as resources.
     return any(map(parse_part, (incident.scope.resource, *incident.blast_radius.resources)))
 
 

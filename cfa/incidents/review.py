@@ -203,7 +203,7 @@ class Review:
         """Return the silences and windows that cover an alert."""
         incident = self.incident
         mutes = active_mutes(self.mutes, self.at)
-        # ``expand_scope`` adds the enclosing scopes, so that a mute for a zone also covers a router in that zone.
+        # ``expand_scope`` adds the enclosing scopes, so that a mute for a zone also covers an address in that zone.
         if affected:
             return ids_covering_affected(mutes, affected, incident.severity, self.evidence.expand_scope)
         return ids_covering(mutes, incident.scope, incident.severity, incident.operations, self.evidence.expand_scope)

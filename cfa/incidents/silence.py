@@ -1,7 +1,7 @@
 """Define silences and maintenance windows (together "mutes"), and decide which incidents they cover (pure).
 
 A mute covers an incident only if the incident's entire scope lies inside the mute's. ``zone=az1`` covers zone az1,
-endpoint fips in az1 and a router in az1, but not the region or endpoint fips in all zones.
+endpoint fips in az1 and an address in az1, but not the region or endpoint fips in all zones.
 
 A mute suppresses only notifications; measuring and recording continue. An incident that spreads beyond the muted scope
 notifies at once.
@@ -122,7 +122,7 @@ class Mute:
 
     @property
     def reduces_redundancy(self) -> bool:
-        """True for maintenance of a zone, router or node. Services do not count: none is a fallback for another."""
+        """True for maintenance of a zone, address or node. Services do not count: none is a fallback for another."""
         return self.kind == "maintenance" and not set(self.scope).isdisjoint(REDUNDANT_KEYS)
 
     def covers(self, full_scope: Mapping[str, str]) -> bool:

@@ -184,7 +184,7 @@ class Triage:
     def apply_action(self, action: OperatorAction, at: float) -> list[IncidentEvent]:
         """Apply an operator action and return its events. The evaluator itself closes incidents for ``resolve``.
 
-        The action's ``subject`` is the id of a mute for ``mute`` and ``expire``, and otherwise the id of an incident.
+        The action's ``object_id`` is the id of a mute for ``mute`` and ``expire``, and otherwise the id of an incident.
         """
         if action.kind == "mute" and action.mute is not None:
             self.mutes[action.object_id] = action.mute

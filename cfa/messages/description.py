@@ -22,7 +22,7 @@ _ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
 class Description:
     """The wording of an open incident.
 
-    ``subject`` is what fails, and ``title`` adds how. ``services`` are those whose owners and runbooks apply, the most
+    ``topic`` is what fails, and ``title`` adds how. ``services`` are those whose owners and runbooks apply, the most
     relevant first. ``facts`` are sorted by importance, and ``steps`` in the order in which to take them. ``recovery``
     is the word for its end, as in "back after 3 min". ``spends_budget`` is true if it costs a store's budget.
 

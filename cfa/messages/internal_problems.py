@@ -1,4 +1,4 @@
-"""Describe an incident about a trouble of fivenines itself (pure)."""
+"""Describe an incident about a problem of fivenines itself (pure)."""
 
 from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
@@ -9,7 +9,7 @@ MAX_LISTED = 3
 
 
 def describe_internal_problem(situation: Situation) -> Description:
-    """Describe a trouble. Each example has a component's name as its ``endpoint``, and the error as its ``detail``."""
+    """Describe a problem. Each example has a component's name as its ``check``, and the error as its ``detail``."""
     incident = situation.incident
     kind = InternalProblemKind(incident.scope.internal_problem)
     wording = INTERNAL_PROBLEM_WORDING[kind]
@@ -19,7 +19,7 @@ def describe_internal_problem(situation: Situation) -> Description:
     when = f"Found at {situation.time(incident.first_failure_at)}" if kind.is_event else f"Ongoing {situation.since}"
     title = wording.title
     consequence = wording.consequence
-    services = incident.blast_radius.resources  # those whose counters or logs cannot be read, if that is the trouble
+    services = incident.blast_radius.resources  # those whose counters or logs cannot be read, if that is the problem
     if incident.finding == "monitoring_blind":
         title = f"counters or logs cannot be read; nothing watches {situation.names(services)}"
     elif incident.finding == "service_idle":
@@ -28,7 +28,7 @@ def describe_internal_problem(situation: Situation) -> Description:
     elif services:
         title = f"fivenines cannot read all requests of {situation.names(services)}"
     facts = [Fact(e.check[:1].upper() + e.check[1:], e.detail) for e in examples[:MAX_LISTED] if e.detail]
-    # For this trouble, the operator has to correct the settings of every component, so the rest are named too.
+    # For this problem, the operator has to correct the settings of every component, so the rest are named too.
     if kind is InternalProblemKind.FAILURES_COUNT_AS_GOOD and examples[MAX_LISTED:]:
         facts.append(Fact("Also", ", ".join(example.check for example in examples[MAX_LISTED:])))
     return Description(

@@ -51,7 +51,7 @@ def describe_repeated_gaps(situation: Situation) -> Description:
 
 
 def describe_rejection(situation: Situation) -> Description:
-    """Describe endpoints that the canaries cannot probe. Each example names an endpoint and the reason.
+    """Describe checks that the canaries cannot run. Each example names a check and the reason.
 
     Its detail names the locations, unless it applies to all.
     """

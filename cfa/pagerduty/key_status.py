@@ -37,7 +37,7 @@ class KeyStatus:
         self.withdraw_report()
 
     def record_failure(self, failure: DeliveryFailed, now: float) -> None:
-        """Log the first of a series of failures, and report a trouble if somebody has to act."""
+        """Log the first of a series of failures, and report an internal problem if somebody has to act."""
         self.next_trial_at = now + TRIAL_SECONDS
         if self._failing_since is None:
             self._failing_since = now
@@ -47,5 +47,5 @@ class KeyStatus:
             INTERNAL_PROBLEMS.report(InternalProblemKind.DESTINATION_UNUSABLE, self._component, detail)
 
     def withdraw_report(self) -> None:
-        """End the trouble, if there is one."""
+        """End the internal problem, if there is one."""
         INTERNAL_PROBLEMS.clear(InternalProblemKind.DESTINATION_UNUSABLE, self._component)

@@ -1,4 +1,4 @@
-"""Name each trouble of fivenines itself, with its consequence and its remedy (pure)."""
+"""Name each problem of fivenines itself, with its consequence and its remedy (pure)."""
 
 from typing import NamedTuple
 
@@ -6,7 +6,7 @@ from fivenines_core.wire.internal_problems import InternalProblemKind
 
 
 class InternalProblemWording(NamedTuple):
-    """The fixed parts of the message about one kind of trouble.
+    """The fixed parts of the message about one kind of internal problem.
 
     For ``DISK_NEARLY_FULL``, ``describe_internal_problem`` makes this of them:
 
@@ -14,7 +14,7 @@ class InternalProblemWording(NamedTuple):
         first line:  Ongoing since <time>. Nothing is lost yet.       (``consequence``)
         next step:   delete other files on that disk, or enlarge it   (``remedy``)
 
-    ``subject`` names what is affected, and ``recovery`` is the wording for the trouble's end.
+    ``topic`` names what is affected, and ``recovery`` is the wording for the problem's end.
     """
 
     topic: str

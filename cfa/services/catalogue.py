@@ -4,9 +4,9 @@ The evaluator does not keep its counts by service. It has several indexes of its
 them to service numbers:
 
 * ``of_node``: by scope, such as a service or a table. The index of scopes is called the cube.
-* ``of_path``: by probe path, the combination of host, endpoint, table and so on that a probe used.
-* ``of_cell``: by cell of the status matrix, a combination of zone, endpoint, operation and connection type.
-* ``of_series``: by row of the request counters, which is one table as counted by servers or by clients.
+* ``of_path``: by probe path, the combination of host, check, resource and so on that a probe used.
+* ``of_cell``: by cell of the status matrix, a combination of zone, check, operation and connection type.
+* ``of_series``: by row of the request counters, which is one resource as counted by servers or by clients.
 """
 
 from collections.abc import Collection, Sequence
@@ -20,7 +20,7 @@ from fivenines_core.wire.categories import OperationClass
 
 
 class ServiceCatalogue:
-    """An index of services by number, updated incrementally as the evaluator sees new scopes and tables."""
+    """An index of services by number, updated incrementally as the evaluator sees new scopes and resources."""
 
     def __init__(self, configured: Collection[str]) -> None:
         self.store = WHOLE_STORE if STORE in configured else STORE
@@ -46,7 +46,7 @@ class ServiceCatalogue:
         self._first_probed_at: dict[int, float] = {}
 
     def update(self, statistics: CanaryStatistics, counted_resources: Sequence[str]) -> None:
-        """Index the paths, cells and tables that were added since the last call.
+        """Index the paths, cells and resources that were added since the last call.
 
         The evaluator only appends to its lists, so the new items are those beyond the length of the index here.
         """
@@ -109,12 +109,12 @@ class ServiceCatalogue:
             return list(incident.services)
         if incident.scope.service:
             return [incident.scope.service]
-        # The blast radius lists what has failed. Without any table, the empty name selects the catch-all service.
+        # The blast radius lists what has failed. Without any resource, the empty name selects the catch-all service.
         resources = incident.blast_radius.resources or (incident.scope.resource,)
         return sorted({self._service_of_resource(resource, incident.blast_radius.operations) for resource in resources})
 
     def _service_of_resource(self, resource: str, operations: Sequence[str]) -> str:
-        """Return the service of a name in an incident's list of tables.
+        """Return the service of a name in an incident's list of resources.
 
         ``shop/cart`` is always a part of the service shop. A plain ``shop`` is that service if it comes from a check,
         and otherwise a database table, which belongs to the catch-all service.

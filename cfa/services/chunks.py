@@ -17,8 +17,8 @@ FAILING_ROWS = 500_000
 def chunk_seconds(inventory: Inventory, kind: str) -> int:
     """Return the longest part of a day whose sums of this kind fit :data:`CHUNK_BYTES`, but at least an hour."""
     checks = [check for service in inventory.services.values() for check in service.checks.values()]
-    # Each interval has one row for each key, a distinct thing that is counted. Sums by table have at most one key for
-    # each check. Sums by check have one key for each location of each check.
+    # Each interval has one row for each key, a distinct thing that is counted. Sums by resource have at most one key
+    # for each check. Sums by check have one key for each location of each check.
     key_count = len(checks) if kind == "tables" else sum(len(inventory.locations_of(check)) for check in checks)
     rows_per_hour = key_count * (3600 // INTERVAL_SECONDS)
     row_bytes = 8 * (3 + len(KINDS[kind]))  # its key, start and version, and then its counts

@@ -1,12 +1,12 @@
 """Build the detail view of one service: recent probe results, and availability by check, zone and address (pure).
 
 The view has a *line* for each check, zone, address or route with counts of its own; the API calls them ``parts``. A
-line's ``vantage`` says who counted: ``canary``, ``server`` or ``customer``.
+line's ``source`` says who counted: ``canary``, ``server`` or ``customer``.
 
 A service is identified by its ``number`` in the catalogue, which also maps the evaluator's indexes to services. A
-*scope* (or ``node``) is something whose probes are counted, such as a zone or an endpoint; the ``cube`` lists all
-scopes. A *path* is the host, endpoint, table and so on that a probe used, and counts towards several scopes. A *cell*
-of the status matrix is an endpoint and operation, probed from one zone. A *subject* is one table's request counters, as
+*scope* (or ``node``) is something whose probes are counted, such as a zone or a check; the ``cube`` lists all
+scopes. A *path* is the host, check, resource and so on that a probe used, and counts towards several scopes. A *cell*
+of the status matrix is a check and operation, probed from one zone. A *series* is one resource's request counters, as
 counted by servers or by clients.
 """
 
@@ -56,7 +56,7 @@ def service_detail(
     that ended too soon to page.
     """
     row = board.row(number)  # the service's entry in the list of services, which the detail view extends
-    # ``of_cell`` and ``of_series`` give the number of the service that owns each cell and each subject.
+    # ``of_cell`` and ``of_series`` give the number of the service that owns each cell and each series.
     cells = [cell for cell, owner in catalogue.of_cell.items() if owner == number]
     allowed_failure_ratio = 1 - row.objective
     matrix = evaluator.statistics.matrix.view(board.at, allowed_failure_ratio, cells)
@@ -174,10 +174,10 @@ def _own_scopes(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) 
 
 
 def _probed_lines(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[ServiceComponent]:
-    """Yield the service's own probed endpoints, addresses, tables and zones."""
+    """Yield the service's own probed checks, addresses, resources and zones."""
     # The store is the catch-all service for database tables.
     is_store = catalogue.numbers.get(catalogue.store) == number
-    # For a check, a "router" is the address that was probed. A "zone_service" is one service within one zone.
+    # These are the stored names of checks, addresses and resources. A "zone_service" is one service within one zone.
     shown_kinds = ("endpoint", "router", "table", "zone" if is_store else "zone_service")
     for scope_number in _own_scopes(evaluator, catalogue, number):
         node = evaluator.statistics.cube.nodes[scope_number]
@@ -193,12 +193,12 @@ def _probed_lines(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int
 
 
 def _counted_lines(evaluator: Evaluator, series_numbers: list[int], limit: int | None) -> Iterator[ServiceComponent]:
-    """Yield a line for each subject. With a ``limit``, only that many are yielded: those with most failures."""
+    """Yield a line for each series. With a ``limit``, only that many are yielded: those with most failures."""
     if evaluator.counters is None:
         return
     table_index = evaluator.counters.counter_set.table_index
     counts = series_counts(evaluator.counters.counter_set)
-    # ``counts`` is indexed by [window, subject, good or bad], shortest window first. Subjects are ranked by their
+    # ``counts`` is indexed by [window, series, good or bad], shortest window first. Series are ranked by their
     # failures in the shortest window, and ties by the next. lexsort sorts by its last row first, hence the flip.
     failures_by_window = counts[:, series_numbers, BAD]
     worst_first = np.lexsort(-np.flip(failures_by_window, axis=0))

@@ -63,7 +63,7 @@ class _ReadingBasis(NamedTuple):
 
 
 class LiveUptime:
-    """The source of the book for the API and for reports. A slow ledger delays no request for long."""
+    """The source of the uptime calculator for the API and for reports. A slow ledger delays no request for long."""
 
     def __init__(self, engine: Engine, database: EngineDatabase, ledgers: Sequence[CollectorClient] = ()) -> None:
         self._engine = engine
@@ -86,7 +86,7 @@ class LiveUptime:
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
 
     def calculator(self) -> UptimeCalculator:
-        """Return the book of the last 90 days, with the maintenance and counts that :meth:`refresh` last read."""
+        """Return the calculator of the last 90 days, with the maintenance and counts that :meth:`refresh` last read."""
         evaluated_until = self._engine.evaluator.at
         at = max(self._engine.now(), evaluated_until)
         record = self._record(interval_of(at - MEMORY_SECONDS), at)
@@ -137,7 +137,7 @@ class LiveUptime:
 
     @property
     def counted_at(self) -> float | None:
-        """The time of the book's counts of requests. None before the first read, and if no service has real traffic."""
+        """When the calculator's requests were read. None before the first read, and if no service has real traffic."""
         if self._basis is None or not self._basis.has_counted_services:
             return None
         return self._calculator_read_at
@@ -151,7 +151,7 @@ class LiveUptime:
         await self._refresh.wait_briefly()
 
     async def read_ledger(self) -> CombinedLedgers:
-        """Wait until the book has the ledgers' counts, and return the ledgers. Raises ``FeedUnavailable``."""
+        """Wait until the calculator has the ledgers' counts, and return the ledgers. Raises ``FeedUnavailable``."""
         await self.refresh()
         await self._refresh.wait()
         if self._ledgers is None or self._shares is None:
@@ -243,7 +243,7 @@ class LiveUptime:
     def _services_with_traffic(self) -> set[str]:
         """Return the services whose real requests are counted now, are configured to be, or were in the past."""
         evaluator = self._engine.evaluator
-        # Requests are counted by "table", which names a service, a route, or a database table that is no service.
+        # Requests are counted by resource, which names a service, a route, or a database table that is no service.
         services = {service for resource in evaluator.counted_resources if (service := service_of(resource))}
         services |= {name for name, service in self._engine.config.inventory.services.items() if service.part_labels}
         services |= evaluator.recorder.watched.traffic.keys()
@@ -281,7 +281,8 @@ class LiveUptime:
         elif with_checks:
             needed = calculator.unrecorded(start, end)
 
-        # read_intervals adds the new counts to ``book.shares``. No request sees this book, so none gets half-read counts.
+        # read_intervals adds the new counts to ``calculator.shares``. No request sees this calculator, so none gets
+        # half-read counts.
         calculator.shares = LedgerShares(inventory)
         for since, until in subtract(needed, already_read):
             await read_intervals(calculator, ledgers, int(since), int(until))

@@ -128,8 +128,8 @@ def incidents_by_service(
     evaluator: Evaluator, catalogue: ServiceCatalogue, incidents: Iterable[Incident]
 ) -> dict[int, list[Incident]]:
     """Group incidents by service number, worst first."""
-    # An incident from request counters names only its worst tables. The others are taken from the detector's alert,
-    # which lists all as *subjects*: their indexes among the counters. The catalogue knows each subject's service.
+    # An incident from request counters names only its worst resources. The others are taken from the detector's alert,
+    # which lists all by the numbers of their series. The catalogue knows the service of each series.
     counter_alerts = evaluator.counters.alerts.open if evaluator.counters else []
     series_numbers = {alert.incident.id: alert.subjects().tolist() for alert in counter_alerts if alert.incident}
     by_service: dict[int, list[Incident]] = {}

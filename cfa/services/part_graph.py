@@ -16,7 +16,7 @@ def unread_graph(*, is_loading: bool) -> Graph:
 
 
 def part_graph(calculator: PartCalculator, part: str, starts: range, stopped: Sequence[Span] = ()) -> Graph:
-    """Return a graph with only uptime and downtime. It is empty before the book's period."""
+    """Return a graph with only uptime and downtime. It is empty before the calculator's period."""
     empty = replace(build_graph(starts, outcomes=(), latencies=()), source=OF_PART)
     if not calculator.has_requests(part):
         return empty

@@ -47,7 +47,7 @@ async def read_part_counts(
 async def add_part_counts(
     counts: PartCounts, ledger: LedgerSource, calculator: UptimeCalculator, start: float, end: float
 ) -> None:
-    """Add all that the figures of a period depend on. The ``book`` must have the services' counts of that period."""
+    """Add all that the figures of a period depend on. The ``calculator`` must have the services' counts for it."""
     if inside := await add_period(counts, ledger, calculator, start, end):
         runs = RunReader(counts, ledger, calculator, inside)
         await runs.read_earlier()

@@ -1,7 +1,7 @@
 """Read what uptime needs from a collector's ledger and from an alarm engine's SQLite database (shell).
 
-The ledger returns its counts as ``Totals``, which are added to the book. Those of the kind ``tables`` are summed by
-service, and the larger ones of the kind ``checks`` by check and location. The engine's database holds the record.
+The ledger returns its counts as ``Totals``, which are added to the calculator. Those of the kind ``tables`` are summed
+by service, and the larger ones of the kind ``checks`` by check and location. The engine's database holds the record.
 """
 
 import contextlib
@@ -35,7 +35,7 @@ from fivenines_core.wire.traffic import ALL_SOURCES
 
 
 async def add_totals(calculator: UptimeCalculator, ledger: LedgerSource, resources: Totals) -> None:
-    """Add a chunk of totals by service (``tables``) to the book, in two passes.
+    """Add a chunk of totals by service (``tables``) to the calculator, in two passes.
 
     These totals show in which intervals any check of a service failed. How much downtime that was depends on how many
     locations saw it. So the larger totals by check and location are read as well, but only for those intervals.
@@ -56,13 +56,13 @@ async def add_totals(calculator: UptimeCalculator, ledger: LedgerSource, resourc
 
 
 async def read_intervals(calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int) -> None:
-    """Add the ledger's intervals that begin in ``[start, end)`` to the book."""
+    """Add the ledger's intervals that begin in ``[start, end)`` to the calculator."""
     for span in split(start, end, chunk_seconds(calculator.inventory, "tables")):
         await add_totals(calculator, ledger, await ledger.totals("tables", *span, "large"))
 
 
 async def read_shares(calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int) -> None:
-    """Add all counts that the figures of a period depend on to the book."""
+    """Add all counts that the figures of a period depend on to the calculator."""
     await read_intervals(calculator, ledger, start, end)
     await read_surroundings(calculator, ledger, start, end)
 
@@ -73,8 +73,8 @@ async def read_surroundings(
     """Add the time around a period, so that its runs of failures and its gaps are the same in any period.
 
     A run or a silence that crosses the period's edge can be judged only as a whole. A few hours on each side are always
-    read, and more only where the counts so far call for it. The book may already have the intervals from ``known_from``
-    to the period's start.
+    read, and more only where the counts so far call for it. The calculator may already have the intervals from
+    ``known_from`` to the period's start.
     """
     services = [service for service in calculator.services() if calculator.counts_traffic(service)]
     if not services:

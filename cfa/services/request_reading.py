@@ -21,7 +21,7 @@ from fivenines_core.wire.totals import Totals, merge_totals
 async def add_requests(
     calculator: UptimeCalculator, ledger: LedgerSource, resources: Totals, start: int, end: int
 ) -> None:
-    """Add the services' requests to the book, given the totals by service (``tables``) of a time."""
+    """Add the services' requests to the calculator, given the totals by service (``tables``) of a time."""
     if not calculator.shares.has_failed_requests(resources):  # the further reads below are made only for failures
         calculator.shares.add_requests(Counted.without_slots(resources))
         return
@@ -86,8 +86,8 @@ def _real_requests(calculator: UptimeCalculator, totals: Totals) -> Totals:
     if calculator.exclusions or not any(key.excluded for key in totals.keys):
         return totals
 
-    # Excluded failures are usually left in, and the book's exclusions apply to them later. History files flag those
-    # counts but lack the exclusions, so the flagged failures are turned into successes here.
+    # Excluded failures are usually left in, and the calculator's exclusions apply to them later. History files flag
+    # those counts but lack the exclusions, so the flagged failures are turned into successes here.
     is_flagged = np.array([key.excluded for key in totals.keys])[totals.key]
     counts = totals.counts.copy()
     for outcome in BAD:

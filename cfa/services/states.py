@@ -223,7 +223,7 @@ class _LatestCounts:
     ) -> None:
         size = len(catalogue.numbers)
         last_probe_at = np.full(size, np.nan)
-        # The matrix has the time of the last probe of each cell: one endpoint and operation, probed from one zone.
+        # The matrix has the time of the last probe of each cell: one check and operation, probed from one zone.
         # ``owners`` holds each cell's service number, and each service gets the latest time among its cells.
         cells, owners = keys_and_values(catalogue.of_cell)
         last_probe_by_cell = np.array(evaluator.statistics.matrix.last_at, float)[cells]

@@ -39,13 +39,13 @@ def windows_view(counts: Counts) -> dict[str, WindowCounts]:
 
 
 def series_counts(counter_set: "CounterSet") -> Counts:
-    """Return good and bad request counts, reads plus writes, indexed by ``[window, subject]``.
+    """Return good and bad request counts, reads plus writes, indexed by ``[window, series]``.
 
-    A subject is one table as counted by one source: the servers or the clients.
+    A series is one resource as counted by one source: the servers or the clients.
     """
     tables = counter_set.tables
     by_row = np.stack([tables.rings.sums[kind][:, : tables.rows] for kind in (GOOD, BAD)], axis=-1)
-    # Each subject has two rows in turn: one for its reads, and one for its writes.
+    # Each series has two rows in turn: one for its reads, and one for its writes.
     by_series = by_row[:, _READS::2] + by_row[:, _WRITES::2]
     # Each window holds only what it adds to the next shorter one: the hour's counts lack those of the last 5 minutes.
     return np.cumsum(by_series, axis=0)

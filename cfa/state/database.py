@@ -101,7 +101,7 @@ class _PolledResult(NamedTuple):
 class Snapshot:
     """The engine's complete state after the entry at ``cursor``, which was received at ``received_at``.
 
-    ``judgement`` is the serialised evaluator. ``answered`` lists the combinations of zone, endpoint, operation and
+    ``judgement`` is the serialised evaluator. ``answered`` lists the combinations of zone, check, operation and
     connection type that have responded to a probe.
     """
 

@@ -19,7 +19,7 @@ def burn_rate_severities(
 ) -> NDArray[np.int8]:
     """Return 2 where a page rule is met, 1 where only a ticket rule is, and 0 elsewhere.
 
-    The result has a row for each scope (such as a zone or an endpoint) and a column each for reads and writes.
+    The result has a row for each scope (such as a zone or a check) and a column each for reads and writes.
     ``allowed`` holds each scope's allowed failure ratio.
     """
     levels = np.zeros((len(allowed), 2), np.int8)

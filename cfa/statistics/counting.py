@@ -1,7 +1,7 @@
 """Decide which stored counts are good and which are bad requests, for reports, trends and data frames (pure).
 
 The counts are ``Totals`` from the collector's database. Each row of totals has a *key* that says what was counted and
-by whom. The key's ``vantage`` is who counted: canaries (the processes that probe), customers or servers.
+by whom. The key's ``source`` is who counted: canaries (the processes that probe), customers or servers.
 ``totals.keys`` lists the distinct keys, and ``totals.key`` holds each row's index into that list.
 """
 
@@ -20,7 +20,7 @@ PROCESSED: frozenset[Outcome] = frozenset(
 def is_counted(key: TotalKey) -> bool:
     """Return whether the counts under this key belong in the figures.
 
-    Four kinds do not: counts of a host that declared itself unfit to measure (``recused``), counts that an operator
+    Four kinds do not: counts of a host that declared itself unfit to measure (``untrusted``), counts that an operator
     excluded, requests that a storage node counted a second time (``at_node``), and the retries with which a canary
     confirms a failure (``CONFIRM``).
     """

@@ -6,7 +6,7 @@ the region, az1, fips, "fips in az1", r1 and more. The index of all scopes is ca
 In the code a scope is a ``Node``: its kind and its values, such as ``("zone_endpoint", ("az1", "fips"))``. Only the
 kind ``"node"`` and the field ``AttemptPath.node`` mean a storage node.
 
-An attempt's *path* is the combination of its host, endpoint, router and so on. The same paths recur, so each gets an
+An attempt's *path* is the combination of its host, check, address and so on. The same paths recur, so each gets an
 integer index, and its scopes are computed only once. Other modules store this index under the name ``place``.
 
 There are two kinds of zone scope. ``zone`` holds the attempts that went through a router or storage node in that zone.
@@ -33,7 +33,7 @@ SIDES = ("read", "write")
 MAX_NODES_PER_PATH = 18
 """The most scopes that one path belongs to.
 
-A path has at most one scope of most kinds. Its router and its storage node may be in different zones, which adds a
+A path has at most one scope of most kinds. Its address and its storage node may be in different zones, which adds a
 second scope of the kinds ``zone``, ``zone_endpoint`` and ``zone_service``.
 """
 

@@ -1,6 +1,6 @@
 """Accumulate statistical evidence that canary probes fail more often than the objective allows (pure).
 
-Every scope, such as a zone or an endpoint, keeps one running score for reads and one for writes. A failure multiplies
+Every scope, such as a zone or a check, keeps one running score for reads and one for writes. A failure multiplies
 the score, and a success shrinks it. Suppose that the objective allows 0.01 % of probes to fail, and we suspect that 10
 % do. A failure is 1,000 times likelier under the suspicion, so it multiplies the score by 1,000; a success multiplies
 it by about 0.9. An alarm needs the score to reach a threshold, which is chosen to give a set number of false pages per
@@ -33,7 +33,7 @@ from fivenines_core.wire.marks import PackedTimestamps, ServiceName, Timestamp
 
 Floats = NDArray[np.float64]
 SeriesKey = tuple[str, ...]
-"""A canary host and its probe (endpoint, connection, operation, table); bursts are tracked per series."""
+"""A canary host and its probe (check, connection, operation, resource); bursts are tracked per series."""
 
 CEILING = 1e280
 """The cap on the scores (ln = 645). Capping is safe: lowering a score never makes an alarm more likely."""
@@ -74,7 +74,7 @@ def shared_threshold(log_evidence: Floats, log_threshold: float) -> float:
 
 
 _StoredSeries = tuple[str, str, str, str, ServiceName]
-"""A :data:`SeriesKey`, whose last value is the table."""
+"""A :data:`SeriesKey`, whose last value is the resource."""
 
 
 class _StoredEvidence(TypedDict):

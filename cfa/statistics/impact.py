@@ -222,7 +222,7 @@ def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
     if kind.pages and inputs.projected_burn >= gates.budget_share:
         return SeverityDecision(severity="page", reason="evidence_and_budget_at_risk")
     # The "witnesses" are the canaries. The kinds that never page are a canary host and the canaries of one zone:
-    # failures that only they see point to trouble on their side, rather than in the service.
+    # failures that only they see point to a problem on their side, rather than in the service.
     return SeverityDecision(
         severity="ticket", reason="evidence_without_materiality" if kind.pages else "witnesses_in_trouble"
     )
@@ -244,7 +244,7 @@ OVER_PROBABILITY = 0.05
 KINDS_WITH_OWN_BUDGET = frozenset({"service", "region", "zone_service", "zone", "endpoint", "zone_endpoint", "table"})
 """Scope kinds that customers know by name, which are measured against their own error budget.
 
-The others (router, node, partition, version) are measured by their cost to the region's budget.
+The others (address, node, partition, version) are measured by their cost to the region's budget.
 """
 
 

@@ -28,7 +28,7 @@ class LedgerCounts:
     def __init__(self, statistics: CanaryStatistics) -> None:
         self._statistics = statistics
         self._paths: dict[tuple[str | None, ...], int] = {}
-        """By zone, endpoint, operation and table, the index of the first path that has them."""
+        """By zone, check, operation and resource, the index of the first path that has them."""
         self._indexed = 0
         """The number of the cube's paths that have been entered in ``_paths``."""
 

@@ -1,6 +1,6 @@
 """Keep the last minute's probe counts and latency for the status page's matrix (pure).
 
-A cell of the matrix is one combination of canary zone, endpoint, operation and connection type.
+A cell of the matrix is one combination of canary zone, check, operation and connection type.
 """
 
 from array import array

@@ -26,7 +26,7 @@ class Verdict(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Objective:
-    """The default availability objective and its overrides by table or service, as ratios such as 0.9999."""
+    """The default availability objective and its overrides by resource, as ratios such as 0.9999."""
 
     default: float
     resources: Mapping[str, float]
@@ -37,7 +37,7 @@ class Objective:
         return 1.0 - max([self.default, *self.resources.values()])
 
     def allowed(self, resource: str | None = None) -> float:
-        """Return the allowed failure ratio of a table or service, or the default one.
+        """Return the allowed failure ratio of a resource, or the default one.
 
         A part of a service, such as ``shop/checkout``, inherits its service's objective.
         """
@@ -114,7 +114,7 @@ def verdict(good: int, bad: int, allowed: float) -> Verdict:
 
 
 def cell_verdict(good: int, bad: int, allowed: float) -> Verdict:
-    """Return the verdict for the last minute of one status page cell (a zone, endpoint, operation and connection).
+    """Return the verdict for the last minute of one status page cell (a zone, check, operation and connection).
 
     A cell has too few attempts to test the objective itself, so ok means only that all of them succeeded.
     """

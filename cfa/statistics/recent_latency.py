@@ -20,7 +20,7 @@ _MAX_COUNT = 2**32 - 1
 
 
 class RecentLatency:
-    """Each check or endpoint has one flat array, with a row for each step and latency bucket that has any probes."""
+    """Each check has one flat array, with a row for each step and latency bucket that has any probes."""
 
     def __init__(self) -> None:
         self._rows: dict[str, array[int]] = {}
@@ -37,7 +37,7 @@ class RecentLatency:
             del rows[:_ROW_WIDTH]
 
     def histograms(self, checks: Iterable[str], starts: range) -> NDArray[np.int64]:
-        """Return the probes of these endpoints by ``[step, bucket]``, for the steps that begin at ``starts``."""
+        """Return the probes of these checks by ``[step, bucket]``, for the steps that begin at ``starts``."""
         sums = np.zeros((len(starts), BUCKETS), np.int64)
         for check in checks:
             rows = np.array(self._rows.get(check, ()), np.int64).reshape(-1, _ROW_WIDTH)

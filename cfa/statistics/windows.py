@@ -1,6 +1,6 @@
 """Count good, bad and excluded canary attempts over rolling windows from 5 minutes to 30 days (pure).
 
-Counts are kept for every scope, such as a zone or an endpoint. The arrays are indexed by ``node`` (the scope's index),
+Counts are kept for every scope, such as a zone or a check. The arrays are indexed by ``node`` (the scope's index),
 ``side`` (read or write) and ``kind`` (good, bad or excluded).
 
 A *bucket* holds the counts of one short period. The buckets are stored in three ring buffers: 10 s buckets for an hour,

@@ -59,7 +59,7 @@ class _KeptRequests(NamedTuple):
 
 
 KeptTraffic = dict[str, _KeptRequests]
-"""A cache by service. The running engine makes a new book for each request, and passes the same cache to all."""
+"""A cache by service. The running engine makes a new calculator for each request, and passes the same cache to all."""
 
 
 class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,4 +1,4 @@
-"""Work out a subject's downtime by all its sources, with any choice of its excuses (pure).
+"""Work out the downtime of a service or part by all its sources, with any choice of its excuses (pure).
 
 :mod:`cfa.uptime.stages` says which choices are needed.
 """

@@ -1,4 +1,4 @@
-"""Cut a subject's downtime into the outages that reports and pages list (pure).
+"""Cut the downtime of a service or part into the outages that reports and pages list (pure).
 
 This is only a view: however the rows are cut, they have the same sum. An :class:`Episode` here is one such outage,
 whether or not it had an incident.
@@ -39,7 +39,7 @@ SIMILAR_FRACTION = 0.5
 """Failures next to an incident's times continue its fault if they have this fraction of its share."""
 
 FailedIn = Callable[[float, float], float]
-"""A function that returns the subject's failed requests between two times."""
+"""A function that returns the failed requests of the service or part between two times."""
 
 
 @dataclass(eq=False, slots=True)
@@ -110,7 +110,7 @@ def _share(requests: Downtime, start: float, end: float) -> float:
 
 
 def _has_hit(time: FailingTime, requests: Downtime, failed_in: FailedIn) -> bool:
-    """Return whether the subject had more than its usual errors. A failure of the whole service may spare a tenant."""
+    """Return whether the line had more than its usual errors. A failure of the whole service may spare a tenant."""
     if time.lone_client is not None:
         return False
     # A single failure may be chance, so it must come closer to the incident's share than several must.

@@ -146,7 +146,7 @@ class RecordedTraffic:
 
 
 class _Outages(NamedTuple):
-    """The recorded outages of one subject together.
+    """The recorded outages of one service or part together.
 
     ``noted`` says how many failed requests they own in single intervals. In the intervals that the times ``with_all``
     touch, they own every failure.

@@ -72,7 +72,7 @@ def worst_part_first(line: PartUptime) -> tuple[bool, float, float, float, str]:
 
 
 class PartCalculator:
-    """The parts of one of the :func:`divided_services` in a period, for which ``book`` and ``counts`` have been read.
+    """The parts of one of the :func:`divided_services` in a period, which ``calculator`` and ``counts`` must cover.
 
     A contract may name ``sources`` other than those that count for the service.
     """

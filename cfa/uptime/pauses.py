@@ -1,4 +1,4 @@
-"""Decide which pauses between a subject's failures lie within one outage (pure).
+"""Decide which pauses between the failures of a service or part lie within one outage (pure).
 
 A small customer does not send a request every minute, and now and then one gets through. To them, it is one outage
 until the service has shown that it works again. This decides only how downtime is listed, never how much there is.
@@ -64,13 +64,13 @@ class Pauses:
         is_idle = overlap_seconds(self._worked, since, until) <= MAX_PAUSE_SECONDS
         is_short = until - since <= MAX_IDLE_SECONDS
         pauses = _spans(since[is_idle & is_short], until[is_idle & is_short])
-        if (is_idle & ~is_short).any():  # finding the runs takes time, and few subjects need them
+        if (is_idle & ~is_short).any():  # finding the runs takes time, and they are rarely needed
             pauses += [run for source in self._evidence.requests for run in source.lasting_runs(masks=[])]
         return pauses
 
     @cached_property
     def _worked(self) -> list[Span]:
-        """The times in which the subject had, or may have had, a success.
+        """The times in which the service or part had, or may have had, a success.
 
         Where many requests failed, these are known to the minute. Elsewhere they are whole intervals.
         """

@@ -46,7 +46,7 @@ def pieces_of(evidence: UptimeEvidence) -> list[Piece]:
 
 
 def pieces_of_each(several: Iterable[UptimeEvidence]) -> Iterator[list[Piece]]:
-    """Yield :func:`pieces_of` for each subject, and reuse the previous result while the inputs are the same.
+    """Yield :func:`pieces_of` for each service or part, and reuse the previous result while the inputs are the same.
 
     They usually are, because all tenants have the checks of their service.
     """

@@ -29,7 +29,7 @@ class FailedRequests(NamedTuple):
 
     @property
     def is_everything(self) -> bool:
-        """True if it is known to hold all of its subject's failures in its time.
+        """True if it is known to hold all failures of its service or part in its time.
 
         That is so if it spans several intervals, because intervals were joined only if they had no other failures.
         """

@@ -26,7 +26,7 @@ RESEAL_SECONDS = 180.0
 
 
 class OpenTime(NamedTuple):
-    """A failing time, and the ``subjects`` whose failures may still prolong it (:mod:`cfa.engine.failing_times`)."""
+    """A failing time, and the parts or the whole that may still prolong it (:mod:`cfa.engine.failing_times`)."""
 
     time: FailingTime
     parts_or_whole: list[str]
@@ -269,7 +269,7 @@ class UptimeRecorder:
                 self._record_time(msgspec.structs.replace(time, is_ongoing=False))
 
     def record_failing_times(self, service: str, times: Sequence[OpenTime]) -> None:
-        """Replace a service's open times. Those without subjects have ended."""
+        """Replace a service's open times. Those in which nothing fails any more have ended."""
         for time, _ in times:
             self._record_time(time)
         self.open_times[service] = [each for each in times if each.parts_or_whole]

@@ -1,4 +1,4 @@
-"""List a subject's downtime as rows: one for each outage, and one for each time of scattered failures (pure).
+"""List a line's downtime as rows: one for each outage, and one for each time of scattered failures (pure).
 
 An :class:`Episode` is one outage here, with all that the checks and the requests have shown of it. Its downtime has two
 components: the *pieces* of the checks' recorded outages, and the :class:`Charges` that the ledger's counts add to them.

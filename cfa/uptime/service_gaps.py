@@ -96,7 +96,7 @@ def unexplained_gaps(calculator: UptimeCalculator, timeline: Timeline, period: S
 
 
 def unexplained(gaps: Sequence[Span], evidence: UptimeEvidence, down: Iterable[Span]) -> list[Span]:
-    """Return the gaps without a subject's planned work, exclusions and outages, and the times that are ``down`` for it."""
+    """Return the gaps without a line's planned work, exclusions and outages, and the times that are ``down`` for it."""
     excused = times_masked_for_all(evidence.masks_of(evidence.excuses))
     stretches = [stretch for outage in evidence.outages for stretch in outage.stretches]
     stretches += evidence.estimated.stretches([(-inf, inf)])

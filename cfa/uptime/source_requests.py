@@ -1,12 +1,12 @@
-"""Apply excuses to one subject's requests at one source, and keep the downtime that results (pure).
+"""Apply excuses to the requests of a line (a service or part) at one source, and keep the downtime that results (pure).
 
 A :class:`Mask` is an excuse in the form that is needed here: a time, and whose failed requests it covers. It may cover
-the whole subject, or only some *places*. A place is one part, or that part as one host counts it.
+the whole line, or only some *places*. A place is one part, or that part as one host counts it.
 
 A mask can be limited to a part in two ways. Its ``scope`` is that of the excuse, and may have patterns. Its ``part`` is
 set if an incident is excluded, which gives a mask for each part that failed in it. Both must fit:
 
-    Mask(start, end)                                     the whole subject
+    Mask(start, end)                                     the whole line
     Mask(start, end, scope=(("table", "api/acme"),))     acme, for which work was planned
     Mask(start, end, part="acme")                        acme, which failed in an excluded incident
     Mask(start, end, (("host", "web1"),), part="acme")   acme, but only as web1 counts it
@@ -67,7 +67,7 @@ class Charged(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class SourceRequests:
-    """Everything that a subject's downtime by one source is computed from."""
+    """Everything that a line's downtime by one source is computed from."""
 
     source: TrafficSource
     number: int
@@ -145,7 +145,7 @@ class SourceRequests:
     def _masked_places(self, masks: Sequence[Mask], of_line: Sequence[Span]) -> Iterator[tuple[Requests, list[Span]]]:
         """Yield each place's requests, with the times in which it is masked and nothing larger is.
 
-        No failure may be taken off twice. So a part leaves out the times in which the whole subject is masked
+        No failure may be taken off twice. So a part leaves out the times in which the whole line is masked
         (``of_line``), and a part at one host leaves out those of its whole part.
         """
         by_part = defaultdict(list)

@@ -1,8 +1,8 @@
 """Compute a service's uptime by each of its sources alone: its checks, its servers and its clients (pure).
 
 The console, ``fivenines status``, the report and the metrics all take these figures from here. They follow the rules of
-the service's own uptime, so they can be compared with it and with each other. The book has sums by service, so the work
-does not grow with the number of tenants or routes.
+the service's own uptime, so they can be compared with it and with each other. The calculator has sums by service, so
+the work does not grow with the number of tenants or routes.
 """
 
 from math import inf

@@ -4,8 +4,8 @@ An alert joins an open incident if that incident's page can *stand for* its own,
 cause, or if both pages wait for the end of the same mute. A return goes back to the incident of its service's previous
 outage. :mod:`cfa.alerts.grouping.groups` has the full rule.
 
-A ``Group`` is an open incident with its ended alerts, and the ``book`` holds all groups. ``members`` has the open alerts
-of each incident, by the incident's id. Assigning an alert adds it there.
+A ``Group`` is an open incident with its ended alerts, and the ``registry`` holds all groups. ``members`` has the open
+alerts of each incident, by the incident's id. Assigning an alert adds it there.
 """
 
 from collections.abc import Callable, Sequence

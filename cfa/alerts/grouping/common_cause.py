@@ -22,20 +22,19 @@ outage may have begun before the page, so it may join.
 
 
 class CommonCause:
-    """The services, endpoints and start of some failing alerts, with which further alerts are compared."""
+    """The services, addresses and start of some failing alerts, with which further alerts are compared."""
 
     def __init__(self, alerts: Sequence[Alert], inventory: Inventory) -> None:
         self._inventory = inventory
         self._services = {alert.service for alert in alerts}
         self._needed = {name for service in self._services for name in inventory.dependencies_of(service)}
-        # An endpoint is the ``IP:port`` at which a probe failed.
         self._addresses = {address for alert in alerts for address in alert.counts.addresses}
         self._started_at = min(alert.started_at for alert in alerts)
 
     def is_related(self, alert: Alert) -> bool:
         """Return whether an alert seems to have the same cause as the failing ones.
 
-        It does if it began at the same time, fails at the same endpoint, or if either service needs the other.
+        It does if it began at the same time, fails at the same address, or if either service needs the other.
         """
         began_together = abs(alert.started_at - self._started_at) <= SAME_TIME_SECONDS
         shares_address = not self._addresses.isdisjoint(alert.counts.addresses)

@@ -107,8 +107,7 @@ class IncidentWriter:
 
     def details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
         """Return the details of an incident with these open and ``ended`` alerts."""
-        # The subjects are the alerts that set the scope and the headline: the open alerts, or the ended alerts if none
-        # is open any more.
+        # The headlined alerts set the scope and the headline. They are the open ones, or else the ended ones.
         headlined, cause = self._cause_first(alerts or ended)
         recovered = ended if alerts else ()
         everything = [*headlined, *recovered]
@@ -134,8 +133,8 @@ class IncidentWriter:
         succeeding_hosts = {host for alert in everything for host in alert.counts.succeeding_hosts}
         affected = tuple(self.entry_with_figures(alert) for alert in everything)
         ended_at = max(each.until or NEVER for each in affected)
-        # These fields also describe database incidents. For checks, ``endpoints`` holds the names of the checks,
-        # ``tables`` holds the services, and the operations are fixed values.
+        # These fields also describe database incidents. For checks, the ``resources`` are the services, and the
+        # operations are fixed values.
         details = IncidentDetails(
             source=DetectorKind.CHECKS,
             scope=scope,

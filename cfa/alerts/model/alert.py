@@ -74,7 +74,7 @@ TRANSITIONS: MappingProxyType[tuple[AlertState, Signal], AlertState] = MappingPr
 class AlertCounts(msgspec.Struct):
     """The results that an alert has seen, retries included.
 
-    ``endpoints`` holds the ``IP:port`` of failures, ``examples`` the latest failure of each of a few checks and
+    ``addresses`` holds the ``IP:port`` of failures, ``examples`` the latest failure of each of a few checks and
     reasons, and ``successes_since`` the successes after the latest failure. ``planned_failures`` leaves out retries.
     Each dict counts failures by name, such as ``{"timeout": 3}``, except that ``succeeding_hosts`` counts successes.
     """
@@ -112,7 +112,7 @@ class AlertCounts(msgspec.Struct):
         _add(self.failing_hosts, {example.host: count})
         if example.address and example.address not in self.addresses:
             self.addresses = [*self.addresses, example.address][-MAX_ADDRESSES:]
-        # The new example replaces an older one of the same check and reason. An example's ``endpoint`` is its check.
+        # The new example replaces an older one of the same check and reason.
         others = [old for old in self.examples if (old.check, old.reason) != (example.check, example.reason)]
         self._keep_examples([example, *others])
 
@@ -219,7 +219,7 @@ class Alert(msgspec.Struct, kw_only=True):
     last_count: Span | None = None
     """Once it has ended, the time that its latest count with a failed request covers."""
     cost: dict[str, list[Stretch]] = {}
-    """The downtime by real requests (:mod:`cfa.alerts.traffic.cost`), by *subject*: a part, or the whole service."""
+    """The downtime by real requests (:mod:`cfa.alerts.traffic.cost`), for each part and for the whole service."""
     earlier_cost: dict[str, list[Stretch]] = {}
     """The same for the ``earlier`` alerts."""
     failing: list[StoredScope] = []
@@ -350,7 +350,7 @@ class Alert(msgspec.Struct, kw_only=True):
         }
 
     def cost_in_incident(self, part_or_whole: str) -> list[Stretch]:
-        """Return a subject's downtime by real requests, in this alert and the earlier ones together."""
+        """Return the downtime of a part or the whole by real requests, in this alert and the earlier ones together."""
         return added_up([*self.earlier_cost.get(part_or_whole, ()), *self.cost.get(part_or_whole, ())])
 
     # --- States ---

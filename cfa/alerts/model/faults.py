@@ -1,7 +1,7 @@
 """Tell the separate faults of one alert apart, so that each keeps its own times and title (pure).
 
-An alert stays open while a flapping service is watched, and takes in whatever else fails meanwhile. A *subject* is a
-part, or the service as a whole (``WHOLE``). Subjects that begin to fail together are one *fault*. This is only a record
+An alert stays open while a flapping service is watched, and takes in whatever else fails meanwhile. Parts that begin to
+fail together are one *fault*, and the service as a whole (``WHOLE``) counts like a part here. This is only a record
 for people: no page depends on it.
 
 A tenant with few requests shows its failure late, so "together" also depends on when it last worked:
@@ -53,7 +53,7 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
         return self.do_checks_fail or self.does_traffic_fail
 
     def takes_in(self, part_or_whole: str, failing_since: float, worked_at: float) -> bool:
-        """Return whether a subject's failure belongs to this fault. ``worked_at`` matters only for a part."""
+        """Return whether a failure belongs to this fault. ``worked_at`` matters only for a part."""
         was_over_by_then = not self.is_failing and failing_since > self.until
         if was_over_by_then:
             return False
@@ -108,7 +108,7 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
                 entry.worst_share = share_of_service
 
     def _entry_for(self, part_or_whole: str, since: float, worked_at: float, now: float) -> _FaultSoFar:
-        """Add a subject to the newest fault that fits, preferring one that has it already, and return that fault.
+        """Add a part or the whole to the newest fault that fits, preferring one that has it already, and return it.
 
         If none fits, a new fault begins. Once the log is full, the last fault takes in everything else.
         """

@@ -1,7 +1,7 @@
 """Write the one-line summary of an incident about checks, and say how its services fail (pure).
 
 An incident holds one alert for each service that fails. A summary begins with a headline, such as ``shop and blog:
-HTTP 500 on 2 checks``. In a ``FailureExample``, ``endpoint`` is the name of the check that failed.
+HTTP 500 on 2 checks``.
 """
 
 from collections import Counter
@@ -168,12 +168,12 @@ def summary(
 ) -> str:
     """Return the headline ``lead`` with the failure ratio or the duration, and then clauses with the remaining facts.
 
-    While the incident is open, ``subjects`` are its open alerts and ``recovered`` are its alerts that have ended. Once
-    all alerts have ended, they are the ``subjects``, and the duration up to ``ended_at`` replaces the failure ratio.
+    While the incident is open, ``headlined`` are its open alerts and ``recovered`` are its alerts that have ended. Once
+    all alerts have ended, they are ``headlined``, and the duration up to ``ended_at`` replaces the failure ratio.
     """
     everything = [*headlined, *recovered]
     started_at = min(alert.started_at for alert in everything)
-    is_open = headlined[0].ended_at is None  # the subjects are either all open or all ended
+    is_open = headlined[0].ended_at is None  # the headlined alerts are either all open or all ended
     if is_open and headlined[0].only_traffic:
         failing_since = min(_failing_since(alert) for alert in headlined)
         clauses = [f"{lead} since {time_of_day(failing_since)}"]

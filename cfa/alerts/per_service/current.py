@@ -36,7 +36,7 @@ class CurrentAlerts:
         return is_present_known(monitor.votes, None, at)
 
     def failing_alerts(self, service: str) -> list[Alert]:
-        """Return the alerts of a service's checks that fail now. A single location's trouble is left out."""
+        """Return the alerts of a service's checks that fail now. A problem of a single location is left out."""
         monitor = self._monitors.known.get(service)
         alerts = monitor.check_alerts if monitor else []
         return [alert for alert in alerts if alert.kind != "location" and alert.is_failing]

@@ -166,7 +166,7 @@ class ServiceMonitor:
     ) -> None:
         """Apply successes whose probes started in this whole second, and that arrived at ``now``.
 
-        Here and in :meth:`record_failure`, ``subject`` names the check, the address and the location of the probes.
+        Here and in :meth:`record_failure`, ``probed`` names the check, the address and the location of the probes.
         """
         self.results.record_successes(probed, host, second, count)
         if is_planned:

@@ -9,7 +9,7 @@ This is the rule of :mod:`cfa.incidents.worsening` for traffic. A page covers:
 Any other failure is *news*: it makes the alert worse, and so may page again. Each piece of news gets a number, under
 which triage treats it like a further check that is down.
 
-A failure's ``subject`` is a part, or the whole service, as one source counts it. A failure is *general* if it is not
+A failure's ``series`` is a part, or the whole service, as one source counts it. A failure is *general* if it is not
 limited to certain parts. Throughout, ``told_at`` is when people last had a page or news, and ``known`` are the open
 failures that they know of.
 """
@@ -51,7 +51,7 @@ class Coverage(msgspec.Struct):
     covered: dict[TrafficSeries, _Covered] = {}
     recovered_at: dict[TrafficSeries, Timestamp] = {}
     passed_over_at: dict[TrafficSeries, Timestamp] = {}
-    """The latest tick at which each subject's failure was muted."""
+    """The latest tick at which the failure of each series was muted."""
     news_of_checks: int | None = None
     """While people know that the service's checks fail, the number of the news that covers them. Otherwise None."""
     checks_recovered_at: Timestamp = NEVER

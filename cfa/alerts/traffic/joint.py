@@ -263,11 +263,11 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     # --- The cost ---
 
     def start_meters(self) -> dict[str, float]:
-        """Give a cost meter to each subject that a message may name: the whole service, and its worst parts.
+        """Give a cost meter to everything that a message may name: the whole service, and its worst parts.
 
-        In the methods for the cost, a ``subject`` is only a name, that of a part or ``WHOLE``, whatever the source.
+        In the methods for the cost, ``part_or_whole`` is only a name, that of a part or ``WHOLE``, whatever the source.
 
-        Return the subjects that had no meter, each with the time from which its cost counts.
+        Return the names that had no meter, each with the time from which its cost counts.
         """
         alert = self.alert
         if alert is None or alert.traffic is None:
@@ -290,9 +290,9 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         return new
 
     def _cost_since(self, alert: Alert, part_or_whole: str) -> float:
-        """Return from when a subject's failed requests count towards the alert's cost.
+        """Return from when the failed requests of a part or the whole count towards the alert's cost.
 
-        That is from the alert's start, or from the earlier time to which the subject's failure was traced back. The
+        That is from the alert's start, or from the earlier time to which its failure was traced back. The
         time of the previous outage is left out, unless the alert itself starts within it, as that of a silenced tenant
         may.
         """
@@ -302,7 +302,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         return min(alert.started_at, max(traced_to, last_outage_ended_at))
 
     def measure(self, part_or_whole: str, counts: Mapping[TrafficSource, Samples], readable: Sequence[Span]) -> None:
-        """Add some of a subject's counts to the alert's cost. Only ``readable`` time can be downtime."""
+        """Add some counts of a part or the whole to the alert's cost. Only ``readable`` time can be downtime."""
         self.meters[part_or_whole].add(counts, readable)
         if self.alert:
             others = {name: cost for name, cost in self.alert.cost.items() if name in self.meters}

@@ -56,7 +56,7 @@ class PartLineBuilder:
         detector = situation.evaluator.traffic
         self._has_stopped = facts.stopped_since is not None
         self._has_own_failure = detector is not None and detector.has_own_failure(self._service, name)
-        # The book's counts come from the collector's ledger. The detector knows of a new part before they are read.
+        # The calculator's counts come from the ledger. The detector knows of a new part before they are read.
         self._has_requests = calculator.has_requests(name) or bool(
             detector and detector.has_counted(self._service, name)
         )

@@ -24,10 +24,10 @@ def may_be_listed(incident: Incident) -> bool:
 
 
 class StatusSituation:
-    """The services, incidents and maintenance at the time of the ``book``. All of it is private.
+    """The services, incidents and maintenance at the time of the ``calculator``. All of it is private.
 
     ``part_counts`` is None if the ledger has not been read, and parts then have no figures. ``counted_at`` and
-    ``parts_counted_at`` are the times of the book's counts and of the parts', if there are any.
+    ``parts_counted_at`` are the times of the calculator's counts and of the parts', if there are any.
     """
 
     def __init__(

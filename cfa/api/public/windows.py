@@ -108,7 +108,7 @@ class PageWindows:
     def _is_announced_as_infrastructure(self, mute: Mute) -> bool:
         """Return whether the page announces the work without naming a service.
 
-        A ``table`` in the scope may be one tenant's, so only the main page announces such work.
+        The scope's key ``table`` may name a tenant, so only the main page announces such work.
         """
         is_in_region = fnmatchcase(self._config.region, mute.scope.get("region", "*"))
         may_name_a_tenant = "table" in mute.scope and self._page != MAIN_PAGE

@@ -92,7 +92,7 @@ class MailAccount:
             INTERNAL_PROBLEMS.report(InternalProblemKind.SUBSCRIBER_MAIL_FAILED, COMPONENT, self._problem)
 
     async def run(self) -> None:
-        """Report trouble, store the count of mails and end idle sessions, until cancelled."""
+        """Report internal problems, store the count of mails and end idle sessions, until cancelled."""
         while True:
             await asyncio.sleep(IDLE_SESSION_SECONDS)
             self.report_internal_problem()

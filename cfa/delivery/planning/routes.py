@@ -148,7 +148,7 @@ class Routes:
         names = self._without_idle_teams(self.accepting(severity), severity)
         routed = self._chosen_by_routes(names, incident, severity, affected)
         if _is_internal_problem_of_one_service(incident):
-            # Every team has a route for troubles of the monitoring. But this trouble concerns only the team that would
+            # Every team has a route for internal problems. But this problem concerns only the team that would
             # get the service's outages, so the other teams are left out. Destinations without a team stay. If those
             # outages would reach nothing but the log, no team is left out.
             for_outage = self._chosen_by_routes(names, _as_outage(incident), severity, affected)
@@ -163,7 +163,7 @@ class Routes:
     def _avoiding(
         self, failing: str, also_broken: Collection[str], destinations: tuple[str, ...], severity: NotifiedSeverity
     ) -> tuple[str, ...]:
-        """Return the destinations for the news that ``subject`` is broken. ``subject`` itself is left out."""
+        """Return the destinations for the news that ``failing`` is broken. ``failing`` itself is left out."""
         broken = {self.aliases.get(name) for name in (failing, *also_broken)}
         recipients = set(destinations) - {LOG_NAME}
         pages_only_broken = severity == "page" and bool(recipients) and recipients <= broken
@@ -241,7 +241,7 @@ def _is_internal_problem_of_one_service(incident: Incident) -> bool:
 
 
 def _as_outage(problem: Incident) -> Incident:
-    """Return a trouble with one service's counters in the form in which that service's outages are routed."""
+    """Return a problem with one service's counters in the form in which that service's outages are routed."""
     return replace(problem, category="availability", scope=Scope(service=problem.scope.service))
 
 
@@ -271,7 +271,7 @@ def _matches(route: Route, scope: Scope, further_resources: Collection[str]) -> 
     for key, values in route.scope.items():
         if key not in scope:
             return False
-        # Under ``service``, a route may name a part such as api/acme, which a scope has under ``table``.
+        # Under ``service``, a route may name a part such as api/acme, which is a scope's ``resource``.
         names_part = key == "service" and scope.resource in values
         if "*" not in values and scope[key] not in values and not names_part:
             return False
@@ -280,22 +280,22 @@ def _matches(route: Route, scope: Scope, further_resources: Collection[str]) -> 
 
 
 def concerns(names: Sequence[str], incident: Incident, affected: AffectedService | None) -> bool:
-    """Return whether ``affected``, or else the whole incident, is about one of the named services or tables."""
+    """Return whether ``affected``, or else the whole incident, is about one of the named resources."""
     resources = [scope.resource for scope in _scopes(incident, affected)]
     return _names_any(names, [*resources, *_further_resources(incident, affected)])
 
 
 def _names_any(names: Sequence[str], resources: Collection[str]) -> bool:
-    """Return whether one of the tables, or its service, is named. Empty ``names`` match everything."""
-    # The table shop/checkout belongs to the service shop.
+    """Return whether one of the resources, or its service, is named. Empty ``names`` match everything."""
+    # The part shop/checkout belongs to the service shop.
     return not names or any(resource in names or owner_of(resource) in names for resource in resources)
 
 
 def _further_resources(incident: Incident, affected: AffectedService | None) -> Collection[str]:
-    """Return the tables and services that a route may match besides the one in the scope.
+    """Return the resources that a route may match besides the one in the scope.
 
     An incident that is routed as a whole, such as a zone's outage, matches by everything that it affects. A service
-    that is routed by itself has no further tables.
+    that is routed by itself has no further resources.
     """
     return () if affected else incident.blast_radius.resources
 
@@ -303,8 +303,8 @@ def _further_resources(incident: Incident, affected: AffectedService | None) -> 
 def _scopes(incident: Incident, affected: AffectedService | None) -> list[Scope]:
     """Return the scope that encloses all of a service's failures, followed by the scope of each failing check or part.
 
-    An incident that is routed as a whole has only its own scope. A scope that names a service but no table gets the
-    service's name under the key ``table`` too, so that routes can match either key.
+    An incident that is routed as a whole has only its own scope. A scope that names a service but no resource gets the
+    service's name as its resource too, so that routes can match either key.
     """
     if affected is None:
         return [with_service_as_resource(incident.scope)]

@@ -166,7 +166,7 @@ def _check_observers(incident: Incident, inputs: MitigationInputs) -> Mitigation
         return MitigationReason.BLIND
     if incident.muted_by:
         return MitigationReason.MUTED
-    # ``bad`` are the observers that saw failures, and ``recused`` those whose results are not trusted.
+    # ``bad`` are the observers that saw failures.
     trusted = set(incident.witnesses.bad) - set(incident.witnesses.untrusted)
     return MitigationReason.LONE_WITNESS if len(trusted) < MIN_OBSERVERS else None
 

@@ -27,7 +27,7 @@ class FailedProbe(msgspec.Struct, frozen=True):
 def failures_in(reading: Reading, probed: ProbedTarget, host: str, now: float) -> list[FailedProbe]:
     """Return the failures in a reading that arrived at ``now``, in the order of their probes.
 
-    ``subject`` names the check, address and location that the reading is about, and ``host`` is the canary's host.
+    ``probed`` names the check, address and location that the reading is about, and ``host`` is the canary's host.
     """
     # Despite its name, reading.failures also holds successes that came with a warning or with step times.
     observations = [observation for observation in reading.failures if observation.outcome.is_bad]

@@ -270,8 +270,7 @@ class ServiceResults:
     def scope_of(self, failing: Collection[TargetKey]) -> Scope:
         """Return the narrowest scope that holds the failing targets (``docs/reference/scope.md``).
 
-        The scope names a zone, address or check only if it is the only one that fails, and the service has others. In a
-        scope, a check is called ``endpoint`` and an address ``router``.
+        The scope names a zone, address or check only if it is the only one that fails, and the service has others.
         """
         # Leave out the targets that stand for a working DNS lookup. Otherwise a lookup would count as another, healthy
         # address, and a failure of the only real address would seem to affect just a part of the service.

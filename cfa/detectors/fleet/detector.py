@@ -2,7 +2,7 @@
 
 A problem gets a ticket once it has lasted, counting only time in which some canary reported: while the centre is away,
 or all locations are silent, none of them is to blame. Problems of one kind that begin together have one cause, and
-share a ticket. A ticket closes only when reports show that all its problems are over, or their subjects were removed.
+share a ticket. A ticket closes only when reports show that all its problems are over, or concern something removed.
 """
 
 from collections.abc import Callable, Collection, Mapping

@@ -48,7 +48,7 @@ class CanaryHost(msgspec.Struct):
         if health.at < self.written_at and age < REORDER_SECONDS:
             return
         self.apparent_offset = health.at - at
-        # ``recused`` means that the host has failed its self-check.
+        # ``untrusted`` means that the host has failed its self-check.
         self.faults = (health.reasons or ("unknown",)) if health.untrusted else ()
         if health.report is not None:
             self.report, self.reported_at, self.written_at = health.report, at, health.at

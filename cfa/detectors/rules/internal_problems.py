@@ -1,9 +1,9 @@
-"""Keep one incident for each kind of trouble that fivenines has itself, whichever components report it (pure).
+"""Keep one incident for each kind of problem that fivenines has itself, whichever components report it (pure).
 
 Unreadable counters or logs concern a service's own team, so each service has its own incident for them.
 
-Most troubles last, such as a full disk. An *event* happens once, such as the repair of a database. An incident has one
-*example* for each component that reports the trouble, with the component's name in the example's ``endpoint``.
+Most problems last, such as a full disk. An *event* happens once, such as the repair of a database. An incident has one
+*example* for each component that reports the problem, with the component's name in the example's ``check``.
 """
 
 from collections import defaultdict
@@ -38,7 +38,7 @@ PAGING = frozenset(
     {InternalProblemKind.CANNOT_STORE, InternalProblemKind.OUT_OF_FILES, InternalProblemKind.EVALUATION_FAILED}
 )
 RECOVERY_SECONDS = 30.0
-"""A trouble must be over for this long, so that a disk at its limit gives one incident."""
+"""A problem must be over for this long, so that a disk at its limit gives one incident."""
 EVENT_SECONDS = 86_400.0
 """The ticket about an event stays open for this long."""
 STILL_WATCHED_SECONDS = 600.0
@@ -53,14 +53,14 @@ UNREPORTED_BACKUP_SECONDS = 8 * 86_400.0
 
 @dataclass
 class _ProblemGroup:
-    """The current troubles that belong in one incident, and the incidents that they have had."""
+    """The current problems that belong in one incident, and the incidents that they have had."""
 
     problems: list[InternalProblem] = field(default_factory=list)
     incidents: list[Incident] = field(default_factory=list)
 
 
 def current(reports: Iterable[InternalProblem], now: float) -> list[InternalProblem]:
-    """Return the troubles that last, and the recent events, oldest first."""
+    """Return the problems that last, and the recent events, oldest first."""
     lasting = (r for r in reports if not r.is_over and not (r.kind.is_event and now - r.since >= EVENT_SECONDS))
     return sorted(lasting, key=lambda problem: (problem.since, problem.component))
 
@@ -75,10 +75,10 @@ def evaluate(
     unchecked: Sequence[str] = (),
     idle: Sequence[str] = (),
 ) -> list[IncidentEvent]:
-    """Open, update and close the incidents about troubles.
+    """Open, update and close the incidents about internal problems.
 
-    ``known`` holds the open incidents, and those closed since the oldest current trouble began. An incident that was
-    resolved by hand opens again only for a trouble that begins later. ``watched_since`` is this engine's start.
+    ``known`` holds the open incidents, and those closed since the oldest current problem began. An incident that was
+    resolved by hand opens again only for a problem that begins later. ``watched_since`` is this engine's start.
     ``unchecked`` names the services without checks, and ``unwatched`` those that have no readable traffic either.
     The ``idle`` ones had no requests when they became unreadable.
     """
@@ -101,7 +101,7 @@ def evaluate(
 def _grouped(
     problems: Iterable[InternalProblem], known: Iterable[Incident]
 ) -> dict[tuple[InternalProblemKind, str | None], _ProblemGroup]:
-    """Sort troubles and their incidents by their kind and, if they have one, their service."""
+    """Sort problems and their incidents by their kind and, if they have one, their service."""
     groups: dict[tuple[InternalProblemKind, str | None], _ProblemGroup] = defaultdict(_ProblemGroup)
     for incident in known:
         if incident.internal_problem:
@@ -119,7 +119,7 @@ def _service_of(problem: InternalProblem) -> str | None:
 
 
 def _is_due(problem: InternalProblem, incident: Incident | None, unchecked: Sequence[str], now: float) -> bool:
-    """Return whether a trouble belongs in an incident by now. ``incident`` is the open one of its kind."""
+    """Return whether a problem belongs in an incident by now. ``incident`` is the open one of its kind."""
     if problem.kind is not InternalProblemKind.COUNTERS_UNREADABLE:
         return True
     if incident and _is_named_in(problem, incident):
@@ -130,13 +130,13 @@ def _is_due(problem: InternalProblem, incident: Incident | None, unchecked: Sequ
 
 def _began_at(problem: InternalProblem) -> float:
     if problem.kind is InternalProblemKind.COUNTERS_UNREADABLE:
-        # The collector reports this trouble only after ``UNREADABLE_SECONDS``, so it began that much earlier.
+        # The collector reports this problem only after ``UNREADABLE_SECONDS``, so it began that much earlier.
         return problem.since - UNREADABLE_SECONDS
     return problem.since
 
 
 def _was_resolved(problem: InternalProblem, incidents: Iterable[Incident]) -> bool:
-    """Return whether an incident about this trouble was closed while it lasted."""
+    """Return whether an incident about this problem was closed while it lasted."""
     return any(problem.since <= (each.closed_at or 0.0) and _is_named_in(problem, each) for each in incidents)
 
 
@@ -149,7 +149,7 @@ def _components_of(service: str) -> set[str]:
 
 
 def _left_unwatched(problems: Iterable[InternalProblem], unwatched: Sequence[str]) -> set[str]:
-    """Return the services that are ``unwatched`` because of these troubles."""
+    """Return the services that are ``unwatched`` because of these problems."""
     return _unreadable_services(problems).intersection(unwatched)
 
 
@@ -158,7 +158,7 @@ def _unreadable_services(problems: Iterable[InternalProblem]) -> set[str]:
 
 
 def _is_explained(problem: InternalProblem, incidents: Iterable[Incident]) -> bool:
-    """Return True if the trouble is that of a service that has paged already, for its checks or for a crash."""
+    """Return True if the problem is that of a service that has paged already, for its checks or for a crash."""
     return any(
         problem.component in _components_of(affected.service)
         for incident in incidents
@@ -206,11 +206,11 @@ def _is_further_report(problem: InternalProblem, named_since: float) -> bool:
 def _close(
     kind: InternalProblemKind, incident: Incident, reports: Sequence[InternalProblem], now: float, watched_since: float
 ) -> IncidentEvent | None:
-    """Close an incident without a current trouble, if it is time. It is an all-clear only if every component says so."""
+    """Close an incident without a current problem, if due. It is an all-clear only if every component says so."""
     if kind.is_event:
         has_expired = all(now - example.at >= EVENT_SECONDS for example in incident.examples)
         return close_incident(incident, now, REPORTED) if has_expired else None
-    # In a report that a trouble is over, ``since`` is its end.
+    # In a report that a problem is over, ``since`` is its end.
     over_since = {report.component: report.since for report in reports if report.kind is kind}
     if kind is InternalProblemKind.COUNTERS_UNREADABLE:  # another service's reports must not hold this ticket open
         over_since = {each.check: over_since[each.check] for each in incident.examples if each.check in over_since}

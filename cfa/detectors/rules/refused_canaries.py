@@ -17,19 +17,19 @@ SPOOLED_SECONDS = 3.0
 
 
 class RejectionWarning(ProbeWarning):
-    """A warning that an endpoint rejects all requests from a location, with the reason."""
+    """A warning that all of a check's requests from a location are rejected, with the reason."""
 
     reason: str
 
 
 class RejectedCanariesDetector(WarningTicketDetector[RejectionWarning]):
-    """Keeps one ticket for all endpoints that reject canaries, ignoring brief rejections during a key rotation."""
+    """Keeps one ticket for all checks whose probes are rejected, ignoring brief rejections during a key rotation."""
 
     key, reason, over = "refused_canaries", "canaries_refused", "canaries_accepted_again"
     settle_seconds, forget_seconds, kind = 10.0, 300.0, RejectionWarning
 
     def ingest(self, entry: FeedEntry) -> None:
-        """Record rejected probes, and clear this location's warning of each endpoint from which it got a real result.
+        """Record rejected probes, and clear this location's warning of each check for which it got a real result.
 
         Control operations such as listing tables do not clear a warning, because they succeed even if the canaries' own
         table is missing.
@@ -40,7 +40,7 @@ class RejectedCanariesDetector(WarningTicketDetector[RejectionWarning]):
             if reading.series.level is Level.ATTEMPT and reading.series.operation is not OperationClass.CONTROL
         }
         for unobserved in entry.unobserved:
-            if unobserved.reason == OUT_OF_FILES:  # announced as a trouble; the checks that it affects keep changing
+            if unobserved.reason == OUT_OF_FILES:  # an internal problem; the checks that it affects keep changing
                 continue
             is_back = unobserved.reason == "no_network" and entry.received_at - unobserved.at > SPOOLED_SECONDS
             if unobserved.reason in OWN_FAULTS and unobserved.check not in responding and not is_back:

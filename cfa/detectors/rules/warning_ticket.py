@@ -1,10 +1,10 @@
 """Base class for detectors that report one kind of canary warning, such as an expiring certificate (pure).
 
-The endpoints of one owner share a ticket, which is an incident that does not page. An endpoint stays in the
+The checks of one owner share a ticket, which is an incident that does not page. A check stays in the
 ticket until it has recovered at every location that warned, those warnings expire or an operator resolves the ticket.
 A ticket from which a warning has expired does not close as a recovery.
 
-An *endpoint* is a check or a DynamoDB endpoint. A warning's *owner* is its service if each service gets its own ticket,
+A DynamoDB endpoint counts as a check here. A warning's *owner* is its service if each service gets its own ticket,
 and otherwise the empty string.
 """
 
@@ -25,7 +25,7 @@ UNKNOWN_LOCATION = ""
 
 
 class ProbeWarning(msgspec.Struct):
-    """One location's warning about one endpoint, first reported at ``since`` and last updated at ``at``."""
+    """One location's warning about one check, first reported at ``since`` and last updated at ``at``."""
 
     since: Timestamp
     at: Timestamp
@@ -40,9 +40,9 @@ T = TypeVar("T", bound=ProbeWarning)
 
 
 class WarningTicketDetector(Generic[T]):
-    """A detector that opens, updates and closes tickets from the current warnings of all endpoints.
+    """A detector that opens, updates and closes tickets from the current warnings of all checks.
 
-    A subclass fills ``warnings`` (by endpoint, then by location), implements :meth:`_details` and sets the class
+    A subclass fills ``warnings`` (by check, then by location), implements :meth:`_details` and sets the class
     attributes. ``key`` identifies the detector. ``reason`` and ``over`` are the reason codes for opening and for
     closing the ticket, and ``kind`` is the warning's class. A warning counts once it has lasted ``settle_seconds``, and
     expires after ``forget_seconds`` without an update, or after three intervals of its check if that is longer.
@@ -67,7 +67,7 @@ class WarningTicketDetector(Generic[T]):
         self._lapsed: set[str] = set()
         """The owners of the warnings that were dropped without a good result since their ticket opened."""
         self.dismissed: set[str] = set()
-        """The endpoints that an operator resolved by hand, which are ignored until they recover."""
+        """The checks that an operator resolved by hand, which are ignored until they recover."""
 
     def _warning(self, check: str, location: str) -> T | None:
         """Return a location's warning. If an old snapshot left one without a location, this location takes it over."""
@@ -107,7 +107,7 @@ class WarningTicketDetector(Generic[T]):
         tickets = {key: each for key, each in incidents.items() if key.startswith(self.key)}
         # An owner stays with its open ticket, which may have its former name or come from an earlier release.
         key_by_owner = {owner: key for key, ticket in tickets.items() for owner in _owners(ticket)}
-        # The warnings that count, by ticket, endpoint and location.
+        # The warnings that count, by ticket, check and location.
         active: dict[str, dict[str, dict[str, T]]] = {key: {} for key in tickets}
         for check, by_location in sorted(self.warnings.items()):
             for location, warning in sorted(by_location.items()):
@@ -138,7 +138,7 @@ class WarningTicketDetector(Generic[T]):
         raise NotImplementedError
 
     def mark_resolved(self, ticket: Incident) -> None:
-        """Dismiss a ticket's warnings after a manual close, until an endpoint recovers and then warns again."""
+        """Dismiss a ticket's warnings after a manual close, until a check recovers and then warns again."""
         owners = _owners(ticket)
         self.dismissed |= {name for name, own in self.warnings.items() if any(w.owner in owners for w in own.values())}
 
@@ -156,5 +156,5 @@ class WarningTicketDetector(Generic[T]):
 
 
 def _owners(ticket: Incident) -> set[str]:
-    """Return the owners whose warnings belong in a ticket: the shared owner "", and its services (``tables``)."""
+    """Return the owners whose warnings belong in a ticket: the shared owner "", and its services."""
     return {"", *ticket.blast_radius.resources}

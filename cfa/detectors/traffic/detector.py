@@ -258,7 +258,7 @@ class TrafficDetector:
         return host.removeprefix("clients/") if is_scraped else target
 
     def adopt_usual_shares(self, name: str, shares: dict[TrafficSource, UsualShares], *, is_complete: bool) -> None:
-        """Give a service's subjects their usual shares of failed requests, if they have none yet.
+        """Give a service's series their usual shares of failed requests, if they have none yet.
 
         The shares come from the ledger, the collector's database. Unless ``is_complete``, more will follow.
         """

@@ -61,7 +61,7 @@ def _upgrade_lone_client(lone: Stored, clients: Stored) -> None:
 def as_version_15(service: Stored, main: Collection[tuple[str, str]], allowed: float) -> Stored:
     """Convert one service of version 14, which had a sequential test for each part.
 
-    ``main`` has the (source, subject) pairs that its alert was about. Only their failures go on, and those with a
+    ``main`` has the (source, part or whole) pairs that its alert was about. Only their failures go on, and those with a
     ticket become standing errors. ``allowed`` is the failed share that the service's objective allows.
     """
     limit = float(serious_share(allowed, WINDOWS[SHORTEST].seconds))

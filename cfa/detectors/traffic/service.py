@@ -51,7 +51,7 @@ class ServiceTraffic(msgspec.Struct):
     dark_at: Timestamp = NEVER
     """The latest tick in which all checks were down and no request succeeded."""
     has_read_ledger: bool = False
-    """True once its subjects' usual shares of failed requests have been read from the collector's database."""
+    """True once the usual failed shares of its series have been read from the collector's database."""
 
     def source(self, name: TrafficSource) -> SourceTraffic:
         """Return a source, which is created if it is new."""
@@ -66,7 +66,7 @@ class ServiceTraffic(msgspec.Struct):
         self.probes.setdefault(route if is_a_part else OTHER, OwnProbes()).add(at, good, bad)
 
     def policy(self, service: MonitoredService, false_pages_per_year: float) -> Policy:
-        """Return the settings for its subjects, which share the service's allowance of false pages."""
+        """Return the settings for its series, which share the service's allowance of false pages."""
         series_count = sum(1 + len(source.tracked.history.columns) for source in self.sources.values())
         page_after_seconds, _ = page_after(service, had_short_outage=False)
         return Policy(

@@ -340,7 +340,7 @@ class CanaryDetector:
         self, alert: ProbeAlert, others: tuple[Explanation, ...], context: EvaluationContext
     ) -> list[IncidentEvent]:
         """Close, escalate or refresh an open alert. Failures explained by ``others`` cannot escalate it."""
-        # An alert has no failures left if the hosts that saw them are no longer trusted ("recused").
+        # An alert has no failures left if the hosts that saw them are no longer trusted.
         if not alert.tally.failures:
             if not self._is_disproved(alert, context):
                 return []

@@ -47,9 +47,9 @@ def member_figures(together: Figures[CombinedFigure], name: ServiceOrPart) -> Fi
 class Lines:
     """The services and parts of a period, with all that has been read for them from the ledger.
 
-    ``book`` has the counts of whole services, and ``counts`` those of their parts. ``volumes`` has all requests of the
-    lines whose contracts count by the hour or by the period. Where a private method takes ``sources``, None means
-    those that count for the service's own uptime.
+    ``calculator`` has the counts of whole services, and ``counts`` those of their parts. ``volumes`` has all requests
+    of the lines whose contracts count by the hour or by the period. Where a private method takes ``sources``, None
+    means those that count for the service's own uptime.
     """
 
     def __init__(self, calculator: UptimeCalculator, counts: PartCounts, volumes: Volumes, period: Period) -> None:

@@ -1,14 +1,14 @@
 """Aggregate request counts by scope and five-minute interval, for the availability report (pure).
 
-A scope is the thing measured, such as the region, a zone, a service or a table. Counts from different vantages
+A scope is the thing measured, such as the region, a zone, a service or a table. Counts from different sources
 (canaries, customers, servers) are kept apart. :mod:`cfa.reports.generating.build` turns the result into figures.
 The extra probes that confirm a failure (``Level.CONFIRM``) count in no scope, because they are a biased sample.
 
 The input comes from the ledger, the collector's database, in any order and in any number of chunks. The ledger groups
-the same requests in two ways: by table, and by "cell", which is a zone and an endpoint. Each interval has a version,
+the same requests in two ways: by resource, and by "cell", which is a zone and a check. Each interval has a version,
 which is 0 until its counts are final.
 
-The grouping by cell goes straight into the scopes of the region, its zones and its endpoints. The grouping by table may
+The grouping by cell goes straight into the scopes of the region, its zones and its checks. The grouping by resource may
 have thousands of names, so it waits in :class:`NamedSums` until ``select_worst_names`` is called.
 """
 
@@ -49,16 +49,16 @@ class ScopeKey(NamedTuple):
 class IntervalAggregator:
     """An accumulator of counts per scope and interval, fed in chunks through :meth:`add_totals`.
 
-    Memory grows with scopes × intervals, not with rows. Rows from untrusted (``recused``) canary hosts and rows removed
+    Memory grows with scopes × intervals, not with rows. Rows from untrusted canary hosts and rows removed
     by an exclusion are counted separately and left out. Server counts are taken from routers only, because storage
     nodes count the same requests again. Arrays have an entry for each of ``starts``.
 
     * ``starts``, ``excluded``: the report's intervals, and those to leave out entirely.
     * ``running``: the interval that has not ended, if any.
     * ``scopes``: the main result, the counts by scope and interval.
-    * ``cells``: the intervals in which canaries probed, by (zone, endpoint) and operation.
-    * ``operations``: all operations probed on each endpoint.
-    * ``attempts``, ``unobserved``: by (zone, endpoint), the probes made, and the probes missed for each reason.
+    * ``cells``: the intervals in which canaries probed, by (zone, check) and operation.
+    * ``operations``: all operations probed by each check.
+    * ``attempts``, ``unobserved``: by (zone, check), the probes made, and the probes missed for each reason.
     * ``left_out``: by scope kind, the number of names that :meth:`select_worst_names` did not select.
     """
 
@@ -88,7 +88,7 @@ class IntervalAggregator:
         self._digest = 0
 
     def add_totals(self, cells: Totals, resources: Totals) -> None:
-        """Add two groupings of the same attempts: ``cells`` by zone and endpoint, and ``tables`` by table."""
+        """Add two groupings of the same attempts: ``cells`` by zone and check, and ``resources`` by resource."""
         cells, resources = (self._within_period(totals) for totals in (cells, resources))
         for kind, names in _names_by_kind(resources.keys).items():
             self._sums[kind].add(resources, names)
@@ -124,7 +124,7 @@ class IntervalAggregator:
                 self.latency[key] = self.latency.get(key, 0) + buckets
 
     def _add_cell(self, key: TotalKey, intervals: Ints, versions: Ints, counts: Ints) -> list[ScopeKey]:
-        """Record one key's rows of the grouping by zone and endpoint, and return the scopes in which they count."""
+        """Record one key's rows of the grouping by zone and check, and return the scopes in which they count."""
         if key.level is Level.CONFIRM:
             return []
         source = key.source.value
@@ -156,7 +156,7 @@ class IntervalAggregator:
                 self.exclusion_starts[ScopeKey(source, kind, name, level)][self._indexes_of(starts)] = True
 
     def versions(self, source: str) -> Ints:
-        """Return the ledger's version of each interval, which is 0 until all of the vantage's counts are final."""
+        """Return the ledger's version of each interval, which is 0 until all of the source's counts are final."""
         return np.where(self._unsealed[source], 0, self._newest_versions[source])
 
     def excluded_intervals(self) -> Mask:
@@ -238,7 +238,7 @@ def _scopes_of(key: TotalKey) -> Iterator[tuple[str, str]]:
 
 
 NameKey = tuple[str, str, str]
-"""A tuple of vantage, level and name."""
+"""A tuple of source, level and name."""
 
 
 def _names_by_kind(keys: Iterable[TotalKey]) -> dict[str, list[str | None]]:
@@ -256,7 +256,7 @@ _BAD = np.array([outcome in BAD for outcome in Outcome])
 
 
 class NamedSums:
-    """Counts by table or service name, held in arrays until the report knows which of thousands of names to show.
+    """Counts by resource, held in arrays until the report knows which of thousands of names to show.
 
     Pass chunks of time to :meth:`add`. Counts that are untrusted or were taken at a storage node are skipped. So are
     counts removed by an exclusion, unless ``excluded`` is set, in which case only those are kept.
@@ -269,7 +269,7 @@ class NamedSums:
         """The sorted numbers of each chunk's rows, their interval starts and their counts."""
 
     def add(self, totals: Totals, names: Sequence[str | None]) -> None:
-        """Add per-table sums, each key under its entry in ``names``. Keys whose name is None are skipped."""
+        """Add sums by resource, each key under its entry in ``names``. Keys whose name is None are skipped."""
         number_of_key = np.array(
             [self._index_of(key, name) for key, name in zip(totals.keys, names, strict=True)], dtype=np.int64
         )

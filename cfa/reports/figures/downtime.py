@@ -1,4 +1,4 @@
-"""Take a period's uptime and downtime from the book, and join them with their incidents and causes (pure).
+"""Take a period's uptime and downtime from the calculator, and join them with their incidents and causes (pure).
 
 Two lists are joined. A service's timeline lists its downtime as *rows*, and an incident lists its services' *outages*.
 Each row gets its incident and its causes, and each outage is *charged* with the downtime of its rows. Rows that name no
@@ -110,7 +110,7 @@ def _turns(outages: dict[int, Outage]) -> list[tuple[float, int]]:
 
 
 class _Join:
-    """Matches the book's downtime with the report's incidents, within the report's period."""
+    """Matches the calculator's downtime with the report's incidents, within the report's period."""
 
     def __init__(self, report: Report, calculator: UptimeCalculator) -> None:
         self._calculator = calculator

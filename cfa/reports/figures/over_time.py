@@ -1,7 +1,7 @@
 """Build the report's time series: availability per five-minute interval and per day (pure).
 
-There is a separate series for each source, that is, for each vantage (canaries, customers or servers) and level (single
-attempts, or calls with their retries).
+There is a separate series for each source (canaries, customers or servers) and each level (single attempts, or calls
+with their retries).
 """
 
 from collections.abc import Iterable

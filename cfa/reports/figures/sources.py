@@ -1,4 +1,4 @@
-"""Take the uptime by checks, servers and clients from the book, for a report's figures and graphs (pure)."""
+"""Take the uptime by checks, servers and clients from the calculator, for a report's figures and graphs (pure)."""
 
 from collections.abc import Iterator
 from math import ceil

@@ -48,7 +48,7 @@ class TimeBins:
     def add(self, totals: Totals, *, stands_alone: bool = False) -> None:
         """Add a chunk of the ledger, skipping the same rows as :class:`IntervalAggregator`.
 
-        The same requests usually arrive twice: summed by cell (a zone and an endpoint), and summed by table. So that
+        The same requests usually arrive twice: summed by cell (a zone and a check), and summed by resource. So that
         none counts twice, the region takes only the former, and the store only the latter. A chunk ``stands_alone`` if
         its time was read in just one of these ways. It then counts for both.
         """
@@ -138,7 +138,7 @@ class ReportBins:
                 self.trends.add(chunk)
 
     def add_earlier(self, totals: Totals) -> None:
-        """Add sums from before the period, either by table or by cell."""
+        """Add sums from before the period, either by resource or by cell."""
         self.recent.add(totals, stands_alone=True)
         self.trends.add(totals)
 

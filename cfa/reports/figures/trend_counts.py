@@ -68,7 +68,7 @@ class TrendCounts:
         self._has_failed: NDArray[np.bool_] = np.zeros((0, week_count, HOURS_PER_WEEK), dtype=np.bool_)
 
     def add(self, totals: Totals) -> None:
-        """Add sums by table. Sums by zone and endpoint can stand in for them, but only for the service None."""
+        """Add sums by resource. Sums by zone and check can stand in for them, but only for the service None."""
         self._key_rows |= {key: self._row_of(key) for key in totals.keys if key not in self._key_rows}
         row_of_key = np.array([self._key_rows[key] for key in totals.keys], dtype=np.int64)
         # From here on, each array has an entry for each of the ledger's sums: its row here, its start and its counts.

@@ -33,8 +33,8 @@ def with_uptime(trend: ServiceTrend, calculator: UptimeCalculator, weeks: Sequen
     """Add the figures in time. They run up to now, unless ``until`` is the end of a period that is over."""
     timeline = calculator.timeline(trend.service)
     objective = trend.objective
-    # ``until`` is where the counts end, and ``book.at`` is the present. In a running period, ``until`` is the end or
-    # the start of the current five minutes. If it is their start and also a midnight, it is taken as the end of a
+    # ``until`` is where the counts end, and ``calculator.at`` is the present. In a running period, ``until`` is the end
+    # or the start of the current five minutes. If it is their start and also a midnight, it is taken as the end of a
     # finished period.
     is_midnight = weeks[0].local(until).time() == dt.time()
     is_current = until > calculator.at or (until == interval_of(calculator.at) and not is_midnight)

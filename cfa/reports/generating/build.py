@@ -1,6 +1,6 @@
 """Build the availability :class:`Report` from the request counts in the ledger, the collector's database (pure).
 
-Availability is computed per scope (the region, a service, a table, a zone …) and per vantage (who counted: canaries,
+Availability is computed per scope (the region, a service, a table, a zone …) and per source (who counted: canaries,
 customers or servers). Each is computed with several formulas, or "views"; see :data:`cfa.reports.model.report.View`.
 :mod:`cfa.reports.generating.compute` reads the ledger and calls this module.
 """
@@ -55,7 +55,7 @@ SERVICE_KINDS = {"service": "service", "check": "endpoint", "part": "table"}
 class ReportTerms:
     """The objectives that the report measures against.
 
-    ``tables`` holds the availability objectives of individual tables and services, and ``slow`` their latency
+    ``resources`` holds the availability objectives of individual tables and services, and ``slow`` their latency
     objectives. ``sla`` names an agreement whose literal calculation is reported as well.
     """
 
@@ -109,9 +109,9 @@ def assemble_report(
     incidents: Sequence[ReportedIncident] | None,
     calculator: UptimeCalculator,
 ) -> Report:
-    """Assemble the report from aggregated counts, the incidents, and the ``book`` of the services' downtime.
+    """Assemble the report from aggregated counts, the incidents, and the ``calculator`` of the services' downtime.
 
-    The incidents and the book must also cover the earlier weeks that the trends show.
+    The incidents and the calculator must also cover the earlier weeks that the trends show.
     """
     aggregator.select_worst_names(MAX_DETAILED_NAMES)
     services = [name for name in calculator.services() if not terms.only or name in terms.only]
@@ -318,11 +318,11 @@ def _fraction(count: int, total: int) -> float:
 
 
 def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
-    """Yield, for each zone and endpoint, how much of the period canaries probed it."""
+    """Yield, for each zone and check, how much of the period canaries probed it."""
     for zone_and_check in sorted(set(aggregator.cells) | set(aggregator.unobserved)):
         zone, check = zone_and_check
         probed = aggregator.cells.get(zone_and_check, {})
-        # An interval counts as observed only if this zone probed every one of the endpoint's operations in it.
+        # An interval counts as observed only if this zone probed every one of the check's operations in it.
         has_all_operations = bool(probed) and probed.keys() >= aggregator.operations[check]
         if has_all_operations:
             is_observed = np.logical_and.reduce(list(probed.values()))

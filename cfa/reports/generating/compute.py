@@ -2,9 +2,9 @@
 
 The counts come from the ledger, the collector's database of five-minute sums. It offers four kinds of sums:
 
-* ``cells``: outcomes by zone and endpoint.
-* ``tables``: outcomes by table or service.
-* ``latency``: histograms by table or service.
+* ``cells``: outcomes by zone and check.
+* ``tables``: outcomes by resource.
+* ``latency``: histograms by resource.
 * ``locations``: outcomes and histograms by service and zone. Where it is read, ``latency`` is derived from it.
 
 Each chunk goes to three readers. :class:`IntervalAggregator` looks at each five-minute interval of the period.
@@ -88,8 +88,8 @@ async def compute_report(
     report = await _report_of_services(
         ReportTerms.of(config), period, ledger, incidents, calculator, counters=counters, audience=audience
     )
-    # A part's uptime needs the counts of its whole service, which the audience may not be meant to see. A second book
-    # keeps those counts out of the rest of the report.
+    # A part's uptime needs the counts of its whole service, which the audience may not be meant to see. A second
+    # calculator keeps those counts out of the rest of the report.
     calculator_of_parts = UptimeCalculator(config.inventory, record, now, exclusions)
     if contract:
         with_uptime = {line.service for line in report.uptime}
@@ -131,7 +131,7 @@ async def _report_of_services(
         counters = counters and selected.select(counters)
         incidents = incidents and select_incidents(incidents, services)
     aggregator, bins = await _read_period(ledger, period, calculator, with_latency=bool(terms.slow))
-    known_from = period.start  # the time from which the book has been given the ledger's counts
+    known_from = period.start  # the time from which the calculator has been given the ledger's counts
     if aggregator.rows and not audience.public:
         await _read_earlier_weeks(ledger, bins, calculator)
         await separate_small_parts(ledger, bins, calculator.inventory)

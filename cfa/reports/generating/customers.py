@@ -48,7 +48,7 @@ async def read_lines(
     names: Collection[ServiceOrPart],
     contracts: Iterable[ContractPeriod] = (),
 ) -> Lines:
-    """Read a period's counts of these services and parts. ``book`` must hold no counts yet.
+    """Read a period's counts of these services and parts. ``calculator`` must hold no counts yet.
 
     Some ``contracts`` need further counts, which :func:`read_volumes` reads.
     """

@@ -45,12 +45,12 @@ class SelectedLedger:
         if kind != "cells":
             return own
         self._checks.update(key.check for key in own.keys if key.check)
-        # Without the ``table``, which names the service, a key is that of a cell. Rows with equal keys are added up.
+        # Without the ``resource``, which names the service, a key is that of a cell. Rows with equal keys are added up.
         cell_keys = tuple(structs.replace(key, resource=None) for key in own.keys)
         return merge_totals([replace(own, kind=kind, keys=cell_keys)])
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """Return the missed probes of the services' checks, and of the endpoints that their counts have named."""
+        """Return the missed probes of the services' checks, and of any other checks that their counts have named."""
         return [row for row in await self._ledger.unobserved(start, end) if row.check in self._checks]
 
     async def excluded_times(self) -> list[LedgerExclusion]:

@@ -47,7 +47,7 @@ def read_incidents(
 def _summarise(
     incidents: Iterable[Incident], inventory: Inventory, start: float, end: float, titled_from: float
 ) -> list[ReportedIncident]:
-    """Summarise those of the span, leaving out fire drills, false alarms and the monitor's own trouble."""
+    """Summarise those of the span, leaving out fire drills, false alarms and internal problems."""
     catalogue = ServiceCatalogue(inventory.services)
     summaries = (
         ReportedIncident.of(incident, inventory, catalogue, titled=(incident.closed_at or end) >= titled_from)

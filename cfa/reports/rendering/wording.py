@@ -323,7 +323,7 @@ def impact(outage: Outage, category: str) -> str:
     """
     phrases = []
     for key, value in outage.scope.items():
-        # For a service with an uptime, the scope's ``table`` is no database table, but the service or one of its parts.
+        # For a service with an uptime, the scope's resource is the service or one of its parts.
         if key in ("service", "region") or (key == "table" and outage.has_uptime):
             continue
         template = PLACES.get(key, key.replace("_", " ") + " {}")

@@ -8,8 +8,8 @@ Servers' and clients' requests are kept for :mod:`cfa.uptime.requests`. The outa
 by the alarm engine, so their shares are only an estimate for the *unrecorded* times, such as when the engine was not
 running. The estimate is the share of the worst check, counting only failures that enough locations saw.
 
-Totals are read in two passes. Totals by table show when services were watched and when any check failed; for a check,
-the "table" is its service. The larger totals by check are then needed only for the times with failures.
+Totals are read in two passes. Totals by resource show when services were watched and when any check failed; for a
+check, the resource is its service. The larger totals by check are then needed only for the times with failures.
 """
 
 from collections import defaultdict
@@ -169,10 +169,10 @@ class LedgerShares:
             for counts in sources.values():
                 counts.keep(start, end)
 
-    # --- Totals by table: when each service was watched ---
+    # --- Totals by resource: when each service was watched ---
 
     def add_resources(self, totals: Totals, unrecorded: Sequence[Span]) -> list[tuple[str, int]]:
-        """Add totals by table, and return each service and interval whose failed probes are left for :meth:`add_checks`.
+        """Add totals by resource, and return each service and interval with failed probes left for :meth:`add_checks`.
 
         The counts of checks are used only in the ``unrecorded`` times.
         """
@@ -224,7 +224,7 @@ class LedgerShares:
     def _series_of(self, key: TotalKey, *, with_checks: bool) -> _Series | None:
         """Return the series that a key's counts belong to, or None if they do not count for uptime.
 
-        Counts are left out if their host was unfit to measure (``recused``), or if they are a storage node's second
+        Counts are left out if their host was unfit to measure (``untrusted``), or if they are a storage node's second
         count of the same requests (``at_node``).
         """
         service = self._service_of(key)
@@ -310,7 +310,7 @@ class LedgerShares:
 
         ``unexplained`` takes off the failed probes that recorded outages already account for.
         """
-        # Collect each check's keys, as indexes into ``totals.keys``. A key's ``endpoint`` is the name of its check.
+        # Collect each check's keys, as indexes into ``totals.keys``.
         keys_by_check = defaultdict(list)
         for number, key in enumerate(totals.keys):
             service = self._service_of(key)

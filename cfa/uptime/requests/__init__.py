@@ -2,7 +2,7 @@
 
 Nothing here knows of detectors, pages or incidents, or of when the counts were read.
 
-``counts`` holds one subject's requests at one source. ``rules`` turns them into ``downtime``, with the help of ``runs``.
+``counts`` holds one line's requests at one source. ``rules`` turns them into ``downtime``, with the help of ``runs``.
 Before that, ``masking`` takes off excused failures. ``everybody`` finds what counts for every tenant, and ``worst``
-chooses among the sources. ``end_to_end`` sends many subjects through the rules in one call.
+chooses among the sources. ``end_to_end`` sends many lines through the rules in one call.
 """

@@ -1,6 +1,6 @@
-"""Apply the rules to many subjects at once, by laying their times end to end (pure).
+"""Apply the rules to many lines (services or parts) at once, by laying their times end to end (pure).
 
-A tenant's arrays are short, so calling numpy costs more than the computing. Each subject is therefore moved into a time
+A tenant's arrays are short, so calling numpy costs more than the computing. Each line is therefore moved into a time
 of its own, and all go through the rules as if they were one. The time between two of them is not readable, so no run
 reaches from one into the next. They move by whole days, which leaves every slot, minute, hour and day as it is.
 """
@@ -30,7 +30,7 @@ class DowntimeInputs(NamedTuple):
 
 
 def downtimes_of(lines: Sequence[DowntimeInputs]) -> list[Downtime]:
-    """Return the downtime of each subject."""
+    """Return the downtime of each line."""
     readable = [span for each in lines for span in each.readable]
     if len(lines) == 1 or not readable:
         return [downtime_of(*each) for each in lines]
@@ -50,10 +50,10 @@ def downtimes_of(lines: Sequence[DowntimeInputs]) -> list[Downtime]:
 
 
 class _EndToEnd:
-    """Moves each of ``count`` subjects into a time of its own. None is readable before ``since`` or after ``until``.
+    """Moves each of ``count`` lines into a time of its own. None is readable before ``since`` or after ``until``.
 
-    :meth:`spans`, :meth:`table` and :meth:`downtime` take one value for each subject, move it by that subject's shift,
-    and join the results. :meth:`split` reverses that. The last subject stays where it is, and the others lie before it.
+    :meth:`spans`, :meth:`table` and :meth:`downtime` take one value for each line, move it by that line's shift,
+    and join the results. :meth:`split` reverses that. The last line stays where it is, and the others lie before it.
     """
 
     def __init__(self, count: int, since: float, until: float) -> None:
@@ -85,7 +85,7 @@ class _EndToEnd:
         return Downtime(start + shifts, end + shifts, seconds, estimated)
 
     def split(self, together: Downtime) -> list[Downtime]:
-        """Return each subject's downtime, at its real time."""
+        """Return each line's downtime, at its real time."""
         firsts = together.start.searchsorted(self._since + self._shifts).tolist()
         by_line = []
         for first, stop, shift in zip(firsts, [*firsts[1:], None], self._shifts.tolist(), strict=True):

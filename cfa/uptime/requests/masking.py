@@ -1,4 +1,4 @@
-"""Take excused failures off a subject's requests, before any rule applies (pure).
+"""Take excused failures off the requests of a line (a service or part), before any rule applies (pure).
 
 They become successes, so that the failures of everybody else keep their share. All times here are whole slots, and
 arrays are indexed by ``[interval, slot]``.
@@ -46,14 +46,14 @@ def without_places(
         rows, place_rows = common_rows(intervals, place.slots.starts)
         excused[rows] += place.slots.failed[place_rows] * _is_in(masked, intervals[rows])
 
-        # Where it has only a sum, its failures are assumed to be among the subject's in the masked time. If it had 3
-        # and the subject had 12 there, a quarter of the subject's failures in each masked slot is excused.
+        # Where it has only a sum, its failures are assumed to be among the line's in the masked time. If it had 3
+        # and the line had 12 there, a quarter of the line's failures in each masked slot is excused.
         rows, place_rows = common_rows(intervals, place.sums.starts)
         possible = _failed_in(masked, rows_of(slots, rows), requests)
         fraction = divided(place.sums.failed[place_rows], possible.sum(axis=1)).clip(max=1)
         excused[rows] += possible * fraction[:, None]
 
-    # Where the subject has slots, the excused failures must be matched with its own. Elsewhere only their sum matters.
+    # Where the line has slots, the excused failures must be matched with its own. Elsewhere only their sum matters.
     has_slots = are_among(intervals, requests.slots.starts)[:, None]
     nearest = _nearest_failures(slots.failed, wanted=excused * has_slots)
     return _less(requests, slots, nearest + excused * ~has_slots)

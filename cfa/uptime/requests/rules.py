@@ -1,4 +1,4 @@
-"""Compute one subject's downtime from its requests at one source (pure). Every figure of requests comes from here.
+"""Compute one line's downtime from its requests at one source (pure). Every figure of requests comes from here.
 
 The rules are numbered as in ``docs/reference/downtime.md``. Unless they say otherwise, the arrays are indexed by
 ``[interval, slot]``. Downtime that is not ``measured`` counts as an estimate.
@@ -135,7 +135,7 @@ def _until_next_request(slots: Slots) -> Array:
     slots 0 to 5, 8 and 9. No share is carried beyond its interval.
     """
     requests = slots.good + slots.failed
-    if requests.min(initial=1) >= 1:  # a busy subject has no such slot
+    if requests.min(initial=1) >= 1:  # a busy service or part has no such slot
         return divided(slots.failed, requests)
     # ``reach`` is the number of slots that a share stands for: a minute, unless it is the interval's only failing slot.
     # A slot with a fraction of a request is a piece of a longer sample, and counts only as that fraction.

@@ -199,7 +199,7 @@ class CountHistory(msgspec.Struct):
         return self._table_of(self.counts)
 
     def totals(self, part: str = WHOLE) -> CountTable:
-        """Return the counts of one part, or of all as one subject. That is much quicker than :meth:`table`."""
+        """Return the counts of one part, or of all as one series. That is much quicker than :meth:`table`."""
         column = self.columns.get(part)  # None for the whole, and for a part that a new setting has dissolved in it
         rows = [(count.requests.at(column), count.failed.at(column), count.refused.at(column)) for count in self.counts]
         return _with_times(self.counts, np.array(rows, float).reshape(-1, 3).T)

@@ -25,7 +25,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 
 def follow(failure: OpenFailure, counts: CountTable, tick: Tick) -> None:
-    """Bring a failure up to date with its subject's counts."""
+    """Bring a failure up to date with the counts of its series."""
     counts = counts.rows((counts.until >= failure.began_by) & (counts.requests > 0))
     _advance(failure, counts, tick)
     during = counts.rows(counts.until <= failure.failed_by)
@@ -151,7 +151,7 @@ class Quiet:
 
     @property
     def seems_well(self) -> bool:
-        """True if the subject seems to work again."""
+        """True if the series seems to work again."""
         missing = _expected_failures(self._failure, self.sums.requests - self.sums.failed) - self.sums.failed
         return missing >= thresholds.MISSING_TO_SEEM_WELL and self.seconds >= TICK_SECONDS + self._sample_seconds
 
@@ -165,7 +165,7 @@ class Quiet:
         # A failure that has faded is still taken to be at its limit, or at its mean share if that is lower.
         share = max(failure.recent_share, min(failure.limit, failure.counted.share))
         requests, failed = map(round, self.sums)
-        # After a long quiet time, less evidence is enough, or a subject with few requests would fail for hours.
+        # After a long quiet time, less evidence is enough, or a series with few requests would fail for hours.
         if self.seconds >= MAX_QUIET_SECONDS:
             # A failure is found at its worst moment, so a few failed requests overstate its share.
             least_share, _ = jeffreys_interval(round(failure.counted.failed), round(failure.counted.requests))

@@ -1,4 +1,4 @@
-"""Find out when a failure began, for how long it has lasted, and since when its subject has not been seen to work (pure).
+"""Find out when a failure began, how long it has lasted, and since when its series has not been seen to work (pure).
 
 Mostly, only the counts of the writers that fail are used, because those of a healthy replica in between would look like
 pauses. :mod:`cfa.detectors.traffic.failures.failure` has a diagram of the times that are set here.
@@ -23,7 +23,7 @@ _MAX_BACKGROUND = 0.99
 
 
 def date(failure: OpenFailure, counts: CountTable, earliest: float, of_others: float = 0.0) -> bool:
-    """Set a failure's first and latest count, from its subject's counts after ``earliest``. Return whether it has any.
+    """Set a failure's first and latest count, from its series' counts after ``earliest``. Return whether it has any.
 
     ``of_others`` is the failed share of the service's other tenants or routes.
     """
@@ -83,16 +83,16 @@ def _first_row(counts: CountTable, background: float, of_others: float) -> int:
 
 
 def trace_back(failure: OpenFailure, counts: CountTable) -> None:
-    """Set ``traced_to``, ``down_by`` and ``worked_at`` from all of the subject's counts.
+    """Set ``traced_to``, ``down_by`` and ``worked_at`` from all counts of the series.
 
     This goes back from the failure's start. ``traced_to`` moves back over the counts that look about as bad. ``better``
-    sums those before them, and ``worked_at`` is set once they prove that the subject did better.
+    sums those before them, and ``worked_at`` is set once they prove that the series did better.
     """
     during = counts.rows(failure.covers(counts))
     failing = set(during.of_origins(writer_of)[_are_of_failing_writers(during)])
     is_own = counts.of_origins(lambda origin: origin.writer in failing)
     counted = counts.rows(is_own & failure.covers(counts)).total()
-    # Before the failing writers appeared, as in a deployment, the others speak for the subject.
+    # Before the failing writers appeared, as in a deployment, the others speak for the series.
     is_telling = is_own | (counts.until <= counts.until[is_own].min())
     earlier = counts.rows(is_telling & (counts.until < failure.began_by) & (counts.requests > 0))
     better = RequestSums()

@@ -1,4 +1,4 @@
-"""What is remembered of one subject's failure, and what its counts last said about it (pure).
+"""What is remembered of the failure of one series, and what its counts last said about it (pure).
 
 Its start and its end come from what the counts cover, and not from the clock. So a source that cannot be read proves
 nothing.
@@ -36,15 +36,15 @@ class OpenFailure(msgspec.Struct, kw_only=True):
     failed_at: Timestamp = NEVER
     """The latest tick whose new counts began or continued it."""
     traced_to: Timestamp = NEVER
-    """The time since which its subject has done about this badly. That may be long before it met the paging rule."""
+    """The time since which its series has done about this badly. That may be long before it met the paging rule."""
     worked_at: Timestamp = NEVER
-    """The latest time from which its subject was seen to do clearly better."""
+    """The latest time from which its series was seen to do clearly better."""
     down_by: Timestamp | None = None
     """The end of the earliest count that mostly failed before it met the paging rule, as a quiet tenant's may."""
     good_before: float = 0.0
     """The source's good requests a second just before it."""
     good_of_others_before: float = 0.0
-    """The same, without the requests of its own subject."""
+    """The same, without the requests of its own series."""
     waiting_since: Timestamp | None = None
     """The tick since which only missing good requests keep it open."""
     is_due: bool = False
@@ -67,7 +67,7 @@ class OpenFailure(msgspec.Struct, kw_only=True):
     writers: dict[str, Timestamp] = {}
     """The writers that were still failing in its latest counts, each with the start of its latest failing count."""
     is_failing: bool = True
-    """False once the subject seems to work again, although that has yet to be confirmed."""
+    """False once the series seems to work again, although that has yet to be confirmed."""
     have_errors_ceased: bool = False
     """True once enough good requests have ruled out that it goes on."""
     missing_share: float | None = None
@@ -105,7 +105,7 @@ class OpenFailure(msgspec.Struct, kw_only=True):
 
     @property
     def healthy_share(self) -> float:
-        """The share up to which its subject counts as healthy."""
+        """The share up to which its series counts as healthy."""
         # The limit is five times the usual share, but for a service at most 10 %. If 7 % of its requests always fail,
         # it could never get below half of that. So from a third of the limit on, the midpoint is used.
         if self.limit / 3 < self.usual_share < self.limit:

@@ -24,13 +24,13 @@ MAX_SEARCHES = 40
 """A day's backlog must not hold up the other services for long."""
 
 Outage = dict[str, OpenFailure]
-"""The failures of one outage, by subject."""
+"""The failures of one outage, by part or under ``WHOLE``."""
 
 
 def late_outages(tracked: TrackedParts, late_since: float, tick: Tick) -> list[Outage]:
     """Return the outages after ``late_since`` that are over, the oldest first, and settle them.
 
-    This clears ``subjects.late_since``, unless an outage may still go on, or a backlog may bring more.
+    This clears ``tracked.late_since``, unless an outage may still go on, or a backlog may bring more.
     """
     # Beyond a backlog, the other writers' good requests would pass for a recovery.
     backlog_until = tick.writers.backlog_until(tick.at)
@@ -84,8 +84,8 @@ def _outage_at(end: float, tracked: TrackedParts, tick: Tick) -> Outage:
 def _ends_of_failing(tracked: TrackedParts, late_since: float, tick: Tick) -> Iterator[float]:
     """Yield the times at which the whole, or a part, stopped failing more than is healthy.
 
-    Each subject has a bucket. A count adds its *surplus*: the failed requests beyond a healthy share, which is negative
-    for a good count. The subject fails while its bucket is full, and has stopped when that is half empty again.
+    Each series has a bucket. A count adds its *surplus*: the failed requests beyond a healthy share, which is negative
+    for a good count. The series fails while its bucket is full, and has stopped when that is half empty again.
     """
     table = tick.table.rows(tick.table.until > late_since)
     whole = table.together(tracked.in_whole(tick.table))
@@ -96,7 +96,7 @@ def _ends_of_failing(tracked: TrackedParts, late_since: float, tick: Tick) -> It
     surpluses = np.column_stack([whole.failed - healthy_share * whole.requests, of_parts])
 
     buckets = np.zeros(surpluses.shape[1])
-    full_at = np.zeros(surpluses.shape[1])  # zero for a subject that does not fail
+    full_at = np.zeros(surpluses.shape[1])  # zero for a series that does not fail
     for until, surplus in zip(table.until.tolist(), surpluses, strict=True):
         buckets = np.clip(buckets + surplus, 0, TELLING_FAILURES)
         full_at[(buckets == TELLING_FAILURES) & (surplus > 0)] = until

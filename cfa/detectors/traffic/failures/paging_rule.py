@@ -1,11 +1,11 @@
-"""The paging rule: in which windows of time a subject has enough failed requests, and a large enough share (pure).
+"""The paging rule: in which windows of time a series has enough failed requests, and a large enough share (pure).
 
-A subject has several *limits* in each window, and meets the rule if it reaches any of them beyond chance. Each third of
+A series has several *limits* in each window, and meets the rule if it reaches any of them beyond chance. Each third of
 the window must show the failure, so that a single burst does not page. A *serious* share spends the error budget fast
 enough to page, and an *unusual* share is several times the usual one.
 :mod:`cfa.statistics.paging_limits` has the numbers.
 
-Every array here has one row for each of the ``WINDOWS``, and one column for each subject.
+Every array here has one row for each of the ``WINDOWS``, and one column for each series.
 """
 
 from typing import NamedTuple
@@ -31,11 +31,11 @@ from cfa.statistics.shares import Numbers, evidence_against, share_of
 
 LEAST_FAILURES = SUSPECT_FRACTION * WINDOWS[SHORTEST].failures
 
-# Each field of ``PagingWindow`` becomes a column with a row for each window, which broadcasts over the subjects.
+# Each field of ``PagingWindow`` becomes a column with a row for each window, which broadcasts over the series.
 _SECONDS, _FAILURES, _LEAST_PART_SHARE = np.array(WINDOWS).T[:, :, None]
 _IS_HOUR = WINDOWS[HOUR].seconds == _SECONDS
 _OUT_OF_REACH = 2.0
-"""A share that no subject can have."""
+"""A share that no series can have."""
 _MOSTLY_ONE = 0.5
 """A count is spread over its time, so a third of a window may hold a fraction of a failed request."""
 
@@ -47,29 +47,29 @@ class Policy(NamedTuple):
     """The share of requests that its objective allows to fail."""
     wait_seconds: float
     false_pages_per_year: float
-    """The allowance of each subject."""
+    """The allowance of each series."""
 
     def is_beyond_chance(self, sums: RequestSums, tests_per_year: Numbers) -> Numbers:
-        """Return whether a subject that just meets its objective would have such sums too rarely to matter."""
+        """Return whether a series that just meets its objective would have such sums too rarely to matter."""
         needed = np.log(tests_per_year / self.false_pages_per_year)
         return (sums.share > self.allowed) & (evidence_against(self.allowed, sums.share, sums.requests) >= needed)
 
 
 class _Limit(NamedTuple):
-    """One way to fail: so many ``failures``, which are this ``share`` of the subject's own requests."""
+    """One way to fail: so many ``failures``, which are this ``share`` of the requests of the series itself."""
 
     failures: Numbers
     share: Array
 
 
 class Verdicts(NamedTuple):
-    """The result of the paging rule for some subjects."""
+    """The result of the paging rule for some series."""
 
     is_met: Array
     limit: Array
-    """The lowest share at which each subject can fail."""
+    """The lowest share at which each series can fail."""
     is_suspected: Array
-    """Whether each subject comes near the rule in the shortest window. This has no row for each window."""
+    """Whether each series comes near the rule in the shortest window. This has no row for each window."""
 
 
 class PagingRule:
@@ -113,7 +113,7 @@ class PagingRule:
         return self._judge(thirds, limits)
 
     def _limits_of_service(self, thirds: RequestSums, serious: Array) -> list[_Limit]:
-        """Return the service's limits. Like ``serious``, they are shares of the subject's own requests."""
+        """Return the service's limits. Like ``serious``, they are shares of the requests of the series itself."""
         factor = self._factor(thirds)
         unusual = min(UNUSUAL_FACTOR * np.nan_to_num(self._usual_of_service), NEVER_USUAL_SHARE)
         dead_share = np.where(_IS_HOUR, DEAD_SHARE, _OUT_OF_REACH)
@@ -124,9 +124,9 @@ class PagingRule:
         ]
 
     def _factor(self, thirds: RequestSums) -> Array:
-        """Return the factor that turns a share of all requests into a share of a subject's own.
+        """Return the factor that turns a share of all requests into a share of those of one series.
 
-        For a subject that makes a fifth of the requests it is 5, so 1.6 % of all requests are 8 % of its own.
+        For a series that makes a fifth of the requests it is 5, so 1.6 % of all requests are 8 % of its own.
         """
         factor: Array = np.maximum(1.0, share_of(self._all_requests, thirds.requests.sum(axis=1)))
         return factor
@@ -139,8 +139,8 @@ class PagingRule:
         return shares
 
     def _thirds(self, table: CountTable) -> RequestSums:
-        """Return the sums by window, by third of the window, and by subject."""
-        # The axes are window, third, row of the table, and subject. Each row is weighted by its fraction in that third.
+        """Return the sums by window, by third of the window, and by series."""
+        # The axes are window, third, row of the table, and series. Each row is weighted by its fraction in that third.
         requests = np.einsum("wtr,rs->wts", self._fractions, table.requests)
         failed = np.einsum("wtr,rs->wts", self._fractions, table.failed)
         return RequestSums(requests, failed)

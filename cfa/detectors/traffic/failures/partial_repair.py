@@ -25,13 +25,13 @@ _HOUR_SECONDS = WINDOWS[HOUR].seconds
 
 
 def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, tracked: TrackedParts, tick: Tick) -> None:
-    """Judge the failed requests that a subject still has after it seems to have recovered."""
+    """Judge the failed requests that a series still has after it seems to have recovered."""
     quiet = Quiet(failure, counts, tick)
     if not quiet.sums.failed:
         return
 
     def limit_met(span: Span, further_failures: float = 0.0) -> float | None:
-        """Return the highest limit at which the subject would page after an hour like ``span``, or None if none."""
+        """Return the highest limit at which the series would page after an hour like ``span``, or None if none."""
         everything = _kept_up(tick.table.together(), span)
         rule = PagingRule(tick.policy, everything, tracked.usual_share(WHOLE), end=_HOUR_SECONDS)
         hour = _kept_up(counts, span, further_failures)
@@ -60,7 +60,7 @@ def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, tracke
     # Until chance is ruled out, the remainder only holds back the all-clear.
     failure.have_errors_ceased = False
     if evidence_against(limit / 2, remainder.share, remainder.requests) >= thresholds.RECOVERY_EVIDENCE:
-        # The failure goes on at the lower share. A subject is healthy below half of its limit, hence the factor of two.
+        # The failure goes on at the lower share. A series is healthy below half of its limit, hence the factor of two.
         healthy_share = min(limit, thresholds.REMAINDER_FRACTION * float(remainder.share))
         failure.limit = min(failure.limit, 2 * healthy_share)
         failure.last_count = counts.span_of(int(np.flatnonzero(counts.failed)[-1]))

@@ -1,4 +1,4 @@
-"""Work out usual shares from the ledger's half hours, for subjects that the detector has yet to learn (pure).
+"""Work out usual shares from the ledger's half hours, for series that the detector has yet to learn (pure).
 
 The arrays here have a row for each half hour, the oldest first, and a column for each part.
 """

@@ -1,10 +1,10 @@
-"""Apply the paging rule to one source's counts, and give each new failure to the right subject (pure).
+"""Apply the paging rule to one source's counts, and give each new failure to the right series (pure).
 
-A subject is a part, or the *whole*: the service without the parts that fail by themselves. ``Search.run`` decides which
-of them gets a failure. A subject that fails, but not yet often or long enough, is only a *suspect*.
+A series is a part, or the *whole*: the service without the parts that fail by themselves. ``Search.run`` decides which
+of them gets a failure. A series that fails, but not yet often or long enough, is only a *suspect*.
 
 The rule is applied to several *windows*, from the last 30 seconds to the last hour. ``WINDOWS`` has the shortest first,
-so ``is_met.argmax()`` is the shortest in which a subject meets the rule. Tables and masks have a column for each part.
+so ``is_met.argmax()`` is the shortest in which a series meets the rule. Tables and masks have a column for each part.
 """
 
 from math import inf
@@ -32,7 +32,7 @@ from fivenines_core.wire.traffic import UNSPLIT
 
 
 class _FailingCandidate(NamedTuple):
-    """A subject that meets the rule or is suspected. ``is_met`` and ``limits`` have a value for each window.
+    """A series that meets the rule or is suspected. ``is_met`` and ``limits`` have a value for each window.
 
     A part ``stands_out`` if it fails by itself rather than like the others, and ``of_others`` is then their share.
     """
@@ -46,7 +46,7 @@ class _FailingCandidate(NamedTuple):
 
 
 class Search:
-    """The search for new failures in the windows that end with a tick's table. It changes ``subjects``.
+    """The search for new failures in the windows that end with a tick's table. It changes ``tracked``.
 
     With ``is_over``, the table is that of a time that has passed, so a failure need not go on.
     """
@@ -65,7 +65,7 @@ class Search:
     def run(self) -> None:
         """Judge the parts that stand out, then the whole without them, and then the other parts."""
         failures = self._tracked.failures
-        # These subjects are not in the whole's failure. A part that gets a failure later on must be taken out of that.
+        # These series are not in the whole's failure. A part that gets a failure later on must be taken out of that.
         outside_whole = set(failures)
         candidates = self._failing_parts()
 

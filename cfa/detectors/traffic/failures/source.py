@@ -63,7 +63,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
 
     @property
     def failures(self) -> dict[str, OpenFailure]:
-        """The open failures and the suspects, by subject."""
+        """The open failures and the suspects, by part or under ``WHOLE``."""
         return self.tracked.suspects | self.tracked.failures
 
     @property
@@ -202,7 +202,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     def _follow_failures(self, tick: Tick) -> None:
         tracked = self.tracked
         in_whole = tracked.in_whole(tick.table)
-        # While a subject has a new failure on top of its standing one, its counts belong to the new one.
+        # While a series has a new failure on top of its standing one, its counts belong to the new one.
         for part, failure in (tracked.standing | tracked.failures).items():
             counts = tracked.counts_of(part, tick.table, in_whole)
             course.follow(failure, counts, tick)
@@ -220,7 +220,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             tracked.record_end(part, tracked.standing.pop(part))
 
     def end_failures(self, reasons: Mapping[str, str]) -> None:
-        """Forget the failures of some subjects, which have ended for these reasons."""
+        """Forget the failures of some series, which have ended for these reasons."""
         tracked = self.tracked
         failures = self.failures
         ended = {part: failures[part] for part in reasons}

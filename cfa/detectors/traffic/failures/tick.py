@@ -1,4 +1,4 @@
-"""What a tick knows of one source, for all who judge its subjects (pure)."""
+"""What a tick knows of one source, for all who judge its series (pure)."""
 
 from typing import NamedTuple
 

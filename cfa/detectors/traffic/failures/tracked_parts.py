@@ -1,6 +1,6 @@
-"""Hold the counts, the usual shares and the failures of one source's subjects (pure).
+"""Hold the counts, the usual shares and the failures of one source's series (pure).
 
-A subject is a part, or the *whole*: the service without the parts that fail by themselves. Its *usual share* is the
+A series is a part, or the *whole*: the service without the parts that fail by themselves. Its *usual share* is the
 median fraction of its requests that fail in a half hour. Outages must not become usual, so the half hours in which it
 has a failure are held back in a *spell*. They are learnt only if it turns out to fail habitually (``_follow_spells``).
 """
@@ -33,7 +33,7 @@ MAX_TIMES_APART = 100
 
 
 class _Spell(msgspec.Struct):
-    """The half hours in a row in which a subject has had a failure. They are forgotten when a good one follows."""
+    """The half hours in a row in which a series has had a failure. They are forgotten when a good one follows."""
 
     shares: list[float] = []
     """The share of its failure in each of the completed half hours."""
@@ -45,7 +45,7 @@ class _Spell(msgspec.Struct):
 
 
 class TrackedParts(msgspec.Struct, kw_only=True):
-    """The subjects of one source. Failures are kept by part, or under ``WHOLE``."""
+    """The series of one source. Failures are kept by part, or under ``WHOLE``."""
 
     history: CountHistory = msgspec.field(default_factory=CountHistory)
     settled: SettledTimes = msgspec.field(default_factory=SettledTimes)
@@ -68,7 +68,7 @@ class TrackedParts(msgspec.Struct, kw_only=True):
     """The end of the latest count that arrived while the whole had a failure."""
 
     def usual_share(self, part: str) -> float:
-        """Return a subject's usual share, or NaN if it is unknown."""
+        """Return the usual share of a part or the whole, or NaN if it is unknown."""
         if failure := self.standing.get(part):
             return failure.standing_share
         # What has become usual for the whole is so for each of its parts.
@@ -101,7 +101,7 @@ class TrackedParts(msgspec.Struct, kw_only=True):
         return False
 
     def counts_of(self, part: str, table: CountTable, in_whole: Array) -> CountTable:
-        """Return one subject's counts in a table."""
+        """Return the counts of a part or the whole in a table."""
         return table.together(in_whole) if part == WHOLE else table.select(self.history.columns[part])
 
     def samples_of(self, part: str, counts: Iterable[Count]) -> Samples | None:
@@ -160,7 +160,7 @@ class TrackedParts(msgspec.Struct, kw_only=True):
         self.history.condense(list(apart), lone_clients, unjudged=(late_since, late_since + thresholds.LATE_SECONDS))
 
     def record_end(self, part: str, failure: OpenFailure) -> None:
-        """Note that a subject has recovered, or has stopped making requests."""
+        """Note that a part or the whole has recovered, or has stopped making requests."""
         spell = self.spells.setdefault(part, _Spell())
         # Recovering from a total failure is a repair, and does not count towards being flaky.
         if failure.have_errors_ceased and failure.counted.share < DEAD_SHARE:
@@ -190,7 +190,7 @@ class TrackedParts(msgspec.Struct, kw_only=True):
             self.keep_parts(has_requests | self.history.mask([*self.failures, *self.suspects]))
 
     def _follow_spells(self) -> None:
-        """End a half hour. The shares of a spell become usual only if its subject has given up, or is flaky."""
+        """End a half hour. The shares of a spell become usual only if its series has given up, or is flaky."""
         for part, spell in list(self.spells.items()):
             if spell.current_share is None:
                 del self.spells[part]
@@ -206,7 +206,7 @@ class TrackedParts(msgspec.Struct, kw_only=True):
                 spell.shares = []
 
     def _learn(self, table: CountTable) -> None:
-        """Learn the half hour's share of each subject that has had requests, and is neither muted nor in a spell."""
+        """Learn the half hour's share of each series that has had requests, and is neither muted nor in a spell."""
         sums = table.between(self.half_hour_since, inf)
         is_learnt = (sums.requests.round() > 0) & ~self.history.mask(self.spells.keys() | self.muted)
         for part, share in zip(self.history.parts_in(is_learnt), sums.share[is_learnt].tolist(), strict=True):

@@ -1,6 +1,6 @@
 """Find a service's standing errors: those that spend its budget without paging, or that nobody fixes (pure).
 
-Standing errors get a ticket. A subject is *dead* if all or nearly all of its latest requests have failed. A failure has
+Standing errors get a ticket. A series is *dead* if all or nearly all of its latest requests have failed. A failure has
 *moved* here if its page was acknowledged, and it then went on for an hour or a day (:func:`moves_to_ticket`).
 """
 
@@ -31,7 +31,7 @@ HOUR_SECONDS = 3_600
 
 
 class _Errors(NamedTuple):
-    """One subject's standing errors."""
+    """The standing errors of one series."""
 
     source: TrafficSource
     part: str
@@ -42,7 +42,7 @@ class _Errors(NamedTuple):
 
 
 class StandingErrors(msgspec.Struct):
-    """The subjects of one service that have standing errors."""
+    """The series of one service that have standing errors."""
 
     found_at: dict[TrafficSource, dict[str, Timestamp]] = {}
     first_reviewed_at: Timestamp = NEVER
@@ -65,7 +65,7 @@ class StandingErrors(msgspec.Struct):
         for name, source in sources.items():
             known = self.found_at.get(name, {})
             errors = {each.part: each for each in _errors_of(name, source, known, policy, now)}
-            # A known subject cannot be judged while it has an open failure or is muted, so it keeps its ``found_at``.
+            # A known series cannot be judged while it has an open failure or is muted, so it keeps its ``found_at``.
             undecided = known.keys() & (source.failures.keys() | source.tracked.muted)
             is_undecided |= bool(undecided or errors) or self._lacks_counts(source, policy, now)
             self.found_at[name] = {part: known.get(part, now) for part in sorted(errors.keys() | undecided)}
@@ -103,9 +103,9 @@ def _wait_seconds(errors: _Errors, tracked: TrackedParts) -> float:
 def _errors_of(
     name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
 ) -> Iterator[_Errors]:
-    """Yield the errors of a source's subjects: too many in a day, a dead run, and failures that have moved here.
+    """Yield the errors of a source's series: too many in a day, a dead run, and failures that have moved here.
 
-    Of several for one subject, the last describes it best. ``known`` says when earlier reviews found each subject.
+    Of several for one series, the last describes it best. ``known`` says when earlier reviews found each series.
     """
     tracked = source.tracked
     left_out = source.failures.keys() | tracked.muted
@@ -129,7 +129,7 @@ def _errors_of(
 def _errors_of_day(
     name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
 ) -> Iterator[_Errors]:
-    """Yield the subjects with too many failed requests in the last day. The ``known`` ones have lower limits."""
+    """Yield the series with too many failed requests in the last day. The ``known`` ones have lower limits."""
     tracked = source.tracked
     table = tracked.unsettled()
     table.failed[:, tracked.history.mask(source.failures.keys() | tracked.muted)] = 0
@@ -145,7 +145,7 @@ def _errors_of_day(
     is_new = (sums.failed >= thresholds.STANDING_FAILURES) & (shares >= thresholds.STANDING_FACTOR * policy.allowed)
     in_bursts = RequestSums(sums.requests / thresholds.BURST_SIZE, sums.failed / thresholds.BURST_SIZE)
     is_new &= policy.is_beyond_chance(in_bursts, tests_per_year=SECONDS_PER_YEAR / HOUR_SECONDS)
-    # With the same limits for its end, a subject that is near them would open and close the ticket all day.
+    # With the same limits for its end, a series that is near them would open and close the ticket all day.
     may_stay = (sums.failed >= thresholds.STANDING_FAILURES / 2) & (shares > policy.allowed)
     first_failing_row = table.failed.any(axis=1).argmax()
     since = max(now - DAY_SECONDS, float(table.since[first_failing_row]))
@@ -200,7 +200,7 @@ def moves_to_ticket(part: str, failure: OpenFailure, tracked: TrackedParts, now:
     if failure.acknowledged_at is None or failure.failed_at != now:
         return False
     usual = tracked.usual.of(part)
-    # A subject that has always failed like this moves after an hour. If its usual share is unknown (NaN), it counts as
+    # A series that has always failed like this moves after an hour. If its usual share is unknown (NaN), it counts as
     # such unless it was once seen to do better.
     if isnan(usual):
         is_as_ever = failure.worked_at == NEVER

@@ -1,4 +1,4 @@
-"""Sum a source's counts over any time, for many parts at once or for one subject (pure).
+"""Sum a source's counts over any time, for many parts at once or for one series (pure).
 
 Each count is taken to be spread evenly over the time that it covers.
 """
@@ -44,7 +44,7 @@ class Origin(msgspec.Struct, frozen=True, array_like=True, gc=False):
 class CountTable(NamedTuple):
     """Counts, with one row for each, in the order of their ends.
 
-    The numbers have a column for each part. In the table of a single subject, they have no columns. ``refused`` are
+    The numbers have a column for each part. In the table of a single series, they have no columns. ``refused`` are
     those of the ``requests`` that got a 4xx status, which servers' counters take for successes.
     """
 
@@ -59,7 +59,7 @@ class CountTable(NamedTuple):
 
     @classmethod
     def of_one_count(cls, span: Span, sums: RequestSums) -> "CountTable":
-        """Return a single subject's table with just these requests."""
+        """Return the table of a single series with just these requests."""
         since, until, requests, failed, refused = (np.array([number], float) for number in (*span, *sums, 0.0))
         return cls(since, until, requests, failed, refused, origin=np.zeros(1, int), origins=(Origin(),))
 
@@ -72,13 +72,13 @@ class CountTable(NamedTuple):
         return self._with_numbers(lambda numbers: numbers[:, columns])
 
     def together(self, is_included: Array | bool = True) -> "CountTable":
-        """Return the table of some parts as a single subject."""
+        """Return the table of some parts as a single series."""
         weights = np.broadcast_to(is_included, self.requests.shape[1]).astype(self.requests.dtype)
         # This sums each row (r) over the included parts (p).
         return self._with_numbers(lambda numbers: np.einsum("rp,p", numbers, weights).astype(float))
 
     def as_column(self) -> "CountTable":
-        """Return a single subject's table in the form of one with several parts."""
+        """Return the table of a single series in the form of one with several parts."""
         return self._with_numbers(lambda numbers: numbers[:, None])
 
     def rows(self, index: Array | slice) -> "CountTable":
@@ -131,11 +131,11 @@ class CountTable(NamedTuple):
         return np.einsum("r,r...", fractions, self.requests) - np.einsum("r,r...", fractions, self.refused)
 
     def total(self) -> RequestSums:
-        """Return the sums of a single subject."""
+        """Return the sums of a single series."""
         return RequestSums(float(self.requests.sum()), float(self.failed.sum()))
 
     def sums_by(self, name_of: Callable[[Origin], str], span: Span = (-inf, inf)) -> dict[str, RequestSums]:
-        """Return a single subject's sums for each writer, zone or other name that has requests in a time."""
+        """Return the sums of a single series for each writer, zone or other name that has requests in a time."""
         fractions = self.fractions(*span)
         requests = np.bincount(self.origin, fractions * self.requests).tolist()
         failed = np.bincount(self.origin, fractions * self.failed).tolist()

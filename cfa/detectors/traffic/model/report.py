@@ -50,7 +50,7 @@ class Level(NamedTuple):
 
 
 class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
-    """A subject that fails. The shares of a stop are zero."""
+    """A series that fails. The shares of a stop are zero."""
 
     series: TrafficSeries = msgspec.field(name="subject")
     is_due: bool
@@ -63,23 +63,23 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """How much of each of those times it has probably lasted."""
     failed_requests: int = 0
     requests: int = 0
-    """Its subject's requests from the first of these counts to the latest."""
+    """The requests of its series from the first of these counts to the latest."""
     traced_to: Timestamp
-    """The time since which its subject has done about this badly. That may be long before it met the paging rule."""
+    """The time since which its series has done about this badly. That may be long before it met the paging rule."""
     onset_seconds: float = 0.0
     """A quiet part's first failed requests may lie this long before ``traced_to``. They are too few to date it."""
     worked_at: Timestamp
-    """The latest time from which its subject was seen to do clearly better."""
+    """The latest time from which its series was seen to do clearly better."""
     down_by: Timestamp | None = None
     """The end of the earliest count that mostly failed before it met the paging rule, as a quiet tenant's may."""
     sample_seconds: float
     limit: float = 0.0
-    """The lowest share at which its subject fails."""
+    """The lowest share at which its series fails."""
     level: Level
     shown_time: tuple[Timestamp, Timestamp]
     """The time whose share a message gives."""
     share: float = 0.0
-    """Its failed requests in the ``shown_time``, as a share of its subject's requests."""
+    """Its failed requests in the ``shown_time``, as a share of the requests of its series."""
     share_of_all: float = 0.0
     """The same failed requests, as a share of the service's requests."""
     missing_share: float | None = None
@@ -96,7 +96,7 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """True if a mute for its part covers it. Mutes for more than a part apply to the alert."""
     has_failed_in_tick: bool
     is_failing: bool
-    """False once the subject seems to work again."""
+    """False once the series seems to work again."""
     is_stale: bool = False
     """True if its source has stopped delivering counts, so that nobody knows whether it goes on."""
     end_reason: str = ""
@@ -193,7 +193,7 @@ class TrafficReport(msgspec.Struct, frozen=True, kw_only=True):
     """The sources that see no failure, because they get no requests."""
     lost_writers: Mapping[TrafficSource, set[str]] = {}
     review_page_time: Callable[[TrafficSeries, Span, set[str]], PageTime] = lambda *_: PageTime({}, set())
-    """Asks a failing subject's counts again about the time whose share a page has given."""
+    """Asks the counts of a failing series again about the time whose share a page has given."""
     dark_at: float = NEVER
     """The latest time at which all checks were down and no request succeeded."""
 

@@ -37,7 +37,7 @@ TAKEN_OVER_EVIDENCE = 10.0
 TELLING_FAILURES = 10
 """So many failed requests say something about a part, a writer or a zone. No window pages with fewer."""
 SUSPECT_FRACTION = 0.25
-"""A subject is suspected with this fraction of the failed requests that page, so that views can show it early."""
+"""A series is suspected with this fraction of the failed requests that page, so that views can show it early."""
 STANDING_OUT_EVIDENCE = 9.0
 """A part needs so much to fail by itself. It grows with the number of parts, as some of a thousand are always unlucky."""
 BROKEN_SHARE = 0.1
@@ -45,7 +45,7 @@ BROKEN_SHARE = 0.1
 MILD_START_EVIDENCE = 10.0
 """An earlier count whose share would be healthy needs so much to be the start, since usual errors come in bursts."""
 WORKED_EVIDENCE = 6.0
-"""This evidence shows that a subject did better before. It is low, because only then does a failure count as new."""
+"""This evidence shows that a series did better before. It is low, because only then does a failure count as new."""
 MAX_PAUSE_SECONDS = 900.0
 """Failed requests that are further apart than the longest window for few requests are not one failure."""
 
@@ -54,7 +54,7 @@ MAX_PAUSE_SECONDS = 900.0
 QUIET_SECONDS = 20.0
 """The least time without failures that ends a failure. A restart loop has shorter pauses."""
 MISSING_TO_SEEM_WELL = 5
-"""A subject seems well once so many expected failures have not come."""
+"""A series seems well once so many expected failures have not come."""
 RECOVERY_EVIDENCE = 10.0
 """Less would not do, because a failure just above its limit has healthy moments by chance."""
 RARE_RECOVERY_EVIDENCE = 7.0
@@ -127,4 +127,4 @@ STANDING_WAIT_SECONDS = 120.0
 NEWLY_DEAD_WAIT_SECONDS = 600.0
 """The ticket waits so long, so that it does not come just before a page. A part with few requests pages later."""
 FLAKY_FAILURES = 3
-"""A subject that fails so often, without a good half hour in between, has never really recovered."""
+"""A series that fails so often, without a good half hour in between, has never really recovered."""

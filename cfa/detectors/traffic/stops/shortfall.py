@@ -35,7 +35,7 @@ class Shortfall:
 
     @cached_property
     def totals(self) -> CountTable:
-        """All counts, with all parts as one subject. Most ticks do without them."""
+        """All counts, with all parts as one series. Most ticks do without them."""
         return self.history.totals()
 
     def rate_between(self, since: float, until: float) -> float:
