@@ -54,10 +54,10 @@ def name_series(monitor: list[Any]) -> None:
     stop = stops[0] if stops else ("servers", WHOLE, "stop")
 
     def series_of(key: str) -> tuple[str, str, str]:
-        counted_by, _, part = key.partition("/")
-        if counted_by == "lone client":
-            return "clients", part, counted_by
-        return stop if key == "stop" else (counted_by, part, "requests")
+        source, _, part = key.partition("/")
+        if source == "lone client":
+            return "clients", part, source
+        return stop if key == "stop" else (source, part, "requests")
 
     if muted := joint.get("muted"):
         muted["left_out"] = [series_of(key) for key in muted.get("left_out", ())]

@@ -76,9 +76,9 @@ def follow_failing_times(
 
 def record_past_times(state: EvaluatorState, service: str, report: TrafficReport, incident: str | None) -> None:
     """Record the times of an outage that was over before its counts arrived."""
-    parts_or_whole = list(_failing_series(report))
-    of_whole = [each for each in parts_or_whole if each.part_or_whole == WHOLE]
-    of_parts = [each for each in parts_or_whole if each.part_or_whole != WHOLE]
+    failing = list(_failing_series(report))
+    of_whole = [each for each in failing if each.part_or_whole == WHOLE]
+    of_parts = [each for each in failing if each.part_or_whole != WHOLE]
     times = []
     for members in (of_whole, of_parts):
         if members:

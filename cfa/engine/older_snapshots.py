@@ -180,10 +180,10 @@ def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
     """
     # A path's ``resource`` is either a DynamoDB table or, for a check, the service's name. ``service_of`` returns None
     # for the first, and the name for the second. A name becomes a service only if no DynamoDB probe has used it too.
-    services_by_table: dict[str, set[str | None]] = {}
+    services_by_resource: dict[str, set[str | None]] = {}
     for path in (AttemptPath(*values) for values in state["cube"]["paths"]):
-        services_by_table.setdefault(path.resource, set()).add(service_of(path.resource, path.operation))
-    services = {table for table, owners in services_by_table.items() if owners == {table}}
+        services_by_resource.setdefault(path.resource, set()).add(service_of(path.resource, path.operation))
+    services = {name for name, owners in services_by_resource.items() if owners == {name}}
     # A scope of the kind "table" has a single value, the name.
     nodes = [
         ["service" if family == "table" and values[0] in services else family, values]

@@ -344,10 +344,8 @@ class Alert(msgspec.Struct, kw_only=True):
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
         self.earlier_faults = previous.faults
         self.counts.planned_failures += previous.counts.planned_failures
-        parts_or_whole = previous.earlier_cost | previous.cost
-        self.earlier_cost = {
-            part_or_whole: previous.cost_in_incident(part_or_whole) for part_or_whole in parts_or_whole
-        }
+        names = previous.earlier_cost | previous.cost
+        self.earlier_cost = {name: previous.cost_in_incident(name) for name in names}
 
     def cost_in_incident(self, part_or_whole: str) -> list[Stretch]:
         """Return the downtime of a part or the whole by real requests, in this alert and the earlier ones together."""

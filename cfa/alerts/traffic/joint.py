@@ -272,21 +272,13 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         alert = self.alert
         if alert is None or alert.traffic is None:
             return {}
-        parts_or_whole = [WHOLE]
+        names = [WHOLE]
         for traffic in (alert.traffic, self.retrospect.describe(alert.traffic)):
             if traffic.part_count:
-                parts_or_whole += [part.name for part in traffic.worst_parts]
-        new = {
-            part_or_whole: self._cost_since(alert, part_or_whole)
-            for part_or_whole in parts_or_whole
-            if part_or_whole not in self.meters
-        }
-        self.meters = {
-            part_or_whole: meter for part_or_whole, meter in self.meters.items() if part_or_whole in parts_or_whole
-        }
-        self.meters |= {
-            part_or_whole: CostMeter(origin=float(interval_of(since))) for part_or_whole, since in new.items()
-        }
+                names += [part.name for part in traffic.worst_parts]
+        new = {name: self._cost_since(alert, name) for name in names if name not in self.meters}
+        self.meters = {name: meter for name, meter in self.meters.items() if name in names}
+        self.meters |= {name: CostMeter(origin=float(interval_of(since))) for name, since in new.items()}
         return new
 
     def _cost_since(self, alert: Alert, part_or_whole: str) -> float:

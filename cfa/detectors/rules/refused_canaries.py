@@ -47,9 +47,9 @@ class RejectedCanariesDetector(WarningTicketDetector[RejectionWarning]):
                 previous = self._warning(unobserved.check, entry.zone)
                 since = previous.since if previous else entry.received_at
                 self._warn(unobserved.check, entry.zone, RejectionWarning(since, entry.received_at, unobserved.reason))
-        for endpoint in responding & self.warnings.keys():
-            if endpoint is not None and self._warning(endpoint, entry.zone):
-                self._drop_warning(endpoint, entry.zone)
+        for check in responding & self.warnings.keys():
+            if check is not None and self._warning(check, entry.zone):
+                self._drop_warning(check, entry.zone)
 
     def _details(self, warnings: dict[str, dict[str, RejectionWarning]]) -> IncidentDetails:
         active = {name: min(own.values(), key=lambda warning: warning.since) for name, own in warnings.items()}

@@ -21,15 +21,15 @@ def latency_lines(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowOb
         by_source: dict[tuple[str, str], Ints] = {}
         for key, buckets in sums.items():
             if scope in (key.resource, service_of_key(key)):
-                source = key.source.value, key.level.value
-                by_source[source] = by_source.get(source, np.int64(0)) + buckets
+                source_and_level = key.source.value, key.level.value
+                by_source[source_and_level] = by_source.get(source_and_level, np.int64(0)) + buckets
         if not by_source:  # a scope without any response still gets its line
             by_source["canary", "attempt"] = np.zeros(1, np.int64)
-        for (counted_by, level), buckets in sorted(by_source.items()):
+        for (source, level), buckets in sorted(by_source.items()):
             fast = int(buckets[: buckets_within(slow_objective.limit_ms)].sum())
             measured = request_availability(fast, int(buckets.sum()) - fast)
             yield LatencyLine(
-                vantage=counted_by,
+                vantage=source,
                 level=level,
                 scope=scope,
                 limit_ms=int(slow_objective.limit_ms),
