@@ -74,7 +74,7 @@ class FeatureRows:
         )
 
     def reports_sent(self) -> dict[str, int]:
-        """Return the number of the last reported period, by :func:`cfa.reports.publishing.schedule.mark_key`."""
+        """Return the number of the last reported period, by :func:`cfa.reports.publishing.mark_keys.mark_key`."""
         rows = self._db.execute("SELECT key, value FROM meta WHERE key LIKE ?", (f"{REPORT_PREFIX}%",))
         return {key.removeprefix(REPORT_PREFIX): int(period) for key, period in rows}
 

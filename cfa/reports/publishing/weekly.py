@@ -21,16 +21,10 @@ from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.generating.order import Order, ReadRecord, with_engine_state
 from cfa.reports.model.period import Period
 from cfa.reports.publishing.edition import Edition, delete_old_editions, edition_name, read_edition
+from cfa.reports.publishing.mark_keys import mark_key, mark_owner
+from cfa.reports.publishing.marks import Report, Subscription, updated_marks
 from cfa.reports.publishing.receivers import QuotaReached, deliver, list_receivers
-from cfa.reports.publishing.schedule import (
-    BEFORE_FIRST,
-    due_at,
-    due_periods,
-    mark_key,
-    next_due_at,
-    period_number,
-    updated_marks,
-)
+from cfa.reports.publishing.schedule import due_at, due_periods, next_due_at, period_number
 from cfa.reports.publishing.waiting import lacks_counts
 from cfa.state.database import EngineDatabase
 
@@ -77,8 +71,9 @@ class ScheduledReports:
             for report in reports
         ]
         # A receiver's mark is the number of the last period that it got. A new receiver starts with the next period.
-        marks = updated_marks(await database.run(database.reports_sent), receivers, self._clock())
-        await database.run(database.set_report_marks, marks)
+        stored = await database.run(database.reports_sent)
+        marks = updated_marks({mark_owner(key): mark for key, mark in stored.items()}, receivers, self._clock())
+        await database.run(database.set_report_marks, {mark_key(owner): mark for owner, mark in marks.items()})
         if not reports:
             return
         await sleep(START_DELAY_SECONDS)
@@ -109,7 +104,7 @@ class ScheduledReports:
         is_waiting = False
         async with self._working:
             # This mark says where the report's schedule starts. Only later periods are generated.
-            before_first = (await database.run(database.reports_sent))[mark_key(report, BEFORE_FIRST)]
+            before_first = (await database.run(database.reports_sent))[mark_key(Report.of(report))]
             for period in due_periods(report, self._clock()):
                 if period_number(period) <= before_first:
                     continue
@@ -119,7 +114,8 @@ class ScheduledReports:
                     break  # a receiver's mark allows no later edition to go first
                 for receiver, names in list_receivers(self._config, report):
                     marks = await database.run(database.reports_sent)
-                    owed = (name for name in names if marks[mark_key(report, name)] < period_number(period))
+                    keys = {name: mark_key(Subscription(Report.of(report), name)) for name in names}
+                    owed = (name for name in names if marks[keys[name]] < period_number(period))
                     if waiting := [name for name in owed if name not in problems]:
                         problems |= await finish_before_cancel(self._send(report, period, edition, receiver, waiting))
         if problems:
@@ -149,8 +145,8 @@ class ScheduledReports:
             raise ReportFailed("this alarm engine is not the active one")
         folder = self._config.reports_dir / edition_name(period.name, report.key)
         failed = await self._deliver(edition, folder, to, names)
-        done = [mark_key(report, name) for name in names if name not in failed or failed[name].permanent]
-        await self._database.run(self._database.mark_reported, done, period_number(period))
+        done = [Subscription(Report.of(report), name) for name in names if name not in failed or failed[name].permanent]
+        await self._database.run(self._database.mark_reported, list(map(mark_key, done)), period_number(period))
         if reached := [name for name in names if name not in failed]:
             logger.info("sent the report of %s to %s", folder.name, ", ".join(reached))
         return {name: f"{name} did not get the report of {period.name}: {error}" for name, error in failed.items()}
