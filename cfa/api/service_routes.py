@@ -18,7 +18,7 @@ from cfa.engine.views import active_mutes, overview_of, untrusted_hosts
 from cfa.incidents.incident import Incident
 from cfa.incidents.search import matches_search, names_part
 from cfa.messages.view import incident_view
-from cfa.services.board import ServiceBoard
+from cfa.services.board import ServiceBoard, build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.live import LiveUptime
@@ -74,7 +74,7 @@ class ServicesApi:
                 return board
         calculator = self.uptime.calculator()
         self._counted_at = self.uptime.counted_at
-        board = ServiceBoard(
+        board = build_board(
             evaluator, self.catalogue, self._live_incidents().values(), calculator.at, calculator, only=only
         )
         self._cached = (time.monotonic(), evaluator.triage.applied, board)

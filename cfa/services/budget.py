@@ -12,8 +12,19 @@ A *burn rate* is the current failure ratio divided by the allowed ratio. At a ra
 days.
 """
 
+from typing import NamedTuple
+
+from cfa.services.figures import HOUR, ServiceFigures
+from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 from fivenines_core.model.resources import WHOLE_STORE
+
+
+class FailureBudget(NamedTuple):
+    """The fraction of a budget that is ``left``, and when the burn rate will have spent it, if it ever will."""
+
+    left: float | None
+    gone_at: float | None
 
 
 def full_budgets(inventory: Inventory, store_objective: float) -> dict[str, float]:
@@ -28,34 +39,34 @@ def full_budget_remaining(bad: int, budget_failures: float) -> float:
     return round(1.0 - bad / budget_failures, 9)  # rounding removes floating-point noise
 
 
-def full_budget_seconds(left: float | None, rate: float | None, *, is_window_full: bool) -> float | None:
-    """Return the seconds until the full budget is spent at the burn ``rate``, or None if it will not be.
+def full_budget(service: ServiceFigures) -> FailureBudget:
+    """Return the state of a service's full budget. The service must have scheduled probes.
 
-    ``left`` is the fraction of the budget that remains. Once the 30-day window is full, old failures are assumed to
-    drop out of it at their average rate. That rate equals the fraction spent: failures that took half of the budget in
-    30 days had a burn rate of 0.5.
+    Once the 30-day window is full, old failures are assumed to drop out of it at their average rate. That rate equals
+    the fraction spent: failures that took half of the budget in 30 days had a burn rate of 0.5.
     """
+    left = full_budget_remaining(service.last_30_days.bad, service.budget_failures)
+    rate = service.burn_rate()
+    if rate is None or left <= 0 or rate <= 1:
+        return FailureBudget(left, gone_at=None)
+    is_window_full = service.watched_since() is None
+    refill_rate = 1 - left if is_window_full else 0
+    return FailureBudget(left, gone_at=service.at + BUDGET_SECONDS * left / (rate - refill_rate))
+
+
+def earned_budget(service: ServiceFigures) -> FailureBudget:
+    """Return the state of a service's earned budget. Its end is expected at most 30 days ahead."""
+    month, hour = service.last_30_days, service.last_hour
+    left = budget_remaining(month.good, month.bad, service.allowed_failure_ratio)
+    rate = service.burn_rate()
     if left is None or rate is None or left <= 0 or rate <= 1:
-        return None
-    spent = 1 - left
-    net_rate = rate - spent if is_window_full else rate
-    return BUDGET_SECONDS * left / net_rate
-
-
-def earned_budget_seconds(left: float | None, rate: float | None, hours: float) -> float | None:
-    """Return the seconds until the earned budget is spent at the burn ``rate``, or None if it will not be.
-
-    ``left`` is the fraction of the budget that remains. ``hours`` is the traffic in the 30-day window, measured in
-    hours of current traffic: with 1,440 attempts in the window and 60 in the last hour, it is 24. The result is at most
-    30 days.
-    """
-    if left is None or rate is None or left <= 0 or rate <= 1:
-        return None
-    traffic_seconds = hours * 3600
-    # ``hours`` is only an estimate from the traffic, so a window that is nearly full counts as full.
+        return FailureBudget(left, gone_at=None)
+    # The window's attempts as a time of current traffic: 1,440 attempts are 24 hours if the last hour had 60.
+    traffic_seconds = (month.good + month.bad) / (hour.good + hour.bad) * HOUR
+    # That is only an estimate, so a window that is nearly full counts as full.
     is_window_full = traffic_seconds >= 0.99 * BUDGET_SECONDS
     # In a full window, the budget is refilled as old failures drop out; their average burn rate is ``1 - left``. Until
     # then, new attempts add to the budget, just fast enough to make up for a burn rate of 1.
     refill_rate = 1 - left if is_window_full else 1
-    net_rate = rate - refill_rate
-    return min(BUDGET_SECONDS, traffic_seconds * left / net_rate)
+    seconds = min(BUDGET_SECONDS, traffic_seconds * left / (rate - refill_rate))
+    return FailureBudget(left, gone_at=service.at + seconds)

@@ -66,14 +66,13 @@ def service_detail(
     removed = evaluator.config.removed
     current_lines = [each for each in lines if f"endpoint={each.scope.check}" not in removed]
     zones = zone_grid(evaluator, _own_scopes(evaluator, catalogue, number), board.at) if row.kind == "store" else ()
-    counts_by_window = board.counts[:, number]
     spent = (
         [] if row.downtime_seconds is None else budget_spent_by_day(board.calculator.timeline(row.name), ceil(board.at))
     )
     detail = ServiceDetail(
         **msgspec.structs.asdict(row),
         at=board.at,
-        windows=windows_view(counts_by_window),
+        windows=windows_view(board.counts.shown[:, number]),
         matrix=msgspec.convert(current_cells(matrix, evaluator.config), list[Cell]),
         parts=current_lines,
         parts_omitted=len(series_numbers) - len(series_numbers[:limit]),

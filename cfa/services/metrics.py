@@ -48,9 +48,8 @@ def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[M
     A value that is None is left out of its metric. ``blips`` holds each service's number of blips in the last 30 days.
     """
     # ``gauge`` takes the metric's name, its help text, its values by label, and the names of those labels.
-    yield gauge("cfa_services", "Services by state", board.count_by_state(), "state")
-    all_numbers = board.order
-    for numbers in chunk_rows(all_numbers):
+    yield gauge("cfa_services", "Services by state", board.count_by_state(board.order), "state")
+    for numbers in chunk_rows(board.order):
         rows = {number: board.row(number) for number in numbers}
         services = list(rows.values())
         yield from _state_metrics(services)
@@ -72,7 +71,7 @@ def _state_metrics(services: list[Service]) -> Iterator[Metric]:
 def _uptime_metrics(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterator[Metric]:
     # A row holds the uptime of 30 days. That of the last day (86,400 seconds) has to be computed by the board.
     ratios = {(row.name, "30d"): row.uptime for row in rows.values()}
-    ratios |= {(row.name, "1d"): board.uptime(number, 86_400).uptime for number, row in rows.items()}
+    ratios |= {(row.name, "1d"): board.figures(number).uptime(86_400).uptime for number, row in rows.items()}
     yield gauge("cfa_service_uptime_ratio", "1 - downtime / watched time in the window", ratios, "service", "window")
     verdicts = {row.name: VERDICTS[row.uptime_verdict] for row in rows.values()}
     yield gauge("cfa_service_uptime_verdict", "Over 30 days: 0 met, 1 undecided, 2 missed", verdicts, "service")
@@ -109,8 +108,8 @@ def _count_metrics(board: ServiceBoard, rows: Mapping[int, Service]) -> Iterator
     ratios = {}
     attempts = {}
     for number, row in rows.items():
-        # ``board.counts`` holds the good and bad attempts by window of time, and then by service.
-        counts_by_window = windows_view(board.counts[:, number])
+        # ``board.counts.shown`` holds the good and bad attempts by window of time, and then by service.
+        counts_by_window = windows_view(board.counts.shown[:, number])
         for window, counts in counts_by_window.items():
             ratios[row.name, window] = counts.availability
         attempts[row.name, "good"] = row.good

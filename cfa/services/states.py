@@ -67,7 +67,7 @@ class ServiceStates:
         self._at = at
         self._names = list(catalogue.numbers)
         self._configured_count = len(evaluator.config.listed_services)  # that list is built anew for each use
-        self._checked = catalogue.checked - counts.only_counted
+        self._checked = catalogue.checked.difference(counts.only_counted)
         """The services that have had results of checks, except those that now have only their traffic."""
         # ``counts.shown`` holds a service's probes if it has any, and else its requests.
         self._has_counts: list[bool] = counts.shown[LONGEST].any(axis=1).tolist()

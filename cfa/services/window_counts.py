@@ -28,14 +28,19 @@ _READS = SIDES.index("read")
 _WRITES = SIDES.index("write")
 
 
+def _with_availability(good: int, bad: int) -> WindowCounts:
+    return WindowCounts(good=good, bad=bad, availability=availability(good, bad))
+
+
 def windows_view(counts: Counts) -> dict[str, WindowCounts]:
     """Return good, bad and availability for each shown window. ``counts[window]`` holds good and bad."""
     rows = counts.tolist()
-    view = {}
-    for name, window in SHOWN_WINDOWS.items():
-        good, bad = rows[window]
-        view[name] = WindowCounts(good=good, bad=bad, availability=availability(good, bad))
-    return view
+    return {name: _with_availability(*rows[window]) for name, window in SHOWN_WINDOWS.items()}
+
+
+def counts_in_window(counts: Counts, window: int, number: int) -> WindowCounts:
+    """Return one service's counts in one window, from ``counts[window, service]``."""
+    return _with_availability(*counts[window, number].tolist())
 
 
 def series_counts(counter_set: "CounterSet") -> Counts:
@@ -100,16 +105,16 @@ class ServiceCounts(NamedTuple):
     requests: Counts
     is_probed: NDArray[np.bool_]
     requests_by_source: dict[str, Counts]
-    only_counted: set[int]
+    only_counted: list[int]
     """The services that have only their traffic now, whether or not they once had checks."""
 
 
-def _only_counted(evaluator: "Evaluator", catalogue: ServiceCatalogue, probes: Counts) -> set[int]:
+def _only_counted(evaluator: "Evaluator", catalogue: ServiceCatalogue, probes: Counts) -> list[int]:
     services = evaluator.config.inventory.services.values()
     names = [each.name for each in services if each.part_labels and not each.checks and not each.has_tables]
     numbers = [catalogue.numbers[name] for name in names if name in catalogue.numbers]
     # A canary's own file may have checks that this configuration lacks.
-    return {number for number in numbers if not probes[SHORTEST, number].any()}
+    return [number for number in numbers if not probes[SHORTEST, number].any()]
 
 
 def service_counts(evaluator: "Evaluator", catalogue: ServiceCatalogue) -> ServiceCounts:
@@ -122,7 +127,7 @@ def service_counts(evaluator: "Evaluator", catalogue: ServiceCatalogue) -> Servi
     requests = _choose(_has_counts(of_servers), of_servers, of_clients)  # both count the same requests
     only_counted = _only_counted(evaluator, catalogue, probes)
     is_probed = _has_counts(probes)
-    is_probed[list(only_counted)] = False
+    is_probed[only_counted] = False
     return ServiceCounts(
         shown=_choose(is_probed, probes, requests),
         requests=requests,

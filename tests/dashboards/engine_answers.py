@@ -5,7 +5,7 @@ import msgspec
 from cfa.engine.evaluator import Evaluator
 from cfa.messages.view import incident_view
 from cfa.services import history
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from fivenines_core.wire.fleet import Fleet
@@ -17,7 +17,7 @@ def answers_of(evaluator: Evaluator, locations: list[dict] | None = None) -> dic
     """Return the evaluator's present state. ``locations`` stands in for the ledger's probes by location."""
     catalogue, inventory = ServiceCatalogue(evaluator.config.services), evaluator.config.inventory
     incidents = evaluator.incidents()
-    board = ServiceBoard(evaluator, catalogue, incidents, evaluator.at)
+    board = build_board(evaluator, catalogue, incidents, evaluator.at)
     views = [
         incident_view(incident, inventory) | {"services": catalogue.services_of(incident), "told": {}}
         for incident in incidents

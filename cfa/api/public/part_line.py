@@ -52,7 +52,7 @@ class PartLineBuilder:
         self._service = part.service
         name = part.name
         calculator = situation.parts_of(self._service)
-        facts = situation.board.facts_of(situation.numbers[self._service])
+        facts = situation.board.states.facts_of(situation.numbers[self._service])
         detector = situation.evaluator.traffic
         self._has_stopped = facts.stopped_since is not None
         self._has_own_failure = detector is not None and detector.has_own_failure(self._service, name)

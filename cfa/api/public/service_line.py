@@ -134,7 +134,7 @@ def _impacts(situation: StatusSituation, windows: PageWindows, timeline: Timelin
 
 
 def _is_stopped_now(situation: StatusSituation, name: str) -> bool:
-    return situation.board.facts_of(situation.numbers[name]).stopped_since is not None
+    return situation.board.states.facts_of(situation.numbers[name]).stopped_since is not None
 
 
 def _has_stop(situation: StatusSituation, incident: Incident, name: str) -> bool:

@@ -9,7 +9,7 @@ from cfa.api.public.impact import affects_customers
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.incidents.maintenance import MaintenanceLog
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.ledger.part_counts import PartCounts
@@ -63,7 +63,7 @@ class StatusSituation:
                 self.incidents_of[service].append(incident)
 
         harmful = [incident for incident in incidents if incident.state == "open" and affects_customers(incident)]
-        self.board = ServiceBoard(evaluator, catalogue, harmful, self.at, calculator)
+        self.board = build_board(evaluator, catalogue, harmful, self.at, calculator)
         self.numbers = {self.board.names[number]: number for number in self.board.order}
         """The number of each service on the board, the worst first."""
         self._slow_names = evaluator.slow.slow_names() if evaluator.slow else set()

@@ -6,7 +6,7 @@ import pytest
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.state.database import Commit, EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
@@ -24,7 +24,7 @@ JOB = {"heartbeat": {"every": "1h", "token": "t" * 16}}
 def rows(story):
     evaluator = story.evaluator
     catalogue = ServiceCatalogue(story.config.cfa.listed_services)
-    board = ServiceBoard(evaluator, catalogue, evaluator.incidents(), evaluator.at)
+    board = build_board(evaluator, catalogue, evaluator.incidents(), evaluator.at)
     return {row["name"]: row for row in msgspec.to_builtins([board.row(number) for number in board.order])}
 
 

@@ -6,7 +6,7 @@ import msgspec
 from msgspec import structs
 
 from cfa.engine.evaluator import Evaluator
-from cfa.services.board import ServiceBoard
+from cfa.services.board import ServiceBoard, build_board
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
@@ -15,7 +15,7 @@ from tests.cfa.world import START
 
 
 def board_of(evaluator: Evaluator, later: float = 0.0) -> ServiceBoard:
-    return ServiceBoard(
+    return build_board(
         evaluator, ServiceCatalogue(evaluator.config.services), evaluator.incidents(), evaluator.at + later
     )
 

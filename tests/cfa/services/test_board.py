@@ -7,7 +7,7 @@ from cfa.api.metrics import render_in_chunks
 from cfa.config import CfaConfig, Objectives
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.silence import Mute, MuteKind
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.metrics import service_metrics
@@ -47,7 +47,7 @@ def test_numbers_in_names_sort_by_value() -> None:
 @pytest.mark.slow
 def test_the_detail_has_only_the_services_own_cells_and_parts(shop_fails: Evaluator) -> None:
     catalogue = ServiceCatalogue(shop_fails.config.services)
-    board = ServiceBoard(shop_fails, catalogue, [], shop_fails.at)
+    board = build_board(shop_fails, catalogue, [], shop_fails.at)
     found = msgspec.to_builtins(service_detail(shop_fails, catalogue, board, *board.find(" SHO ")))
     assert {cell["endpoint"] for cell in found["matrix"]} == {"shop-home", "shop-orders"}
     bad = {" ".join(part["scope"].values()): part["windows"]["5m"]["bad"] for part in found["parts"]}
@@ -122,6 +122,6 @@ def test_a_limit_keeps_the_counted_parts_that_fail() -> None:
         count(evaluator, 0, f"shop/{route}", 50, bad, source=Source.SERVER)
     count(evaluator, 11, "canary", 3, operation=OperationClass.STRONG_READ)
     catalogue = ServiceCatalogue(())
-    board = ServiceBoard(evaluator, catalogue, [], evaluator.at)
+    board = build_board(evaluator, catalogue, [], evaluator.at)
     found = msgspec.to_builtins(service_detail(evaluator, catalogue, board, *board.find("shop"), limit=2))
     assert ([part["scope"]["table"] for part in found["parts"]], found["parts_omitted"]) == (["shop/b", "shop/d"], 2)

@@ -8,7 +8,7 @@ from cfa.api.metrics import render_in_chunks
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.silence import Mute
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from cfa.services.history import incident_spans
@@ -38,7 +38,7 @@ def test_after_a_blip_the_service_is_ok_and_the_blip_is_listed() -> None:
     row = rows(evaluator)["shop"]
     assert (row["state"], row["pending_seconds"], row["incidents"]) == ("ok", None, [])
     catalogue, blips = ServiceCatalogue(evaluator.config.services), [i for i in evaluator.incidents() if i.is_blip]
-    board = ServiceBoard(evaluator, catalogue, (), evaluator.at)
+    board = build_board(evaluator, catalogue, (), evaluator.at)
     (blip,) = service_detail(evaluator, catalogue, board, 0, blips=blips).blips
     assert blip.closed_at - blip.first_failure_at == pytest.approx(6, abs=1)
     assert [span.severity for span in incident_spans(evaluator.incidents(), "shop", HOUR)] == ["watch"]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.metrics import service_metrics
 from tests.cfa.detectors.checks.story import Story, down
@@ -14,7 +14,7 @@ def test_an_outage_is_exported_in_time() -> None:
     story = Story({"shop": {"objective": "99.999 %"}})
     story.run(40, down("shop"))
     story.run(40)
-    board = ServiceBoard(story.evaluator, ServiceCatalogue(["shop"]), [], story.evaluator.at)
+    board = build_board(story.evaluator, ServiceCatalogue(["shop"]), [], story.evaluator.at)
     samples = (sample for family in service_metrics(board, {}) for sample in family.samples)
     values = {each.name.removeprefix("cfa_service_") + each.labels.get("window", ""): each.value for each in samples}
     assert (values["downtime_seconds"], values["downtime_allowed_seconds"], values["uptime_verdict"]) == (40, 25.92, 2)

@@ -6,7 +6,7 @@ import pytest
 
 from cfa.alerts.per_service.current import CurrentAlerts
 from cfa.incidents.silence import Mute
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.ping import Ping
@@ -106,8 +106,8 @@ class Mishaps(TrafficStory):
 
 def shown(evaluator, incidents, at, only=None):
     """Return the rows of a new board in their order, and its totals."""
-    board = ServiceBoard(evaluator, ServiceCatalogue(evaluator.config.listed_services), incidents, at, only=only)
-    return [board.row(number) for number in board.order], board.count_by_state()
+    board = build_board(evaluator, ServiceCatalogue(evaluator.config.listed_services), incidents, at, only=only)
+    return [board.row(number) for number in board.order], board.count_by_state(board.order)
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.rendering.layout import build_headlines, one_line_summary, report_title
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
 from fivenines.config import parse
@@ -32,7 +32,7 @@ def store_after(world: World, config: CfaConfig) -> ServiceDetail:
         if entry.received_at < START + 12:
             evaluator.step(entry)
     catalogue = ServiceCatalogue(config.inventory.services)
-    board = ServiceBoard(evaluator, catalogue, evaluator.incidents(), evaluator.at)
+    board = build_board(evaluator, catalogue, evaluator.incidents(), evaluator.at)
     return service_detail(evaluator, catalogue, board, catalogue.number(None))
 
 

@@ -7,7 +7,7 @@ from msgspec import structs
 
 from cfa.config import CfaConfig, Objectives
 from cfa.engine.evaluator import Evaluator
-from cfa.services.board import ServiceBoard
+from cfa.services.board import ServiceBoard, build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.history import with_uptime
 from fivenines_core.model.inventory import Inventory, MonitoredCheck, MonitoredService
@@ -36,7 +36,7 @@ def probes(seconds: int, down=()):
 
 
 def board_of(evaluator: Evaluator, later: float = 0.0) -> ServiceBoard:
-    return ServiceBoard(evaluator, ServiceCatalogue(["shop"]), evaluator.incidents(), evaluator.at + later)
+    return build_board(evaluator, ServiceCatalogue(["shop"]), evaluator.incidents(), evaluator.at + later)
 
 
 def with_certificate(entry, expires_at, reason="ok"):

@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.detectors.traffic.counts.own_probes import OwnProbes
-from cfa.services.board import ServiceBoard
+from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from tests.cfa.detectors.checks.story import down, team
 from tests.cfa.detectors.traffic.story import ALL_THREE, COUNTED, TrafficStory, failing
@@ -18,7 +18,7 @@ def started(services=None, **options):
 
 
 def row_of(story):
-    board = ServiceBoard(story.evaluator, ServiceCatalogue(story.evaluator.config.services), (), story.evaluator.at)
+    board = build_board(story.evaluator, ServiceCatalogue(story.evaluator.config.services), (), story.evaluator.at)
     return board.row(board.names.index("api"))
 
 

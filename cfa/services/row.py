@@ -1,0 +1,101 @@
+"""Put one service's state and figures together as the API lists them (pure)."""
+
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.messages.titles import title_of
+from cfa.services.budget import earned_budget, full_budget
+from cfa.services.figures import ServiceFigures
+from cfa.services.open_incidents import OpenIncident, is_note
+from cfa.services.state_rule import ServiceFacts
+from cfa.services.states import ServiceStates
+from cfa.services.window_counts import LONGEST, ServiceCounts, counts_in_window
+from fivenines_core.model.inventory import Inventory, MonitoredService
+from fivenines_core.model.page_after import PageAfterReason, page_after
+from fivenines_core.wire.api_services import Service, ServiceIncident
+from fivenines_core.wire.api_status import WindowCounts
+
+
+def service_row(
+    number: int, service: ServiceFigures, states: ServiceStates, counts: ServiceCounts, config: CfaConfig
+) -> Service:
+    """Return the service with this ``number``, whose figures are ``service``."""
+    inventory = config.inventory
+    settings = inventory.services.get(service.name)
+    facts = states.facts_of(number)
+    state = states.states[number]
+    slow = config.objectives.slow.get(service.name)
+    page_after_seconds, page_after_reason = _page_after(facts, settings)
+    requests = counts_in_window(counts.requests, LONGEST, number)
+    has_requests = requests.good + requests.bad > 0
+    earned = earned_budget(service)
+    # Without scheduled probes, the attempts of 30 days cannot be foreseen. The earned budget then stands in.
+    full = full_budget(service) if service.budget_failures else earned
+    return Service(
+        name=service.name,
+        title=inventory.title_of(service.name),
+        runbook=(settings and settings.runbook) or None,
+        owner=(settings and settings.owner) or None,
+        team=(settings and settings.team) or None,
+        needs=sorted(inventory.dependencies_of(service.name)),
+        kind="store" if service.is_store else "service",
+        state=state.name,
+        since=state.since,
+        recovered_at=states.recovered_at(number),
+        is_unprobed=states.is_unprobed(number),
+        incidents=[_incident(each, inventory) for each in facts.open_incidents],
+        source=service.source(),
+        objective=round(1 - service.allowed_failure_ratio, 15),
+        has_uptime=service.has_uptime,
+        **msgspec.to_builtins(service.uptime()),
+        good=service.last_30_days.good,
+        bad=service.last_30_days.bad,
+        availability=service.last_30_days.availability,
+        watched_since=service.watched_since(),
+        burn_rate=service.burn_rate(),
+        budget_remaining=earned.left,
+        budget_gone_at=earned.gone_at,
+        budget_failures=service.budget_failures or None,
+        full_budget_remaining=full.left,
+        full_budget_gone_at=full.gone_at,
+        slow_ms=slow.limit_ms if slow else None,
+        # A service whose main figures come from its checks has its requests beside them.
+        counters=requests if has_requests and facts.has_checks and service.is_probed else None,
+        traffic=_requests_by_source(counts, number) if has_requests and service.has_uptime else {},
+        pending_seconds=states.pending_seconds(number),
+        page_after_seconds=page_after_seconds,
+        page_after_reason=page_after_reason,
+        job=states.jobs.get(number),
+        job_only=settings is not None and not settings.is_measured,
+    )
+
+
+def _requests_by_source(counts: ServiceCounts, number: int) -> dict[str, WindowCounts]:
+    """Return a service's requests of the last 30 days, by each source that has counted some."""
+    own = {source: counts_in_window(each, LONGEST, number) for source, each in counts.requests_by_source.items()}
+    return {source: requests for source, requests in own.items() if requests.good or requests.bad}
+
+
+def _incident(opened: OpenIncident, inventory: Inventory) -> ServiceIncident:
+    incident = opened.incident
+    return ServiceIncident(
+        id=incident.id,
+        severity=incident.severity,
+        category=incident.category,
+        summary=incident.summary,
+        first_failure_at=incident.first_failure_at,
+        acknowledged_by=incident.acknowledged_by,
+        muted_by=incident.muted_by,
+        title=title_of(incident, inventory),
+        recovered_at=opened.recovered_at,
+        is_note=is_note(incident),
+    )
+
+
+def _page_after(facts: ServiceFacts, settings: MonitoredService | None) -> tuple[float | None, PageAfterReason | None]:
+    """Return how long a service must be down to page, and why; ``(None, None)`` if it has no checks."""
+    if facts.checks:
+        return facts.checks.page_after_seconds, facts.checks.page_after_reason
+    if settings and settings.checks:
+        return page_after(settings, had_short_outage=False)
+    return None, None
