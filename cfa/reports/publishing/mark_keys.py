@@ -7,21 +7,21 @@ The keys are ``boss@example.org`` for a receiver of the full weekly report witho
 
 import json
 
-from cfa.reports.publishing.marks import Report, Subscription
+from cfa.reports.publishing.marks import ReportIdentity, ReportReceiver
 
 _BEFORE_FIRST = "before_first"
 
 
-def mark_key(owner: Report | Subscription) -> str:
+def mark_key(owner: ReportIdentity | ReportReceiver) -> str:
     """Return the key under which the mark of a report or of a subscription is stored."""
-    report, name = owner if isinstance(owner, Subscription) else (owner, _BEFORE_FIRST)
-    is_plain_weekly = report == Report()
+    report, name = owner if isinstance(owner, ReportReceiver) else (owner, _BEFORE_FIRST)
+    is_plain_weekly = report == ReportIdentity()
     return name if is_plain_weekly else json.dumps([name, *report])
 
 
-def mark_owner(key: str) -> Report | Subscription:
+def mark_owner(key: str) -> ReportIdentity | ReportReceiver:
     """Return the report or the subscription whose mark is stored under ``key``."""
     is_json = key.startswith('["') and key.endswith("]")
     name, *fields = json.loads(key) if is_json else [key]
-    report = Report(*fields)
-    return report if name == _BEFORE_FIRST else Subscription(report, name)
+    report = ReportIdentity(*fields)
+    return report if name == _BEFORE_FIRST else ReportReceiver(report, name)

@@ -11,7 +11,7 @@ from cfa.config.report import ReportConfig
 from cfa.reports.publishing.schedule import due_periods, period_number
 
 
-class Report(NamedTuple):
+class ReportIdentity(NamedTuple):
     """What sets a report apart from the others. ``content`` is a digest of what it shows; empty for everything."""
 
     unit: str = "week"
@@ -19,19 +19,19 @@ class Report(NamedTuple):
     content: str = ""
 
     @classmethod
-    def of(cls, config: ReportConfig) -> "Report":
+    def of(cls, config: ReportConfig) -> "ReportIdentity":
         """Return the report that these settings describe."""
         return cls(config.unit, config.title, config.content)
 
 
-class Subscription(NamedTuple):
+class ReportReceiver(NamedTuple):
     """One receiver of one report."""
 
-    report: Report
+    report: ReportIdentity
     receiver: str
 
 
-Marks = dict[Report | Subscription, int]
+Marks = dict[ReportIdentity | ReportReceiver, int]
 """A report's mark says which editions are generated, and a subscription's which of them its receiver is owed."""
 
 
@@ -41,13 +41,13 @@ def updated_marks(stored: Marks, reports: Sequence[tuple[ReportConfig, Sequence[
     A new receiver starts with the next edition. A receiver that loses one report and gains another keeps its mark,
     because that is what an edited title or list of services looks like.
     """
-    wanted = {Subscription(Report.of(config), name) for config, names in reports for name in names}
-    lost = {old: mark for old, mark in stored.items() if isinstance(old, Subscription) and old not in wanted}
+    wanted = {ReportReceiver(ReportIdentity.of(config), name) for config, names in reports for name in names}
+    lost = {old: mark for old, mark in stored.items() if isinstance(old, ReportReceiver) and old not in wanted}
     marks: Marks = {}
     for config, names in reports:
-        report = Report.of(config)
+        report = ReportIdentity.of(config)
         latest_due = period_number(due_periods(config, now)[-1])
-        subscriptions = [Subscription(report, name) for name in names]
+        subscriptions = [ReportReceiver(report, name) for name in names]
         for subscription in subscriptions:
             mark_if_new = _inherited_mark(subscription, lost, latest_due)
             # A receiver may have got a period early from a report with an earlier schedule. If it moves to a report
@@ -61,7 +61,7 @@ def updated_marks(stored: Marks, reports: Sequence[tuple[ReportConfig, Sequence[
     return marks
 
 
-def _inherited_mark(new: Subscription, lost: Mapping[Subscription, int], latest_due: int) -> int:
+def _inherited_mark(new: ReportReceiver, lost: Mapping[ReportReceiver, int], latest_due: int) -> int:
     """Return the receiver's mark in the lost report that is most like the new one, or else ``latest_due``."""
     candidates = [old for old in lost if old.receiver == new.receiver and old.report.unit == new.report.unit]
     # Each preference in turn narrows the choice, unless no candidate meets it.

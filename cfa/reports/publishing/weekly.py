@@ -22,7 +22,7 @@ from cfa.reports.generating.order import Order, ReadRecord, with_engine_state
 from cfa.reports.model.period import Period
 from cfa.reports.publishing.edition import Edition, delete_old_editions, edition_name, read_edition
 from cfa.reports.publishing.mark_keys import mark_key, mark_owner
-from cfa.reports.publishing.marks import Report, Subscription, updated_marks
+from cfa.reports.publishing.marks import ReportIdentity, ReportReceiver, updated_marks
 from cfa.reports.publishing.receivers import QuotaReached, deliver, list_receivers
 from cfa.reports.publishing.schedule import due_at, due_periods, next_due_at, period_number
 from cfa.reports.publishing.waiting import lacks_counts
@@ -104,7 +104,7 @@ class ScheduledReports:
         is_waiting = False
         async with self._working:
             # This mark says where the report's schedule starts. Only later periods are generated.
-            before_first = (await database.run(database.reports_sent))[mark_key(Report.of(report))]
+            before_first = (await database.run(database.reports_sent))[mark_key(ReportIdentity.of(report))]
             for period in due_periods(report, self._clock()):
                 if period_number(period) <= before_first:
                     continue
@@ -114,7 +114,7 @@ class ScheduledReports:
                     break  # a receiver's mark allows no later edition to go first
                 for receiver, names in list_receivers(self._config, report):
                     marks = await database.run(database.reports_sent)
-                    keys = {name: mark_key(Subscription(Report.of(report), name)) for name in names}
+                    keys = {name: mark_key(ReportReceiver(ReportIdentity.of(report), name)) for name in names}
                     owed = (name for name in names if marks[keys[name]] < period_number(period))
                     if waiting := [name for name in owed if name not in problems]:
                         problems |= await finish_before_cancel(self._send(report, period, edition, receiver, waiting))
@@ -145,7 +145,11 @@ class ScheduledReports:
             raise ReportFailed("this alarm engine is not the active one")
         folder = self._config.reports_dir / edition_name(period.name, report.key)
         failed = await self._deliver(edition, folder, to, names)
-        done = [Subscription(Report.of(report), name) for name in names if name not in failed or failed[name].permanent]
+        done = [
+            ReportReceiver(ReportIdentity.of(report), name)
+            for name in names
+            if name not in failed or failed[name].permanent
+        ]
         await self._database.run(self._database.mark_reported, list(map(mark_key, done)), period_number(period))
         if reached := [name for name in names if name not in failed]:
             logger.info("sent the report of %s to %s", folder.name, ", ".join(reached))

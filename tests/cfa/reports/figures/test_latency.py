@@ -30,9 +30,7 @@ async def world(tmp_path: Path) -> AsyncIterator[World]:
 
 def answers(fast: int, slow: int, *, failed: int = 0, **changes: object) -> Reading:
     """Some came within 500 ms, some within 1000 ms, and some were no good answers."""
-    series = make_series(
-        **{"operation": OperationClass.CHECK, "resource": "shop", "check": "shop-health", **changes}
-    )
+    series = make_series(**{"operation": OperationClass.CHECK, "resource": "shop", "check": "shop-health", **changes})
     latency = (0,) * 8 + (fast, slow, 0, 0, 0)
     counts = {Outcome.SUCCESS: fast + slow, Outcome.SERVER_FAULT: failed}
     return Reading(series=series, at=WEEK.start + 600, counts=counts, latency=latency)

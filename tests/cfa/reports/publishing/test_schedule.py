@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 from cfa.config.report import ReportConfig, Schedule
 from cfa.reports.publishing.edition import delete_old_editions
 from cfa.reports.publishing.mark_keys import mark_key, mark_owner
-from cfa.reports.publishing.marks import Report, Subscription, updated_marks
+from cfa.reports.publishing.marks import ReportIdentity, ReportReceiver, updated_marks
 from cfa.reports.publishing.receivers import list_receivers
 from cfa.reports.publishing.schedule import due_periods, next_due_at
 from fivenines.cli import app
@@ -123,32 +123,38 @@ def test_entries_inherit_the_time_zone_and_survive_being_saved() -> None:
 @pytest.mark.parametrize(
     ("key", "owner"),
     [
-        ("before_first", Report()),
-        ("boss@example.org", Subscription(Report(), "boss@example.org")),
-        ('["before_first", "month", "", ""]', Report("month")),
-        ('["s3://b/p", "week", "Caf\\u00e9", "1f"]', Subscription(Report("week", "Café", "1f"), "s3://b/p")),
+        ("before_first", ReportIdentity()),
+        ("boss@example.org", ReportReceiver(ReportIdentity(), "boss@example.org")),
+        ('["before_first", "month", "", ""]', ReportIdentity("month")),
+        ('["s3://b/p", "week", "Caf\\u00e9", "1f"]', ReportReceiver(ReportIdentity("week", "Café", "1f"), "s3://b/p")),
     ],
 )
-def test_stored_keys_keep_their_released_spelling(key: str, owner: Report | Subscription) -> None:
+def test_stored_keys_keep_their_released_spelling(key: str, owner: ReportIdentity | ReportReceiver) -> None:
     assert (mark_key(owner), mark_owner(key)) == (key, owner)
 
 
 def test_the_single_reports_marks_stay_when_it_joins_a_list() -> None:
-    stored, month = {Report(): 202630, Subscription(Report(), "boss"): 202640}, ReportConfig(every="month")
+    stored, month = (
+        {ReportIdentity(): 202630, ReportReceiver(ReportIdentity(), "boss"): 202640},
+        ReportConfig(every="month"),
+    )
     marks = updated_marks(stored, [(month, ["boss"]), (ReportConfig(), ["boss", "new"])], WEDNESDAY_W43)
-    of_month = {Report.of(month): 202609, Subscription(Report.of(month), "boss"): 202609}
-    assert marks == stored | of_month | {Subscription(Report(), "new"): 202642}
+    of_month = {ReportIdentity.of(month): 202609, ReportReceiver(ReportIdentity.of(month), "boss"): 202609}
+    assert marks == stored | of_month | {ReportReceiver(ReportIdentity(), "new"): 202642}
 
 
 @pytest.mark.parametrize("edit", [{}, {"title": "New"}, {"only": ("db",)}, {"public": True}, {"every": "friday"}])
 def test_edited_and_reordered_reports_keep_their_own_marks(edit: dict[str, object]) -> None:
     """One receiver is owed two editions of the first report, and none of the second."""
     old = [ReportConfig(title=name, only=(name,)) for name in ("shop", "wiki")]
-    stored = {Subscription(Report.of(old[0]), "boss"): 202640, Subscription(Report.of(old[1]), "boss"): 202642}
+    stored = {
+        ReportReceiver(ReportIdentity.of(old[0]), "boss"): 202640,
+        ReportReceiver(ReportIdentity.of(old[1]), "boss"): 202642,
+    }
     new = [report.model_copy(update=edit) for report in old]
     marks = updated_marks(stored, [(report, ["boss"]) for report in reversed(new)], WEDNESDAY_W43)
-    assert [marks[Subscription(Report.of(report), "boss")] for report in new] == [202640, 202642]
-    assert marks[Report.of(new[0])] == 202640
+    assert [marks[ReportReceiver(ReportIdentity.of(report), "boss")] for report in new] == [202640, 202642]
+    assert marks[ReportIdentity.of(new[0])] == 202640
 
 
 def test_every_report_keeps_thirteen_months(tmp_path: Path) -> None:
