@@ -5,7 +5,7 @@ fewer dimensions. Everything here runs on the reader's query thread.
 """
 
 import sqlite3
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -31,6 +31,9 @@ from fivenines_core.wire.series import Series
 if TYPE_CHECKING:
     from collector.history.reading import History
 
+SMALL_SUMMARY_BYTES = 8 * 1024
+"""A summary up to this size, a few thousand series, costs less to sum than to query by itself."""
+BATCH_ROWS = 65_536
 GROUPINGS_MAX = 16
 SERIES_LOOKUPS_MAX = 5_000
 """The most series that are looked up individually in an open interval; for more, the whole interval is read."""
@@ -176,6 +179,34 @@ def list_local_starts(database: sqlite3.Connection, first: int, end: float) -> l
         " SELECT start FROM sealed WHERE start >= ?1 AND start < ?2 UNION SELECT start FROM open WHERE start < ?2 ORDER BY 1"
     )
     return [start for (start,) in database.execute(query, (first, end))]
+
+
+def take_small_summaries(
+    database: sqlite3.Connection, remaining: dict[int, int], kind: str
+) -> Iterator[list[tuple[int, int, Table]]]:
+    """Yield the start, version and counts of the sealed intervals whose summary is small, in batches.
+
+    ``remaining`` has the wanted versions by start. Those that are yielded are removed from it.
+    """
+    query = (
+        "SELECT start, version, summary FROM sealed WHERE start BETWEEN ? AND ? AND length(summary) <= ? ORDER BY start"
+    )
+    # The other kinds need no latency buckets, which take most of the time to decompress.
+    unpack = columns.unpack_table if kind in ("latency", "locations") else columns.OutcomeUnpacker().unpack
+    batch, rows = [], 0
+    for start, version, summary in database.execute(
+        query, (min(remaining, default=0), max(remaining, default=0), SMALL_SUMMARY_BYTES)
+    ):
+        if remaining.get(start) == version:
+            del remaining[start]
+            counts = unpack(summary)
+            batch.append((start, version, counts))
+            rows += counts.shape[1]
+        if rows >= BATCH_ROWS:
+            yield batch
+            batch, rows = [], 0
+    if batch:
+        yield batch
 
 
 def _read_columns(

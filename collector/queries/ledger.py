@@ -188,7 +188,7 @@ class LedgerReader:
 
     async def roll_up_parts(self) -> None:
         """Store the roll-ups that are due (:mod:`collector.queries.part_rollups`). Queries can run after each one."""
-        for hour in await self._query_thread.run(lambda db: self._local.hours_to_roll_up(db)):  # noqa: PLW0108 -- see _forget_series
+        for hour in await self._query_thread.run(lambda db: self._local.part_rollups.due_hours(db)):  # noqa: PLW0108 -- see _forget_series
             await self._query_thread.run(partial(self._roll_up, hour=hour))
 
     def _roll_up(self, database: sqlite3.Connection, hour: int) -> None:

@@ -5,11 +5,9 @@ Everything here runs on the reader's query thread.
 
 import math
 import sqlite3
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import partial
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
-from collector.ledger import columns
 from collector.ledger.columns import Table
 from collector.ledger.file import (
     read_ledger_name,
@@ -17,22 +15,19 @@ from collector.ledger.file import (
 from collector.ledger.renamed import under_current_names
 from collector.ledger.slot_tables import SlotReader
 from collector.ledger.total_grouping import TotalGrouping, failing_traffic
-from collector.queries.intervals import IntervalReader, list_local_starts, version_limit
-from collector.queries.part_rollups import PartRollups, has_parts
+from collector.queries.intervals import IntervalReader, list_local_starts, take_small_summaries, version_limit
+from collector.queries.part_rollups import PartRollups
 from collector.queries.part_series import has_failures
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.packed_integers import pack_columns, unpack_columns
-from fivenines_core.wire.totals import KINDS, Totals, merge_totals
+from fivenines_core.wire.totals import KINDS, UNSEALED, Totals, merge_totals
 
 CACHED_SUMS_MAX = 600
 """The number of sealed intervals whose sums are cached: two days for one kind of totals, or one day for two kinds."""
 CACHED_SUMS_BYTES_MAX = 64 * 1024 * 1024
 """The limit on their packed size. Unpacked, one day of 10,000 tenants would take over 400 MB."""
-SMALL_SUMMARY_BYTES = 8 * 1024
-"""A summary up to this size, a few thousand series, costs less to sum than to query by itself."""
-BATCH_ROWS = 65_536
 _NEWEST = "SELECT start, max(version) FROM sealed WHERE start >= ? AND start < ? AND version <= ? GROUP BY start"
 
 
@@ -46,9 +41,7 @@ class LocalTotals:
         self._sum_cache: dict[tuple[str, int, int], bytes] = {}
         """The packed sums by kind, start and version, in the order in which they were added."""
         self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
-        read_interval = partial(intervals.read_with_exclusions, max_version=None, summary=True)
-        read_small = partial(_read_small_summaries, kind="tables")
-        self.part_rollups = PartRollups(folder, intervals.series, read_interval, read_small)
+        self.part_rollups = PartRollups(folder, intervals)
 
     def read(
         self,
@@ -71,13 +64,13 @@ class LocalTotals:
             # Exported slots stay in the file. The history adds only what a repair or an older backup has lost.
             slots = self._slots.totals(database, first, end, with_parts=parts != "large")
             return ledger, frozenset(slots.start.tolist()), under_current_names([slots], self._renames)
-        local_versions = dict.fromkeys(list_local_starts(database, first, end), 0)
+        local_versions = dict.fromkeys(list_local_starts(database, first, end), UNSEALED)
         local_versions.update(database.execute(_NEWEST, (first, end, version_limit(max_version))))
         if history is not None:
-            # Leave an interval to the history if that has the same version or a newer one. For an interval that has
-            # version 0 here, any version in the history is enough.
+            # Leave an interval to the history if that has the same version or a newer one. For an interval that is
+            # unsealed here, any version in the history is enough.
             for start, version in list(local_versions.items()):
-                in_history = history.catalog.newest_version(ledger, start, max_version if version else None)
+                in_history = history.catalog.newest_version(ledger, start, None if version == UNSEALED else max_version)
                 if in_history and in_history >= version:
                     del local_versions[start]
         self._intervals.read_new_series(database)
@@ -90,13 +83,6 @@ class LocalTotals:
         totals = self._sum_intervals(database, kind, local_versions, max_version, where)
         return ledger, frozenset(local_versions), totals
 
-    def hours_to_roll_up(self, database: sqlite3.Connection) -> list[int]:
-        """Return the hours whose roll-up of parts is due."""
-        if not has_parts(database):
-            return []
-        self._intervals.read_new_series(database)
-        return self.part_rollups.due_hours(database)
-
     def _sum_intervals(
         self,
         database: sqlite3.Connection,
@@ -105,21 +91,18 @@ class LocalTotals:
         max_version: int | None,
         where: Mapping[str, str],
     ) -> Totals:
-        """Return the totals of intervals in the file. ``versions`` has the sealed version of each, or 0.
+        """Return the totals of intervals in the file. ``versions`` has the sealed version of each, or ``UNSEALED``.
 
         Small sealed intervals are summed many at a time. Large ones are summed one by one, and then cached.
         """
         if not versions:
             return Totals.empty(kind)
         grouping = self._total_groupings[kind]
-        batches = []
-        remaining = set(versions)
+        remaining = dict(versions)
         # The series are read after the versions, so none that those versions refer to is missing.
         self._intervals.read_new_series(database)
         grouping.update(self._intervals.series)
-        for batch in _read_small_summaries(database, versions, kind):
-            batches.append(grouping.sum_intervals(batch))
-            remaining.difference_update(start for start, _, _ in batch)
+        batches = [grouping.sum_intervals(batch) for batch in take_small_summaries(database, remaining, kind)]
         series_ids = grouping.find_series_ids(where) if where and remaining else None
         batches += [self._sum_interval(database, kind, start, max_version, series_ids) for start in sorted(remaining)]
         return grouping.build_totals(batches, where)
@@ -141,38 +124,16 @@ class LocalTotals:
     ) -> Table:
         """Sum one interval by the groups of ``kind``. If it is not sealed yet, ``only`` limits the series read."""
         newest = database.execute(_NEWEST, (start, start + 1, version_limit(max_version))).fetchone()
-        _, sealed_version = newest or (start, 0)
+        _, sealed_version = newest or (start, UNSEALED)
         key = (kind, start, sealed_version)
         if key in self._sum_cache:
             return unpack_columns(self._sum_cache[key])
         version, table = self._intervals.read_with_exclusions(database, start, max_version, summary=True, only=only)
         self._total_groupings[kind].update(self._intervals.series)
         summed = self._total_groupings[kind].sum_intervals([(start, version, table)])
-        if version:
+        if version != UNSEALED:
             self._sum_cache[kind, start, version] = pack_columns(summed)
             size = sum(map(len, self._sum_cache.values()))
             while len(self._sum_cache) > CACHED_SUMS_MAX or size > CACHED_SUMS_BYTES_MAX:
                 size -= len(self._sum_cache.pop(next(iter(self._sum_cache))))
         return summed
-
-
-def _read_small_summaries(
-    database: sqlite3.Connection, versions: Mapping[int, int], kind: str
-) -> Iterator[list[tuple[int, int, Table]]]:
-    """Yield the start, version and table of those sealed versions whose summary is small, in batches."""
-    query = (
-        "SELECT start, version, summary FROM sealed WHERE start BETWEEN ? AND ? AND length(summary) <= ? ORDER BY start"
-    )
-    # The other kinds need no latency buckets, which take most of the time to decompress.
-    unpack = columns.unpack_table if kind in ("latency", "locations") else columns.OutcomeUnpacker().unpack
-    batch, rows = [], 0
-    for start, version, summary in database.execute(query, (min(versions), max(versions), SMALL_SUMMARY_BYTES)):
-        if versions.get(start) == version:
-            table = unpack(summary)
-            batch.append((start, version, table))
-            rows += table.shape[1]
-        if rows >= BATCH_ROWS:
-            yield batch
-            batch, rows = [], 0
-    if batch:
-        yield batch

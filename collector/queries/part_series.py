@@ -15,12 +15,12 @@ from msgspec.structs import replace
 
 from collector.ledger.columns import EXCLUDED, FIRST_COUNT, FLAG_BITS, FLAGS, ID, UNTRUSTED, Table, regroup, sum_tables
 from collector.ledger.grouping import renumbered
-from fivenines_core.model.part_detail import MAX_SEPARATE_PARTS, PartDetail, small_parts_of
+from fivenines_core.model.part_detail import MAX_SEPARATE_PARTS, small_parts_of
 from fivenines_core.model.resources import is_check
 from fivenines_core.wire.categories import BAD, Source
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of, merge_totals
+from fivenines_core.wire.totals import KINDS, UNSEALED, TotalKey, Totals, key_of, merge_totals
 from fivenines_core.wire.traffic import OTHER
 
 LARGE_SHARE = 0.02
@@ -30,7 +30,7 @@ _OUTCOMES = slice(FIRST_COUNT, FIRST_COUNT + len(OUTCOMES))
 _BAD = [_OUTCOMES.start + OUTCOMES.index(outcome) for outcome in BAD]
 START = -2
 VERSION = -1
-"""A *dated* table holds several intervals, and has these two columns after its counts."""
+"""*Dated* counts may be of several intervals, and have these two further columns."""
 _SUM_IDS = np.dtype([("part", np.int32), ("source", np.int32), ("if_small", np.int32)])
 """For each series, the ids of three sums to which it can be added.
 
@@ -83,33 +83,34 @@ class PartSeries:
         parts = np.flatnonzero(np.bincount(sum_ids["part"]))
         return np.flatnonzero(np.bincount(self._sum_ids["source"][parts]) > MAX_SEPARATE_PARTS)
 
-    def reduce(self, table: Table, detail: PartDetail) -> Table:
-        """Return one interval's counts in less detail."""
-        if detail == "large":
-            return self._with_small_parts_together(table)
-        parts = self._sum_ids["part"][table[ID]]
-        is_wanted = parts != NO_PART
-        if detail == "failing":
-            is_wanted &= np.isin(parts, parts[has_failures(table)])
-        return regroup(table[: _OUTCOMES.stop].compress(is_wanted, axis=1), self._sum_ids["part"].astype(np.int64))
+    def failing_parts(self, counts: Table) -> Table:
+        """Return one interval's outcomes by part, for only the parts that have a failure in it."""
+        parts = self._sum_ids["part"][counts[ID]]
+        return self.outcomes_by_part(counts, where=np.isin(parts, parts[has_failures(counts)]))
 
-    def _with_small_parts_together(self, table: Table) -> Table:
-        sum_ids = self._sum_ids[table[ID]]
-        requests = table[_OUTCOMES].sum(axis=0)
+    def outcomes_by_part(self, counts: Table, *, where: np.ndarray | bool = True) -> Table:
+        """Return each part's outcomes, summed over all hosts and zones. ``where`` selects the rows."""
+        is_wanted = (self._sum_ids["part"][counts[ID]] != NO_PART) & where
+        return regroup(counts[: _OUTCOMES.stop].compress(is_wanted, axis=1), self._sum_ids["part"].astype(np.int64))
+
+    def large_parts(self, counts: Table) -> Table:
+        """Return one interval's counts, with the small parts added up for each service that has many."""
+        sum_ids = self._sum_ids[counts[ID]]
+        requests = counts[_OUTCOMES].sum(axis=0)
         # With weights, bincount sums the requests by id. Indexing the result gives each row the total of its own group.
         of_part = np.bincount(sum_ids["part"], requests)[sum_ids["part"]]
         of_source = np.bincount(sum_ids["source"], requests)[sum_ids["source"]]
         is_one_of_many = np.isin(sum_ids["source"], self._sources_with_many_parts(sum_ids))
         is_small = is_one_of_many & (of_part < LARGE_SHARE * of_source)
-        with_sum_ids = table.copy()
+        with_sum_ids = counts.copy()
         with_sum_ids[ID, is_small] = sum_ids["if_small"][is_small]
         return sum_tables([with_sum_ids])
 
-    def totals(self, kind: str, tables: list[Table]) -> Totals:
-        """Return dated tables as totals."""
-        if not tables:
+    def totals(self, kind: str, pieces: list[Table]) -> Totals:
+        """Return dated counts as totals."""
+        if not pieces:
             return Totals.empty(kind)
-        rows = np.concatenate(tables, axis=1)
+        rows = np.concatenate(pieces, axis=1)
         # A row's id and flags are packed into one code, and each distinct code becomes a key of the totals.
         codes = rows[ID] * FLAGS + rows[FLAG_BITS]
         lowest = codes.min(initial=0)  # the ids of sums of small parts are negative
@@ -130,24 +131,24 @@ class PartSeries:
         return key
 
 
-def has_failures(table: Table) -> np.ndarray:
+def has_failures(counts: Table) -> np.ndarray:
     """Return for each row whether any of its requests failed."""
-    return np.asarray(table[_BAD].any(axis=0))
+    return np.asarray(counts[_BAD].any(axis=0))
 
 
-def dated(table: Table, start: int, version: int) -> Table:
-    """Return an interval's table as a dated one."""
-    return np.concatenate([table, np.full((2, table.shape[1]), [[start], [version]])])
+def dated(counts: Table, start: int, version: int) -> Table:
+    """Return an interval's counts as dated ones."""
+    return np.concatenate([counts, np.full((2, counts.shape[1]), [[start], [version]])])
 
 
-def summed_over_time(tables: Iterable[Table], start: int) -> Table:
-    """Add up dated tables of outcomes, one at a time. The sums are dated ``start``, and claim no sealed version."""
+def summed_over_time(pieces: Iterable[Table], start: int) -> Table:
+    """Add up outcomes, one piece at a time. The sums are dated ``start``, and claim no sealed version."""
     sums = np.zeros((len(OUTCOMES), 0), np.int64)  # indexed by outcome, and by id and flags as one code
-    for table in tables:
-        codes = table[ID] * FLAGS + table[FLAG_BITS]
+    for piece in pieces:
+        codes = piece[ID] * FLAGS + piece[FLAG_BITS]
         if (missing := codes.max(initial=0) + 1 - sums.shape[1]) > 0:
             sums = np.pad(sums, ((0, 0), (0, missing)))
-        for of_outcome, counts in zip(sums, table[_OUTCOMES], strict=True):
+        for of_outcome, counts in zip(sums, piece[_OUTCOMES], strict=True):
             of_outcome[codes] += counts
     used = np.flatnonzero(sums.any(axis=0))
-    return dated(np.concatenate([np.divmod(used, FLAGS), sums[:, used]]), start, version=0)
+    return dated(np.concatenate([np.divmod(used, FLAGS), sums[:, used]]), start, UNSEALED)

@@ -43,6 +43,9 @@ KINDS = {
 TRAFFIC_KINDS = ("hosts", "slots")
 """The kinds that collectors up to 0.4.0 do not know. They can be neither filtered nor read in an earlier version."""
 
+UNSEALED = 0
+"""The version of counts that may still change. The sealed versions of an interval count from 1."""
+
 COMPACT_HEADER = "Totals-Compact"
 """A request with this header gets compact columns, which readers up to 0.5.0 do not know."""
 
@@ -107,7 +110,7 @@ class Totals:
 
     Row ``i`` has the dimensions ``keys[key[i]]`` and covers the interval that begins at ``start[i]`` (UTC epoch
     seconds). Its sums are ``counts[:, i]``, in the order of ``KINDS[kind]``. ``version[i]`` is the revision of the
-    interval's stored counts; 0 means that the interval is not sealed (final) yet.
+    interval's stored counts, or ``UNSEALED`` while they are not final.
     """
 
     kind: str
