@@ -88,7 +88,7 @@ class CheckpointFiles:
     async def save_if_due(self, reader: ServiceReader, now: float) -> None:
         """Save a reader's baselines. Call it between two of its scrapes, when all of its counts are in the feed."""
         if (
-            reader.last_process is None
+            reader.last_snapshot is None
         ):  # until a page has been read, the last run's checkpoint stays for a further restart
             return
         if now - self._saved_at.get(reader.observer.host, -inf) < SAVE_SECONDS:

@@ -111,7 +111,7 @@ class PageTarget:
                 await poller.wait(scraping.interval_seconds)
                 with scraping.recorder.surviving_errors(self.target, reader.server):
                     result, at = await poller.read()
-                    has_left = reader.server.has_left(at, None if result.problem else reader.last_process)
+                    has_left = reader.server.has_left(at, None if result.problem else reader.last_snapshot)
                     if not (has_left and result.problem):  # a server that has shut down is not an unreadable one
                         await self._record(address, result, at)
             address.is_readable = False

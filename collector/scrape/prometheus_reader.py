@@ -17,13 +17,13 @@ from math import ceil, inf
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import matchers_in, parse_selector
 from collector.scrape import prometheus_query
-from collector.scrape.error_counter import ERRORS_LABEL, Unmatched, undivided, with_errors_label, without_errors
+from collector.scrape.error_counter import ERRORS_LABEL, Unmatched, with_errors_label
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.falling_processes import FallingProcesses
 from collector.scrape.latency import NATIVE_HINT, histogram_problem
 from collector.scrape.lead_fields import VERSION
 from collector.scrape.metrics_page import START, bucket_sample_name, counter_names, parse_number
-from collector.scrape.observers import Observers
+from collector.scrape.observers import Observer, Observers
 from collector.scrape.parts import ServiceParts
 from collector.scrape.process_doubts import doubt_about_workers, doubts_about_changes
 from collector.scrape.processes import ProcessSnapshot
@@ -37,6 +37,7 @@ from collector.scrape.prometheus_series import (
 )
 from collector.scrape.prometheus_websockets import WebSockets
 from collector.scrape.reader import FetchLimits, GrownSeries, Growth, ScrapeResult
+from collector.scrape.reading_builder import ReadingBuilder, Sampling
 from collector.scrape.replicas import INDISTINCT
 from collector.scrape.series_tracker import (
     REPLICA_SKEW_SECONDS,
@@ -48,7 +49,7 @@ from collector.scrape.series_tracker import (
     histogram_tracks,
     process_of,
 )
-from collector.scrape.service_reader import Sampling, ServiceReader
+from collector.scrape.service_reader import ServiceReader
 from collector.scrape.statuses import labels_with_4xx
 from collector.scrape.survey import Survey, survey
 from collector.scrape.websockets import failed_resets, websocket_metrics
@@ -94,7 +95,7 @@ class PrometheusReader:
     ) -> None:
         self.target, self.limits = target, _LIMITS
         self._config = counters
-        self._service = ServiceReader(counters, target, parts)
+        self._builder = ReadingBuilder(counters, parts)
         self._tracker = SeriesTracker(replica_labels)
         self._replica_labels = replica_labels
         self._observers = Observers(counters.counted_by, target)
@@ -114,7 +115,7 @@ class PrometheusReader:
         self.counted_before: float | None = None
         """The newest sample that an earlier run of the collector has counted."""
         self._responded_at = inf
-        self.durations = SummedDurations(counters, self._service, self._tracker, replica_labels)
+        self.durations = SummedDurations(counters, target, self._builder, self._tracker, replica_labels)
 
     @property
     def urls(self) -> list[str]:
@@ -200,13 +201,10 @@ class PrometheusReader:
                 problem = INDISTINCT
         correction = _clock_correction(progress.newest, at)
         by_part = self._readings(increases, builds, correction, by_instance=instances.total <= INSTANCES_MAX)
-        # Errors without a part would make every part look flawless, so all requests then count as ``other``.
         is_undivided = do_errors_lack(self._config.part, counters, errors)
-        if is_undivided:
-            by_part = tuple(map(undivided, by_part))
-        unmatched = self._unmatched
-        if not self._config.bad:  # the errors are among the requests of total, which have all counted as good so far
-            by_part, unmatched = without_errors(by_part, unmatched)
+        by_part, unmatched = self._builder.merge_error_counter(
+            by_part, self._unmatched, errors_lack_the_part=is_undivided
+        )
         return ScrapeResult(
             by_part=by_part,
             problem=problem,
@@ -280,7 +278,7 @@ class PrometheusReader:
             by_sampling.setdefault(sampling, []).append(increase)
         readings: list[PartReadings] = []
         for sampling in sorted(by_sampling, key=lambda each: each.at):
-            readings += self._service.readings(self._sums_by_version(by_sampling[sampling], builds), sampling)
+            readings += self._builder.readings(self._sums_by_version(by_sampling[sampling], builds), sampling)
         return tuple(readings)
 
     def _sums_by_version(self, increases: Iterable[Increase], builds: _Builds) -> dict[str, dict[str, int]]:
@@ -326,10 +324,16 @@ class SummedDurations:
     limits = replace(_LIMITS, interval_seconds=WINDOW_SECONDS / 3)
 
     def __init__(
-        self, counters: ServiceCounters, service: ServiceReader, tracker: SeriesTracker, replica_labels: Collection[str]
+        self,
+        counters: ServiceCounters,
+        target: ScrapeTarget,
+        builder: ReadingBuilder,
+        tracker: SeriesTracker,
+        replica_labels: Collection[str],
     ) -> None:
-        self.target = service.target.model_copy(update={"name": f"{service.target.name}/durations"})
-        self._config, self._service, self._tracker, self._replica_labels = counters, service, tracker, replica_labels
+        self.target = target.model_copy(update={"name": f"{target.name}/durations"})
+        self._observer = Observer(target.name, target.zone)
+        self._config, self._builder, self._tracker, self._replica_labels = counters, builder, tracker, replica_labels
         self._version_label = counters.version_label or ("version" if counters.build_info else "")
         self._period_end = 0
         """The end of the next period to sum, by Prometheus' clock. It is 0 until summing begins."""
@@ -363,8 +367,8 @@ class SummedDurations:
                 counts = by_version.setdefault(series.metric.get(self._version_label, ""), {})
                 counts[_format_labels(series.metric)] = round(series.last_value)
         oldest_end = int(self._tracker.newest) - BACKLOG_MAX_SECONDS
-        sampling = Sampling(self._service.observer, int(at), WINDOW_SECONDS)
-        readings = self._service.readings(by_version, sampling) if self._period_end >= oldest_end else ()
+        sampling = Sampling(self._observer, int(at), WINDOW_SECONDS)
+        readings = self._builder.readings(by_version, sampling) if self._period_end >= oldest_end else ()
 
         def commit() -> None:
             self._period_end = max(self._period_end, oldest_end) + WINDOW_SECONDS

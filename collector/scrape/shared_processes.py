@@ -56,7 +56,7 @@ class SharedProcesses:
         ``has_grown`` says whether the page that this address has just shown had new requests.
         """
         self._owners = {start: (owner, at) for start, (owner, at) in self._owners.items() if now - at < OWNED_SECONDS}
-        process = address.reader.last_process
+        process = address.reader.last_snapshot
         if process is None or not _is_recognisable(process) or process.start in address.own_processes:
             return False
         owner, _ = self._owners.get(process.start, (address, now))

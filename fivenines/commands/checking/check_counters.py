@@ -27,7 +27,7 @@ from collector.scrape.reader import ScrapeResult
 from collector.scrape.reading import read_confirmed
 from collector.scrape.replicas import INDISTINCT
 from collector.scrape.roster import Roster
-from collector.scrape.service_reader import ServiceReader
+from collector.scrape.service_reader import Scrape, ServiceReader
 from fivenines.discovery.comparing import departures
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.status_counts import StatusCounts
@@ -154,7 +154,7 @@ async def _check_server(
         return CounterCheckResult(name, counters.total, histogram_text, histogram_error)
     totals = format_totals([item for counts in reader.total(raw_values).values() for item in counts.items()])
     requests = ", ".join(filter(None, (parts.description, *totals)))
-    survey = reader.survey(raw_values, text)
+    survey = reader.survey(Scrape(raw_values, text, time()))
     # ``departures`` compares the settings with those for a known program. It would mostly repeat the survey's doubts,
     # which have the better remedies.
     doubts = survey.doubts or tuple(departures(counters, text) if is_page else ())
