@@ -25,12 +25,6 @@ class Audit:
         """Record a finding."""
         self.findings.append(Finding(kind, place, detail))
 
-    def merge(self, others: Iterable["Audit"]) -> None:
-        """Add the findings and counts of other audits to this one."""
-        for other in others:
-            self.findings += other.findings
-            self.checked += other.checked
-
 
 def find_gaps(numbers: Iterable[int]) -> list[tuple[int, int]]:
     """Return the ranges that are missing between 1 and the highest of ``numbers``."""

@@ -49,7 +49,6 @@ class PositionFile:
         for statement in ("PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", SQLITE_FULL_SYNC, *_TABLES):
             self._database.execute(statement)
         row = self._database.execute("SELECT body FROM position").fetchone()
-        self.is_new = row is None
         self.position = (
             msgspec.json.decode(row[0], type=ExportPosition) if row else ExportPosition(told=Frame(start, 0))
         )

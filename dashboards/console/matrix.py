@@ -69,12 +69,10 @@ class ZoneRow:
 
 @dataclass(frozen=True, slots=True)
 class Matrix:
-    """The complete matrix. ``observed`` of the ``expected`` cells had a result that counts."""
+    """The complete matrix."""
 
     connections: tuple[str, ...]
     rows: tuple[ZoneRow, ...]
-    observed: int
-    expected: int
 
 
 NOT_PROBED = Tile("unprobed", "", "", "", "not probed")
@@ -140,8 +138,7 @@ def build_matrix(cells: Sequence[Cell]) -> Matrix:
         return CheckCard(check, tuple(lines))
 
     rows = tuple(_zone_row(zone, tuple(card(zone, check) for check in checks)) for zone in zones)
-    observed = sum(1 for cell in cells if cell.good + cell.bad)
-    return Matrix(connections, rows, observed, len(cells))
+    return Matrix(connections, rows)
 
 
 def summarise(cells: Sequence[Cell] | Sequence[ZoneCell]) -> tuple[tuple[str, ...], dict[str, list[Tile]]]:

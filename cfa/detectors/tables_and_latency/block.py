@@ -48,15 +48,12 @@ class SlotCounts:
 class RowEvidence:
     """The hot rows that were updated in a tick, as parallel arrays.
 
-    ``bad`` and ``good`` are each row's counts in this tick. ``is_incomplete`` is true if there were too many rows to
-    update them all, so that they take turns.
+    ``is_incomplete`` is true if there were too many rows to update them all, so that they take turns.
     """
 
     rows: Rows
     log_evidence: NDArray[np.float64]
     log_thresholds: NDArray[np.float64]
-    bad: Counts
-    good: Counts
     is_incomplete: bool = False
 
     @property
@@ -130,8 +127,6 @@ class RowBlock:
             rows=rows[is_hot],
             log_evidence=log_evidence[is_hot],
             log_thresholds=log_thresholds[is_hot],
-            bad=bads[is_hot],
-            good=goods[is_hot],
             is_incomplete=is_incomplete,
         )
 

@@ -139,8 +139,6 @@ class RequestFailureDetector:
         self._part_subjects = 0
         self._subjects_by_part: dict[tuple[Source, str], dict[str, int]] = {}
         """The subject numbers of each service's parts, since building a part's full name costs more than counting it."""
-        self.dropped_requests = 0
-        """The number of requests ignored because the limits left no room for their table or part."""
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
         """The reports by the table's name and the side's index. Both vantages share one entry."""
         self._attempt_reporters: set[tuple[str, str]] = set()
@@ -186,8 +184,7 @@ class RequestFailureDetector:
         table = counted_name(series)
         subject = self._admit(Source.SERVER if series.source is Source.SERVER else Source.CUSTOMER, table)
         if subject is None:
-            self.dropped_requests += sum(counts)
-            return
+            return  # the limits leave no room for this table
         self.counter_set.reserve()
         row = row_of(subject, SIDES.index(series.operation.side))
         for kind, count in zip((GOOD, BAD, EXCLUDED), counts, strict=True):
@@ -219,9 +216,7 @@ class RequestFailureDetector:
             subject = (
                 subjects[part] if part in subjects else self._admit(series.source, str(Part(series.resource, part)))
             )
-            if subject is None:
-                self.dropped_requests += count
-            else:
+            if subject is not None:
                 subjects[part] = subject
                 admitted[part] = count
         return admitted

@@ -71,7 +71,6 @@ class EvaluationContext:
 
     at: float
     since: float
-    region: str
     cube: Cube
     rows: Rows
     failures: list[FailedAttempt]

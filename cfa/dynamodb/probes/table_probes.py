@@ -170,7 +170,6 @@ class TableProbeDetector:
         return EvaluationContext(
             at=at,
             since=max(at - SCAN_WINDOW_SECONDS, episode_start - SCAN_LEAD_SECONDS),
-            region=self.config.region,
             cube=statistics.cube,
             rows=self._trusted_rows(),
             failures=[f for f in statistics.attempts.failures if self.observers.is_trusted(f.host, f.received)],

@@ -80,7 +80,6 @@ class DurabilityChecker:
         """Entries that a node had stored before its disk was damaged on purpose. They still count as one copy."""
         self._deleted: dict[str, dict[str, _DurableState]] = {}
         """The state of members that dropped their group; a deleted table's leader may still acknowledge a write."""
-        self.acknowledged = 0
 
     def exempt(self, node: str, *, forget: bool) -> None:
         """Stop requiring a node to recover its data, because its disk is about to be damaged on purpose.
@@ -148,7 +147,6 @@ class DurabilityChecker:
 
     def _check_copies(self, group: Watched, lsn: int, ballot: Ballot) -> None:
         """Check that an acknowledged log entry is durable on enough nodes, in enough zones."""
-        self.acknowledged += 1
         states = self._deleted.get(group.name, {}) | self._stored[group.name]
         holders = {
             node for node, stored in states.items() if stored.entries.get(lsn) == ballot or lsn <= stored.applied_lsn

@@ -34,12 +34,11 @@ class ProcessControl(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class InjectedFault:
-    """An active fault, with the plan by which it was applied and the time at which it took effect."""
+    """An active fault, with the plan by which it was applied."""
 
     id: str
     fault: Fault
     plan: FaultPlan
-    in_force_at: float
 
 
 class SimulatedControl:
@@ -89,7 +88,7 @@ class SimulatedControl:
         for name in fault_plan.restart:
             await self._region.restart_zone(_zone_of_process(name))
         if not fault_plan.restart:
-            self._active[fault_id] = InjectedFault(fault_id, fault, fault_plan, at)
+            self._active[fault_id] = InjectedFault(fault_id, fault, fault_plan)
         self._region.note("fault", f"{fault_id} {fault.kind} in force")
         return {"id": fault_id, "in_force_at": at}
 

@@ -4,7 +4,6 @@ import asyncio
 import gc
 import random
 import tempfile
-import time
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -31,21 +30,19 @@ class SimulatedDrillResult:
     """The result of a simulated drill.
 
     ``digest`` is the hash of the trace, and ``lines`` the trace itself if it was kept. ``seconds`` is virtual time,
-    including start-up and the wait for a healthy stack. ``cpu_seconds`` is real time.
+    including start-up and the wait for a healthy stack.
     """
 
     verdict: Verdict
     digest: str
     lines: list[str]
     seconds: float
-    cpu_seconds: float = 0.0
 
 
 def simulate_drill(
     scenario: Scenario, config: Config, *, seed: int, progress: Progress, keeps_trace: bool = False
 ) -> SimulatedDrillResult:
     """Run the scenario on a stack of its own, in virtual time. The same seed gives the same history."""
-    began = time.process_time()
     recorder = RunRecorder(Trace(keeps=keeps_trace), RunVerdict())
     with tempfile.TemporaryDirectory(
         prefix="fivenines-drill-", dir=RAM_FOLDER if RAM_FOLDER.is_dir() else None
@@ -62,7 +59,7 @@ def simulate_drill(
         random.seed(seed)
         result: SimulatedDrillResult = run_recorded(recorder, main, NetworkedLoop, TRACED_LOGGERS)
     gc.collect()
-    return replace(result, cpu_seconds=time.process_time() - began)
+    return result
 
 
 async def _run(

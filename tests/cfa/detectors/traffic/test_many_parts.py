@@ -80,7 +80,6 @@ def test_the_last_of_10_000_tenants_pages_and_a_table_is_still_counted():
     story.receive(source=Source.SERVER, readings=(reading,))
     counters = story.evaluator.require_counters()
     assert len(counters.counter_set.table_index.tables) == 20_001 > MAX_SUBJECTS
-    assert counters.dropped_requests == 0
 
 
 @pytest.mark.slow
