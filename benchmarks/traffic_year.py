@@ -10,7 +10,6 @@ from msgspec import structs
 
 from benchmarks.counted_year import BEGIN, RATES, SERIES, Stack
 from cfa.config import CfaConfig
-from cfa.detectors.traffic.counts.history import DAY_SECONDS
 from cfa.detectors.traffic.findings import standing
 from cfa.detectors.traffic.model import thresholds
 from cfa.engine import handover
@@ -18,6 +17,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.paging_limits import WINDOWS, serious_share
 from fivenines_core.model.inventory import Inventory, MonitoredService
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, PartReadings
 

@@ -8,9 +8,9 @@ from typing import Any
 
 from canary.client.classify import Verdict, failed
 from canary.client.trace import Trace
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.categories import Phase
 
-DAY_SECONDS = 86400.0
 DEFAULT_MIN_DAYS = 14.0
 
 

@@ -9,6 +9,7 @@ import msgspec
 
 from canary.client.faults import Party
 from canary.config import CanaryConfig
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VersionLimiter, header_text, version_text
 
 MAX_CACHED_PATHS = 10_000
@@ -19,8 +20,6 @@ ADDRESSES_MAX = 16
 
 A host name may keep resolving to new addresses, and each address adds a set of counters to store.
 """
-
-DAY_SECONDS = 86400.0
 
 
 class RequestPath(msgspec.Struct, frozen=True, gc=False):

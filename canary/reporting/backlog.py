@@ -16,6 +16,7 @@ from typing import Protocol
 from msgspec import structs
 
 from canary.reporting.counts import BatchContent, readings_as_unobserved
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire import attributes
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -28,7 +29,7 @@ MAX_MEMORY_COST = 32 * 1024 * 1024
 DROPPED_ROWS_MAX = 2000
 SPOOL_FULL = "spool_full"
 _ENTRY_COST, _READING_COST, _FAILURE_COST, _UNOBSERVED_COST = 200, 900, 1500, 200
-_HOUR_SECONDS, _DAY_SECONDS, _ALL_TIME_SECONDS = 3600, 86400, 1 << 40
+_ALL_TIME_SECONDS = 1 << 40
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +97,7 @@ def summarize_dropped(contents: Iterable[BatchContent], reason: str) -> BatchCon
 def compact_unobserved(lost: Sequence[Unobserved], max_rows: int = DROPPED_ROWS_MAX) -> tuple[Unobserved, ...]:
     """Merge counts by five minutes, else by hour, by day or entirely, until they fit in ``max_rows`` if possible."""
     rows = lost
-    for seconds in (INTERVAL_SECONDS, _HOUR_SECONDS, _DAY_SECONDS, _ALL_TIME_SECONDS):
+    for seconds in (INTERVAL_SECONDS, HOUR_SECONDS, DAY_SECONDS, _ALL_TIME_SECONDS):
         counts: dict[tuple[object, ...], Unobserved] = {}
         for row in rows:
             start = row.at // seconds * seconds

@@ -11,9 +11,9 @@ import msgspec
 
 from canary.schedule.plan import Cell, PartitionKey
 from fivenines_core.model.resources import is_check
+from fivenines_core.model.time_units import MINUTE_SECONDS
 from fivenines_core.wire.confirmation import ConfirmationRequest
 
-MINUTE_SECONDS = 60.0
 DUPLICATE_SECONDS = 5.0
 """Two requests to confirm a cell within this time are taken to be the same failure, reported by two collectors."""
 

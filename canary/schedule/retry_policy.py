@@ -24,6 +24,7 @@ from typing import NamedTuple
 
 from canary.schedule.retry_state import NEVER, RESOLUTION_SECONDS, Outage, RetryState
 from fivenines_core.model.page_after import RECOVERY_SECONDS
+from fivenines_core.model.time_units import MINUTE_SECONDS
 from fivenines_core.wire.feed_time import SET_BACK_SECONDS
 
 CONFIRM_DELAY_SECONDS = 0.25
@@ -42,7 +43,6 @@ ESSENTIAL_RETRIES = 2
 MIN_BACKOFF_GROWTH, MAX_BACKOFF_GROWTH = 0.25, 1.0
 """A gap of the back-off is this fraction of the outage's age. With 1.0, the gaps double."""
 
-MINUTE_SECONDS = 60.0
 RATE_FACTOR = 10
 """With its extra requests, a check may send this many times its planned rate, or ``MIN_PER_MINUTE`` if that is more."""
 MIN_PER_MINUTE = 10

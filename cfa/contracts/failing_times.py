@@ -14,9 +14,8 @@ from cfa.uptime.requests.counts import divided
 from cfa.uptime.requests.downtime import Array, overlap_seconds
 from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.model.time_units import MINUTE_SECONDS
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
-
-MINUTE_SECONDS = 60
 
 
 class Failures(NamedTuple):

@@ -17,13 +17,13 @@ from cfa.feeds.port import FeedUnavailable
 from cfa.state.database import EngineDatabase
 from cfa.statistics.ledger_counts import KIND, LedgerCounts
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.totals import merge_totals
 
 logger = logging.getLogger("cfa.engine")
 
-HOUR = 3_600
 POLL_SECONDS = 2.0
 RETRY_SECONDS = 30.0
 PATH_HOURS_PER_REQUEST = 5_000
@@ -101,11 +101,11 @@ class StatisticsRebuilder:
         """Overwrite the counts of the last 30 days with the ledgers' totals, from the newest whole hour backwards."""
         evaluator = self._engine.evaluator
         counts = LedgerCounts(evaluator.statistics)
-        newest_end = int(evaluator.feed_at - SETTLED_SECONDS) // HOUR * HOUR
+        newest_end = int(evaluator.feed_at - SETTLED_SECONDS) // HOUR_SECONDS * HOUR_SECONDS
         oldest_start = newest_end - int(BUDGET_SECONDS)
         path_count = max(1, len(evaluator.statistics.cube.paths))
         hours_per_request = max(1, min(24, PATH_HOURS_PER_REQUEST // path_count))
-        step = hours_per_request * HOUR
+        step = hours_per_request * HOUR_SECONDS
         for end in range(newest_end, oldest_start, -step):
             totals = merge_totals([await ledger.totals(KIND, end - step, end, "large") for ledger in self._ledgers])
             # The statistics are counted by path, but totals do not name the full path. If the engine has never seen the

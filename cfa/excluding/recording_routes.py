@@ -17,10 +17,10 @@ from cfa.incidents.recorded_times import ACTION_OF_KIND, recorded_after
 from cfa.services.live import LiveUptime
 from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.record import RETENTION_SECONDS
-from cfa.uptime.requests.runs import DAY_SECONDS
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.outage_id import OutageTime, outage_id
 from fivenines_core.model.part_name import typed_name
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.part import ServiceOrPart, WholeService
 from fivenines_core.wire.recorded_times import (

@@ -15,6 +15,7 @@ from fivenines_core.model.formatting import budget_percent, failed_percent, join
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.model.plain_text import shorten
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.traffic import ALL_SOURCES, OTHER, FailedShare, FailingTraffic
 
 STANDS_OUT_FACTOR = 1.25
@@ -23,7 +24,6 @@ DOWN_SHARE = 0.9
 """A part is called down from this share on."""
 REQUESTS_FAIL = "requests_fail"
 """The failure reason of a service whose checks do not fail."""
-_DAY_SECONDS = 86_400
 
 
 def how_requests_fail(traffic: FailingTraffic) -> str:
@@ -199,7 +199,7 @@ def describe_standing_errors(situation: Situation) -> Description:
         facts.append(Fact(f"Worst by {_label(traffic)}", ", ".join(map(_with_share, traffic.worst_parts))))
     service = situation.inventory.services.get(affected.service)
     if service and service.objective < 1:
-        spent_daily = traffic.share * _DAY_SECONDS / ((1 - service.objective) * BUDGET_SECONDS)
+        spent_daily = traffic.share * DAY_SECONDS / ((1 - service.objective) * BUDGET_SECONDS)
         facts.append(Fact("Cost", f"{budget_percent(spent_daily)} of the 30-day error budget a day, at this rate"))
     counts = f"{traffic.failures:,} of {traffic.requests:,} requests ({failed_percent(traffic.share)})"
     return Description(

@@ -16,12 +16,12 @@ from cfa.services.part_reading import add_period
 from cfa.services.run_reading import RunReader, read_silences
 from cfa.uptime.ledger.part_counts import PartCounts
 from fivenines_core.io.background_refresh import BackgroundRefresh
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.part import Part
 
 logger = logging.getLogger("cfa.api")
 
-DAY_SECONDS = 86_400
 WAIT_SECONDS = 1.0
 """A request waits at most this long from the start of a read. After that it gets the previous counts."""
 MIN_REST_SECONDS = 10.0

@@ -15,8 +15,9 @@ from cfa.services.request_reading import read_failing_parts
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.ledger.edge_walk import EdgeWalk, Summed
 from cfa.uptime.ledger.part_counts import PartCounts
-from cfa.uptime.requests.runs import DAYS, HOUR_SECONDS, REACH_SECONDS, SURROUNDING_SECONDS
+from cfa.uptime.requests.runs import DAYS, REACH_SECONDS, SURROUNDING_SECONDS
 from fivenines_core.model.spans import Span, insert, union
+from fivenines_core.model.time_units import HOUR_SECONDS
 
 DETAILED_CHUNK_SECONDS = 2 * HOUR_SECONDS
 """All intervals of all parts are read for at most this long a time at once."""

@@ -3,8 +3,7 @@
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import clip
-
-DAY_SECONDS = 86_400
+from fivenines_core.model.time_units import DAY_SECONDS
 
 
 def budget_spent_by_day(timeline: Timeline, end: float) -> list[float | None]:

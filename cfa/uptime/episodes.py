@@ -21,6 +21,7 @@ from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.requests.downtime import Downtime
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, insert, subtract, union
+from fivenines_core.model.time_units import MINUTE_SECONDS
 from fivenines_core.wire.interval import BAD_MINUTE_PERCENT
 from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.slots import SLOT_SECONDS, whole_slots
@@ -34,7 +35,6 @@ STRAY_FRACTION = 0.1
 """Failures with less than this fraction of an outage's share are the usual errors, and no part of it."""
 MAX_STRAY_SECONDS = 60
 """Failures at an outage's edge that cost this much belong to it, however large it is."""
-MINUTE_SECONDS = 60
 SIMILAR_FRACTION = 0.5
 """Failures next to an incident's times continue its fault if they have this fraction of its share."""
 

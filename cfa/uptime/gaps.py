@@ -20,8 +20,8 @@ from zoneinfo import ZoneInfo
 import numpy as np
 
 from cfa.uptime.requests.downtime import Array
-from cfa.uptime.requests.runs import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.model.spans import Span, insert, length, subtract, union
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 
 HOUR = HOUR_SECONDS // INTERVAL_SECONDS

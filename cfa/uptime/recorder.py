@@ -13,6 +13,7 @@ from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, FailingTime, Re
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
 from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.marks import NEVER
@@ -20,7 +21,6 @@ from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import CutOff, Reading, TrafficTimes
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
 
-DAY_SECONDS = 86_400
 RESEAL_SECONDS = 180.0
 """The ledger's queries show a count for a finished interval within this time."""
 

@@ -14,10 +14,11 @@ from cfa.uptime.gap_edges import Gaps, with_edges
 from cfa.uptime.gaps import Traffic, find_gaps
 from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.masks import times_masked_for_all
-from cfa.uptime.requests.runs import DAY_SECONDS, REACH_SECONDS, SURROUNDING_SECONDS
+from cfa.uptime.requests.runs import REACH_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
 from cfa.uptime.usual_pauses import is_short, is_usual_pause, pauses_among
 from fivenines_core.model.spans import Span, clip, subtract, union
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.part import WholeService
 from fivenines_core.wire.traffic import EvidenceSource

@@ -9,8 +9,8 @@ from math import ceil, inf
 from typing import NamedTuple
 
 from cfa.uptime.record import WatchedTime
-from cfa.uptime.requests.runs import WEEK_SECONDS
 from fivenines_core.model.spans import Span, clip, intersect, subtract, union
+from fivenines_core.model.time_units import WEEK_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 
 MAX_IDLE_SECONDS = WEEK_SECONDS

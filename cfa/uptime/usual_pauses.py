@@ -7,8 +7,8 @@ import datetime as dt
 from collections.abc import Sequence
 from zoneinfo import ZoneInfo
 
-from cfa.uptime.requests.runs import HOUR_SECONDS
 from fivenines_core.model.spans import Span, clip, length
+from fivenines_core.model.time_units import HOUR_SECONDS
 
 MAX_USUAL_SECONDS = HOUR_SECONDS / 2
 """A longer gap is never a usual pause."""

@@ -12,6 +12,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 
 from fivenines_core.model.resources import is_check, trusted_readings
+from fivenines_core.model.time_units import MINUTE_SECONDS
 from fivenines_core.wire.categories import Connection, Level, OperationClass, Source
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
@@ -27,7 +28,6 @@ A failure's age counts from the end of its probe. An older failure was delayed i
 PAGE_SIZE = 1_000
 """The maximum number of requests in one response, which must fit into the 1 MiB that a canary reads."""
 CELLS_MAX = 10_000
-MINUTE_SECONDS = 60.0
 
 CellKey = tuple[str, OperationClass, Connection]
 

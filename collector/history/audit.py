@@ -26,13 +26,13 @@ import pyarrow.parquet as pq
 from collector.audit.report import Audit, find_gaps
 from collector.history import arrow, layout, manifest
 from collector.history.index import FILE_NAME
-from collector.history.layout import DAY_SECONDS
 from collector.history.manifest import Manifest, ManifestError, ManifestFile
 from collector.history.plan import ManifestCatalog
 from collector.history.reading import History
 from collector.history.storage import HistoryStorage
 from collector.ledger.file import HistoryUnavailable
 from fivenines_core.io.read_only_database import connect_read_only
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 
 

@@ -9,12 +9,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from collector.history.layout import HOUR_SECONDS, hour_of
+from collector.history.layout import hour_of
 from collector.history.manifest import Manifest
 from collector.history.writing import ChainPosition, SealedTable
 from collector.ledger import columns
 from collector.ledger.file import read_ledger_name
 from collector.ledger.slot_tables import SlotReader
+from fivenines_core.model.time_units import HOUR_SECONDS
 
 _SELECT_UNEXPORTED = (
     "SELECT start, version, sealed_at FROM sealed"

@@ -25,9 +25,9 @@ from collections.abc import Mapping
 
 import msgspec
 
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.counts import LATENCY_COLUMNS, OUTCOME_COLUMNS
 
-HOUR_SECONDS, DAY_SECONDS = 3600, 86400
 NO_ZONE = "_none"
 """The folder name used for series that have no zone.
 

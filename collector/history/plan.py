@@ -12,8 +12,9 @@ counts. Daily roll-ups are preferred to hourly ones where they are up to date.
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
-from collector.history.layout import DAY_SECONDS, day_of, hour_of
+from collector.history.layout import day_of, hour_of
 from collector.history.manifest import Manifest, SealedVersion
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Wanted = dict[int, int]

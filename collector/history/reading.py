@@ -35,7 +35,7 @@ from numpy.typing import NDArray
 from collector.history import arrow, layout, manifest
 from collector.history.footers import FooterCache
 from collector.history.index import HistoryIndex
-from collector.history.layout import DAY_SECONDS, ROLLUPS
+from collector.history.layout import ROLLUPS
 from collector.history.manifest import Manifest, ManifestError
 from collector.history.plan import ManifestCatalog, PlannedRead
 from collector.history.storage import HistoryStorage
@@ -45,6 +45,7 @@ from collector.ledger.availability import PartialCounts, choose_rollup, sum_part
 from collector.ledger.columns import Table
 from collector.ledger.file import HistoryUnavailable
 from collector.ledger.total_grouping import failing_traffic
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, Totals, merge_totals

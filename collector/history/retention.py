@@ -18,7 +18,6 @@ from collector.config import CollectorConfig
 from collector.history import bookkeeping, layout
 from collector.history.arrow import DimensionCodes
 from collector.history.index import HistoryIndex
-from collector.history.layout import DAY_SECONDS, HOUR_SECONDS
 from collector.history.manifest import Manifest, ManifestError, decode
 from collector.history.reading import History
 from collector.history.storage import open_storage
@@ -30,6 +29,7 @@ from collector.ledger.ledger import Ledger
 from collector.ledger.retention_clock import RetentionClock
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 from fivenines_core.io.read_only_database import connect_read_only
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.series import Series
 

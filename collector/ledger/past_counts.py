@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from collector.ledger.columns import COLUMNS, COUNTS, ID, Table
 from fivenines_core.model.resources import owner_of, without_owner
 from fivenines_core.model.spans import Span, clip
+from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import interval_of
@@ -19,7 +20,6 @@ from fivenines_core.wire.totals import Totals
 
 START, SERIES, GOOD, FAILED = range(4)
 _OUTCOMES = {GOOD: Outcome.SUCCESS, FAILED: Outcome.SERVER_FAULT}
-_HOUR_SECONDS = 3_600
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +78,7 @@ class PastCounts:
     def hourly_sums(self) -> Iterator[PartReadings]:
         """Yield the counts of each hour by part, dated at its first interval."""
         parts = [without_owner(series.resource) for series in self.series]
-        hours = self.rows[:, START] // _HOUR_SECONDS
+        hours = self.rows[:, START] // HOUR_SECONDS
         for hour in np.unique(hours):
             rows = self.rows[hours == hour]
             counts: defaultdict[Outcome, Counter[str]] = defaultdict(Counter)

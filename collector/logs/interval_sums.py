@@ -16,20 +16,19 @@ from collector.logs.slot_counts import SlotCounts
 from collector.logs.strays import SILENCE_SECONDS, first_real_start
 from collector.logs.verdicts import COUNTED, Verdict, have_verdict
 from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import FAILED_SLOTS, GOOD_SLOTS, SLOT_SECONDS
 
-DAY_SECONDS = 86_400
 PENDING_REQUESTS = 500_000
 """Requests are summed in batches of this size, so that memory depends on the days and parts, and not on the lines."""
 SLOTS_AT_ONCE = 20_000
 """The slots of quiet hours are joined until they are this many, because each batch has a fixed cost."""
-_HOUR_SECONDS = 3_600
 _PART_NUMBERS = 2**20
 _COLUMNS = FAILED_SLOTS.stop
 _CELLS_PER_DAY = DAY_SECONDS // INTERVAL_SECONDS * _PART_NUMBERS
 _SLOT_CELLS_PER_INTERVAL = _PART_NUMBERS * _COLUMNS
-_SLOT_CELLS_PER_HOUR = _HOUR_SECONDS // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERVAL
+_SLOT_CELLS_PER_HOUR = HOUR_SECONDS // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERVAL
 
 _KEYS = 0
 """The first row of a table has its sorted cells or slot cells. The other rows have their requests."""
@@ -121,7 +120,7 @@ class IntervalSums:
         starts = np.unique(starts)
         tables = []
         slots = 0
-        for hour, in_hour in _groups(starts // _HOUR_SECONDS):
+        for hour, in_hour in _groups(starts // HOUR_SECONDS):
             for batch in self._slots_by_hour[hour]:
                 tables.append(_in_intervals(_unpack(hour, batch), starts[in_hour]))
                 slots += tables[-1].shape[1]

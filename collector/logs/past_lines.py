@@ -15,7 +15,7 @@ from collector.ledger.past_counts import PastCounts
 from collector.logs.blocks import decoded
 from collector.logs.files import LogFileError
 from collector.logs.following import positions_in
-from collector.logs.interval_sums import DAY_SECONDS, Sums
+from collector.logs.interval_sums import Sums
 from collector.logs.judging import Judge
 from collector.logs.lines.parsing import LogParser
 from collector.logs.listing import Listing
@@ -32,6 +32,7 @@ from collector.logs.tally import Tally
 from collector.logs.time_limit import PatternTimeLimit
 from collector.logs.whole_log import WholeLog
 from fivenines_core.model.spans import Span, clip
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE, interval_of
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import Series

@@ -31,13 +31,13 @@ from collector.past.plan import StoredCounts
 from collector.queries.ledger import LedgerReader
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.spans import Span, clip, length, subtract, union
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import TrafficTimes
 from fivenines_core.wire.traffic import SOURCE_BY_NAME, TrafficSource
 
 logger = logging.getLogger("collector")
 
-DAY_SECONDS = 86_400
 MONTH_SECONDS = 32 * DAY_SECONDS
 """Planning looks this much further back, so that it sees the whole of the month in which the past begins."""
 PIECE_ROWS = 5_000

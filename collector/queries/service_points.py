@@ -19,6 +19,7 @@ from collector.ledger.columns import sum_tables
 from collector.queries.ledger import LedgerReader
 from fivenines_core.model.location_counts import GOOD_AND_BAD, WIDTH, location_counts, service_and_location
 from fivenines_core.model.resources import owner_of, service_of, service_of_key
+from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.service_points import ALL_SERVICES, SOURCES, STORE, Point
@@ -27,7 +28,6 @@ from fivenines_core.wire.totals import Ints, TotalKey, Totals
 CACHED_STEPS_MAX = 2_000
 """The number of steps whose sums are cached; the console's fixed time ranges together have about 850."""
 CACHED_PARTS_MAX = 32
-HOUR = 3600
 _ALL_LOCATIONS = "all_locations"
 """The kind ``locations`` summed over all services. It is cached apart, so that reading it stays cheap with thousands."""
 _WIDTHS = {"tables": 2, "cells": 2, "latency": BUCKETS, "locations": WIDTH, _ALL_LOCATIONS: WIDTH}
@@ -118,10 +118,10 @@ class ServicePoints:
             await asyncio.sleep(0)  # a cached step awaits nothing, and batches must not wait for a hundred of them
 
     async def _read_sums(self, kind: str, start: int, end: int, revision: int | None) -> Ints:
-        if revision is None and end - start > HOUR:  # split an open step, so that its finished hours are cached
-            revisions = await self._reader.revisions(range(start, end, HOUR))
+        if revision is None and end - start > HOUR_SECONDS:  # split an open step, so that its finished hours are cached
+            revisions = await self._reader.revisions(range(start, end, HOUR_SECONDS))
             hours = [
-                await self._read_sums(kind, at, min(at + HOUR, end), hour_revision)
+                await self._read_sums(kind, at, min(at + HOUR_SECONDS, end), hour_revision)
                 for at, hour_revision in revisions.items()
             ]
             return await asyncio.to_thread(sum_tables, hours)
@@ -137,7 +137,7 @@ class ServicePoints:
     async def _read_chunks(self, kind: str, start: int, end: int) -> list[Ints]:
         """Return a step's sums in pieces. Six hours of 30 locations with 1,000 services would take 400 MB at once."""
         ledger_kind = "locations" if kind == _ALL_LOCATIONS else kind
-        seconds = HOUR if ledger_kind == "locations" else end - start
+        seconds = HOUR_SECONDS if ledger_kind == "locations" else end - start
         chunks = []
         where = {"table": self._part} if self._part else None
         for at in range(start, end, seconds):

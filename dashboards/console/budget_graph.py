@@ -6,10 +6,10 @@ from dashboards.console import wording
 from dashboards.console.graphs import Graph, gap_bands
 from fivenines_core.model.formatting import downtime_left
 from fivenines_core.model.step_graph import step_path, y_of
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_parts import PartWithOutages
 from fivenines_core.wire.api_services import ServiceDetail
 
-DAY_SECONDS = 86_400
 TICKS = ("30 days ago", "15 days ago", "now")
 
 

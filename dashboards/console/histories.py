@@ -21,6 +21,7 @@ from msgspec.structs import asdict, replace
 
 from dashboards.console.ages import CURRENT_SECONDS
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Unavailable
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_history import Graph, History, Series
 
 REFRESH_SECONDS = 4.0
@@ -34,7 +35,6 @@ WAIT_SECONDS = 1.5
 STEPS_MIN = 40
 """A series whose data fills fewer steps is fetched again for just that time, which gives shorter steps."""
 SHORTEST_STEP_SECONDS = 10
-DAY_SECONDS = 86_400
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,6 +22,7 @@ from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.gap_events import GapEvent
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.reasons import phrase_of
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.incident import MAX_FAULTS, UNCONFIRMED_ENDS, AffectedService, FailureExample, TimelineEntry
@@ -29,7 +30,6 @@ from fivenines_core.wire.incident import MAX_FAULTS, UNCONFIRMED_ENDS, AffectedS
 SERVICES_MAX = 50
 GRAPHS_MAX = 3
 RESPONSES_MAX = 3
-DAY_SECONDS = 86_400
 RECENT_SECONDS = 3_400
 """Graphs that begin within this time have steps of seconds; older ones have steps of five minutes.
 

@@ -17,13 +17,14 @@ from collections.abc import Callable
 
 from msgspec import structs
 
-from cfa.reports.figures.trend_counts import DAY_SECONDS, TrendCounts
+from cfa.reports.figures.trend_counts import TrendCounts
 from cfa.reports.generating.compute import read_days
 from cfa.reports.generating.job_process import run_in_child
 from cfa.services.reading import add_totals, read_intervals, read_surroundings
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from collector.config import CollectorConfig
 from fivenines.clients.records import Records
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 Progress = Callable[[float], None]

@@ -10,12 +10,13 @@ from cfa.reports.generating.order import Order
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.uptime.requests.runs import REACH_SECONDS
-from collector.logs.interval_sums import DAY_SECONDS, IntervalSums, Sums
+from collector.logs.interval_sums import IntervalSums, Sums
 from collector.logs.slot_counts import slot_totals
 from fivenines.log_report.record import GivenTime, given_downtime, record_of, watched_time
 from fivenines.log_report.wording import ACCOUNTING, limits_of_figures, long_silences, origin
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.spans import union
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES

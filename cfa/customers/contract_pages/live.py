@@ -22,12 +22,13 @@ from cfa.reports.contracts.periods import ContractPeriod, last_finished, period_
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.services.live import LOOK_BACK_SECONDS, Corrections, LiveUptime
-from cfa.services.published_parts import DAY_SECONDS, IDLE_REFRESH_SECONDS, KEPT_SECONDS
+from cfa.services.published_parts import IDLE_REFRESH_SECONDS, KEPT_SECONDS
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.background_refresh import BackgroundRefresh
 from fivenines_core.model.contracts import Customer
 from fivenines_core.model.status_page import StatusPage
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_customers import CustomerRow, SentVersion
 from fivenines_core.wire.public_status import LastPeriod, Summary
 

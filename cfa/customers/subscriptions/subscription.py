@@ -8,9 +8,9 @@ import msgspec
 
 from cfa.customers.subscriptions.mailings import Mailing
 from cfa.delivery.customer_mail.pace import FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_subscriptions import CONFIRM_WITHIN_DAYS, MAX_ADDRESS_CHARACTERS
 
-DAY_SECONDS = 86_400.0
 TOKEN_BYTES = 16
 # RFC 5321 allows more, but "%" and "!" can route a mail to somebody else, and "=?" begins an encoded word.
 _ATOM = r"[A-Za-z0-9#$&'*+/=^_~-]+"

@@ -21,9 +21,9 @@ from math import inf
 
 from cfa.delivery.sending.catching_up import condensed
 from cfa.incidents.notification import Notification, PendingNotification
+from fivenines_core.model.time_units import MINUTE_SECONDS
 
 MAX_POLL_SECONDS = 5.0
-MINUTE = 60.0
 BACKOFF_FIRST_SECONDS = 0.5
 MAX_BACKOFF_SECONDS = 60.0
 MAX_BATCH_SIZE = 100
@@ -83,7 +83,7 @@ class Pacer:
 
         quota = self._remaining_quota(now)
         if quota <= 0:
-            quota_returns_at = self._send_times[0] + MINUTE
+            quota_returns_at = self._send_times[0] + MINUTE_SECONDS
             return [], min(wait, quota_returns_at - now)
 
         # ``attempts`` counts a row's failed deliveries.
@@ -161,7 +161,7 @@ class Pacer:
         """Return how many more messages the limit per minute allows now."""
         if self._max_per_minute is None:
             return inf
-        while self._send_times and self._send_times[0] <= now - MINUTE:
+        while self._send_times and self._send_times[0] <= now - MINUTE_SECONDS:
             self._send_times.popleft()
         return self._max_per_minute - len(self._send_times)
 

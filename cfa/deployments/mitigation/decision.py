@@ -14,8 +14,8 @@ from enum import StrEnum
 
 from cfa.config.mitigation import Hook, MitigationConfig
 from cfa.incidents.incident import Incident
+from fivenines_core.model.time_units import HOUR_SECONDS
 
-HOUR_SECONDS = 3600.0
 MIN_OBSERVERS = 2
 STEADY_SECONDS = 5.0
 """An action counts as effective once the canaries have seen no further failure for this long."""

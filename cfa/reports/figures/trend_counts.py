@@ -13,10 +13,10 @@ from cfa.reports.model.report import source_name, source_rank
 from cfa.statistics.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.resources import is_check, service_of_key
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
-DAY_SECONDS = 86_400
 HOURS_PER_WEEK = 168
 GOOD, BAD = range(2)
 NO_ROW = -1

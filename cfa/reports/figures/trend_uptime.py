@@ -9,12 +9,12 @@ from typing import Any
 import numpy as np
 
 from cfa.reports.figures.budget_forecast import forecast_budget
-from cfa.reports.figures.trend_counts import DAY_SECONDS
 from cfa.reports.model.period import Period
 from cfa.reports.model.trend_model import BlipCost, ServiceTrend
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import interval_of
 
 _FIELDS = (

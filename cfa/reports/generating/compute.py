@@ -49,11 +49,11 @@ from cfa.services.reading import add_totals, read_surroundings
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.model.part_detail import PartDetail
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.part import Part, WholeService
 from fivenines_core.wire.totals import TotalKey, Totals
 
-DAY_SECONDS = 86400
 READ_AHEAD = 1
 """The days that are being read while one is summed."""
 

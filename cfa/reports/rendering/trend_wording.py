@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from math import ceil
 from zoneinfo import ZoneInfo
 
-from cfa.reports.figures.trend_counts import DAY_SECONDS
 from cfa.reports.model.trend_model import WEEKDAYS, BlipCost, DurationSummary, ResponseTimes, ServiceTrend, Trends
 from cfa.reports.rendering.wording import against, budget, counted
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import budget_percent, downtime_left, duration, join_names, percent
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import SHORT_OUTAGE_SECONDS
+from fivenines_core.model.time_units import DAY_SECONDS
 
 MAX_NAMED_HOURS = 3
 NO_INCIDENTS = "Blips and pages are not known: they are kept by the alarm engine."

@@ -3,7 +3,7 @@
 import numpy as np
 
 from cfa.uptime.requests.downtime import Array
-from cfa.uptime.requests.runs import DAY_SECONDS
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 _UNIT = 1_024

@@ -14,8 +14,8 @@ import numpy as np
 from cfa.uptime.requests.counts import IntervalSums, Requests, Slots
 from cfa.uptime.requests.downtime import Array, Downtime
 from cfa.uptime.requests.rules import Shared, downtime_of
-from cfa.uptime.requests.runs import DAY_SECONDS
 from fivenines_core.model.spans import Span, clip
+from fivenines_core.model.time_units import DAY_SECONDS
 
 _Table = TypeVar("_Table", IntervalSums, Slots)
 

@@ -12,12 +12,9 @@ import numpy as np
 from cfa.uptime.requests.counts import Slots
 from cfa.uptime.requests.downtime import Array, overlap_seconds, slot_times
 from fivenines_core.model.spans import Span, clip, subtract, union
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS, WEEK_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.slots import SLOT_SECONDS, has_bad_minute
-
-HOUR_SECONDS = 3_600
-DAY_SECONDS = 24 * HOUR_SECONDS
-WEEK_SECONDS = 7 * DAY_SECONDS
 
 
 class Scale(NamedTuple):

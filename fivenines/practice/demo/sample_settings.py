@@ -18,10 +18,11 @@ from fivenines.config.slas import SlaSettings
 from fivenines.embedded.sample_folders import MARK_FILE, mark_as_sample, sample_end
 from fivenines.embedded.wiring import fill_defaults
 from fivenines.practice.demo.real_services import has_real_service
-from fivenines.practice.demo.sample.story import DAY_SECONDS, SAMPLE_SECONDS, end_of_sample, sample_outages
+from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, end_of_sample, sample_outages
 from fivenines.practice.demo.shop.config import has_shop
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT
 from fivenines.practice.demo.shop.names import SERVICE
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.part import Part
 
 CUSTOMER = BROKEN_TENANT

@@ -2,9 +2,10 @@
 
 import pytest
 
-from canary.client.path import ADDRESSES_MAX, DAY_SECONDS, PathMap
+from canary.client.path import ADDRESSES_MAX, PathMap
 from canary.config import CanaryConfig, PathHop
 from canary.kinds.tcp import TcpCheck
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.versions import VERSION_TEXT_MAX
 
 

@@ -20,10 +20,10 @@ from cfa.detectors.traffic.counts.sample_counts import SampleCounts
 from cfa.detectors.traffic.model.count_table import Array, CountTable, Origin
 from cfa.detectors.traffic.model.report import WHOLE, Samples
 from fivenines_core.model.spans import Span
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
-DAY_SECONDS = 86_400
 MAX_PARTS = 2 * HIGHEST_PARTS_MAX
 """Further parts count as ``other``. Scraped sources have fewer, so this limits only what is pushed."""
 CONDENSE_SECONDS = 60.0

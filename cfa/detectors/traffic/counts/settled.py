@@ -5,10 +5,11 @@ from collections.abc import Collection
 import msgspec
 import numpy as np
 
-from cfa.detectors.traffic.counts.history import DAY_SECONDS, Count, CountHistory
+from cfa.detectors.traffic.counts.history import Count, CountHistory
 from cfa.detectors.traffic.model.count_table import Array, CountTable
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.spans import Span, clip
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.marks import Timestamp
 
 

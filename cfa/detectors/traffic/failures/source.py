@@ -12,7 +12,6 @@ from math import inf
 
 import msgspec
 
-from cfa.detectors.traffic.counts.history import DAY_SECONDS
 from cfa.detectors.traffic.counts.sample_counts import SampleCounts
 from cfa.detectors.traffic.counts.writers import Writers
 from cfa.detectors.traffic.failures import course
@@ -32,6 +31,7 @@ from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.statistics.count_policy import TICK_SECONDS, VANISHED_SECONDS
 from cfa.statistics.paging_limits import HOUR, SHORTEST, WINDOWS, serious_share
 from fivenines_core.model.late_counts import GAP_SECONDS
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 

@@ -12,7 +12,6 @@ import msgspec
 import numpy as np
 
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.detectors.traffic.counts.history import DAY_SECONDS
 from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import Policy
 from cfa.detectors.traffic.failures.source import Sources, SourceTraffic
@@ -22,12 +21,12 @@ from cfa.detectors.traffic.model.count_table import RequestSums
 from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, StandingReport
 from cfa.statistics.paging_limits import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
 from cfa.statistics.shares import is_clearly_worse
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, TrafficSource
 
 STANDS_OUT_FACTOR = 2
 REVIEW_SECONDS = 60.0
-HOUR_SECONDS = 3_600
 
 
 class _Errors(NamedTuple):

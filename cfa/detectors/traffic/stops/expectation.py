@@ -7,9 +7,9 @@ from itertools import takewhile
 from math import inf
 from statistics import fmean
 
-from cfa.detectors.traffic.counts.history import DAY_SECONDS
 from cfa.detectors.traffic.model.thresholds import BUSY_REQUESTS, LEAST_REQUESTS, SAME_TIME_SECONDS, STOPPED_FRACTION
-from cfa.detectors.traffic.stops.volume import WEEK_SECONDS, SourceVolume
+from cfa.detectors.traffic.stops.volume import SourceVolume
+from fivenines_core.model.time_units import DAY_SECONDS, WEEK_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 IDLE_FRACTION = 1 / 20

@@ -2,13 +2,14 @@
 
 import msgspec
 
-from cfa.detectors.traffic.counts.history import DAY_SECONDS, CountHistory
+from cfa.detectors.traffic.counts.history import CountHistory
 from cfa.detectors.traffic.failures.source import RELABEL_SECONDS, SourceTraffic
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.stops.baseline import Baseline
-from cfa.detectors.traffic.stops.volume import KEPT_SECONDS, MINUTE_SECONDS, SETTLE_SECONDS, WEEK_SECONDS, SourceVolume
+from cfa.detectors.traffic.stops.volume import KEPT_SECONDS, SETTLE_SECONDS, SourceVolume
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.spans import clip
+from fivenines_core.model.time_units import DAY_SECONDS, MINUTE_SECONDS, WEEK_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 DISTRUST_SECONDS = 3_600.0

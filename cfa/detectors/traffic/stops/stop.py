@@ -5,7 +5,6 @@ from math import inf
 
 import msgspec
 
-from cfa.detectors.traffic.counts.history import DAY_SECONDS
 from cfa.detectors.traffic.failures.source import Sources
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import CountTable
@@ -16,6 +15,7 @@ from cfa.detectors.traffic.stops.shortfall import Shortfall
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.statistics.count_policy import TICK_SECONDS
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, StopKind, TrafficSource
 

@@ -11,11 +11,10 @@ import msgspec
 
 from cfa.detectors.traffic.counts.history import CountHistory
 from fivenines_core.model.spans import Span, clip
+from fivenines_core.model.time_units import MINUTE_SECONDS, WEEK_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
-MINUTE_SECONDS = 60
-WEEK_SECONDS = 7 * 86_400
 KEPT_SECONDS = WEEK_SECONDS + 7_200
 KEPT_MINUTES = 60
 SETTLE_SECONDS = 290

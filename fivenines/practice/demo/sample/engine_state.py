@@ -17,9 +17,9 @@ from cfa.uptime.terms import TermsHistory
 from fivenines.config import Config
 from fivenines.practice.demo.sample.counts import Counts, SampleCounts
 from fivenines.practice.demo.sample.records import SampleRecords
-from fivenines.practice.demo.sample.story import HOUR_SECONDS
 from fivenines.practice.demo.shop.names import SERVICE
 from fivenines_core.model.spans import Span
+from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER

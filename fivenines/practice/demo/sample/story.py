@@ -5,9 +5,8 @@ from typing import Literal
 
 from cfa.reports.model.period import Period
 from fivenines.config import Config
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 
-HOUR_SECONDS = 3_600
-DAY_SECONDS = 86_400
 SAMPLE_SECONDS = 35 * DAY_SECONDS
 
 

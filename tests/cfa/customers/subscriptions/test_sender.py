@@ -6,12 +6,12 @@ import pytest
 
 from cfa.customers.subscriptions import sender
 from cfa.customers.subscriptions.registry import MAX_CONFIRMATIONS_PER_HOUR, SubscriptionRegistry
-from cfa.customers.subscriptions.subscription import DAY_SECONDS
 from cfa.customers.subscriptions.topics import News, Post, Topic
 from cfa.delivery.customer_mail.account import MailAccount
 from cfa.delivery.customer_mail.connection import MailConnection
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.model.time_units import DAY_SECONDS
 from tests.cfa.customers.subscriptions.support import installation, store_subscribers, text_of, token_in
 from tests.cfa.mail_server import REFUSALS_OF_SENDER, Mailbox
 from tests.cfa.shell_world import EPOCH
