@@ -12,8 +12,8 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.reports.model.period import Period
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import Ints
 
 HOUR = 3_600
 DAY = 24 * HOUR

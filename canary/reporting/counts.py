@@ -6,10 +6,10 @@ from dataclasses import dataclass
 
 from canary.schedule.plan import Cell
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Connection, OperationClass, Outcome
+from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Reading, Series, Unobserved
 
-BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 FLUSH_THRESHOLD = 128
 """The number of readings that triggers an early flush.
 

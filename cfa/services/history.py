@@ -14,11 +14,12 @@ from msgspec.structs import replace
 
 from cfa.incidents.incident import Incident
 from cfa.services.window_counts import GOOD_AND_BAD
-from cfa.statistics.matrix import BUCKETS, quantile
+from cfa.statistics.matrix import quantile
 from cfa.statistics.windows import Counts
 from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.api_history import Graph, IncidentSpan, LocationCounts
+from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.service_points import Point

@@ -8,10 +8,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from fivenines_core.model.part_detail import PartDetail
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import Ints, Totals, merge_totals
+from fivenines_core.wire.totals import Totals, merge_totals
 
 DETAILED_SECONDS = 3_600
 """The longest time for which the counts of all parts are read at once."""

@@ -37,6 +37,7 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import CLUSTERING, GRID, SECONDS_PER_YEAR
 from cfa.statistics.evidence import alternatives
+from fivenines_core.wire.arrays import Floats
 
 UNORDERED_FACTORS: tuple[float, ...] = (1.15, 1.5, 2.0, 2.6)
 """The factors by which one failure multiplies the evidence, in the tests that ignore the order of requests.
@@ -52,7 +53,6 @@ threshold.
 
 Counts = NDArray[np.int64]
 Rows = NDArray[np.int64]
-Floats = NDArray[np.float64]
 ORDERED = len(GRID)
 WIDTH = ORDERED + len(UNORDERED_FACTORS)
 CEILING = 1e37

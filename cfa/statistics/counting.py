@@ -7,9 +7,10 @@ by whom. The key's ``source`` is who counted: canaries (the processes that probe
 
 import numpy as np
 
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import BAD, Level, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.totals import Ints, TotalKey, Totals
+from fivenines_core.wire.totals import TotalKey, Totals
 
 PROCESSED: frozenset[Outcome] = frozenset(
     {Outcome.SUCCESS, Outcome.SERVER_FAULT, Outcome.WRONG_ANSWER, Outcome.THROTTLED, Outcome.CUSTOMER_FAULT}

@@ -29,9 +29,9 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import CLUSTERING, GRID, SECONDS_PER_YEAR
 from cfa.statistics.packing import pack, unpack
+from fivenines_core.wire.arrays import Floats
 from fivenines_core.wire.marks import PackedTimestamps, ServiceName, Timestamp
 
-Floats = NDArray[np.float64]
 SeriesKey = tuple[str, ...]
 """A canary host and its probe (check, connection, operation, resource); bursts are tracked per series."""
 

@@ -16,11 +16,11 @@ from cfa.statistics.objective import availability, cell_verdict
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.recent_latency import RecentLatency
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
+from fivenines_core.wire.counts import BUCKETS
 
 SECONDS = 60
 OLD_SLOTS = 64
 """The number of seconds in the dense array that snapshots up to version 11 hold."""
-BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 # The columns of a cell's counts. The latency buckets begin at LATENCY.
 GOOD, BAD, EXCLUDED, UNOBSERVED, LATENCY = range(5)
 ROW_WIDTH = 1 + LATENCY + BUCKETS

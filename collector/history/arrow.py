@@ -21,14 +21,13 @@ from numpy.typing import NDArray
 from collector.history.layout import COUNT_COLUMNS, DIMENSIONS, ROLLUPS, SUMMED
 from collector.ledger.arrow_arrays import from_numpy, from_strings, split_dictionary_column, to_numpy
 from collector.ledger.columns import COLUMNS, EXCLUDED, FIRST_COUNT, FLAG_BITS, ID, UNTRUSTED, Table, regroup
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import SLOT_COLUMNS
 from fivenines_core.wire.stored_names import stored_value
 from fivenines_core.wire.totals import Totals
-
-Ints = NDArray[np.int64]
 
 INTERVAL_GROUP_ROWS = 32_768
 ROLLUP_GROUP_ROWS = 8_192

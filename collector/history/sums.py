@@ -7,16 +7,14 @@ can be a resource, a zone, a check, a zone and check together, or everything.
 import msgspec
 import numpy as np
 import pyarrow as pa
-from numpy.typing import NDArray
 
 from collector.history.arrow import read_starts
 from collector.history.layout import SUMMED, selection_key
 from collector.ledger.arrow_arrays import split_dictionary_column, to_numpy
 from collector.ledger.availability import PartialCounts, compute_partial_counts
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.stored_names import stored_value
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals
-
-Ints = NDArray[np.int64]
 
 SELECTIONS: dict[str, tuple[tuple[str, ...], ...]] = {
     "tables": (("table",),),

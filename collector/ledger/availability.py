@@ -12,17 +12,15 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec
 import numpy as np
-from numpy.typing import NDArray
 
-from fivenines_core.wire.categories import BAD, Level, Outcome, Source
+from fivenines_core.wire.arrays import Ints
+from fivenines_core.wire.categories import BAD, Level, Source
+from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.totals import Totals, sort_order, sum_groups
 
 _LEFT_OUT = -1
-_OUTCOMES = tuple(Outcome)
-_BAD = np.array([outcome in BAD for outcome in _OUTCOMES])
-
-Ints = NDArray[np.int64]
+_BAD = np.array([outcome in BAD for outcome in OUTCOMES])
 
 
 class Availability(msgspec.Struct, frozen=True, kw_only=True):
@@ -160,7 +158,7 @@ def combine_partial_counts(partial_counts: Iterable[PartialCounts], start: float
 
 def _build_availability(parts: Sequence[PartialCounts], intervals: int) -> Availability:
     counts_by_outcome = zip(*(part.counts for part in parts), strict=True)
-    sums = dict(zip(_OUTCOMES, map(sum, counts_by_outcome), strict=True))
+    sums = dict(zip(OUTCOMES, map(sum, counts_by_outcome), strict=True))
     bad = sum(count for outcome, count in sums.items() if outcome in BAD)
     not_counted = sum(count for outcome, count in sums.items() if outcome.is_excluded)
     good = sum(sums.values()) - bad - not_counted

@@ -22,6 +22,7 @@ import numpy as np
 
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.model.resources import counted_name, owner_of, service_of, trusted_readings, without_owner
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import BAD, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE, INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.part import Part
@@ -37,7 +38,7 @@ from fivenines_core.wire.slots import (
     SLOT_SECONDS,
     are_worth_keeping,
 )
-from fivenines_core.wire.totals import Ints, TotalKey, Totals
+from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.traffic import UNSPLIT
 
 LATE_ROWS_MAX = 60_000

@@ -18,8 +18,9 @@ import numpy as np
 
 from collector.ledger.file import damage_error
 from collector.ledger.slot_sums import Sheet, Sheets, SlotSeries, totals_of
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.slots import BOOKED_FAILED, FAILED_SLOTS
-from fivenines_core.wire.totals import Ints, Totals
+from fivenines_core.wire.totals import Totals
 
 QUIET_SECONDS = 1800.0
 """An interval is settled when it has had no new counts for so much of the collector's running time.

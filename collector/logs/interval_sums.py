@@ -8,7 +8,6 @@ from math import floor, inf
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
 from collector.ledger.grouping import firsts_of_runs
 from collector.logs.judging import Requests
@@ -17,6 +16,7 @@ from collector.logs.strays import SILENCE_SECONDS, first_real_start
 from collector.logs.verdicts import COUNTED, Verdict, have_verdict
 from fivenines_core.model.spans import Span, clip, union
 from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import FAILED_SLOTS, GOOD_SLOTS, SLOT_SECONDS
 
@@ -32,16 +32,15 @@ _SLOT_CELLS_PER_HOUR = HOUR_SECONDS // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERV
 
 _KEYS = 0
 """The first row of a table has its sorted cells or slot cells. The other rows have their requests."""
-_Ints = NDArray[np.int64]
 
 
 class Sums(NamedTuple):
     """Each row is one part in the interval that begins at ``start``."""
 
-    start: _Ints
-    part: _Ints
-    good: _Ints
-    failed: _Ints
+    start: Ints
+    part: Ints
+    good: Ints
+    failed: Ints
 
 
 class IntervalSums:
@@ -65,11 +64,11 @@ class IntervalSums:
         """
         self._with_lines: dict[int, Span] = {}
         """By each interval's number, the seconds from the service's first line through its last, whether they count or not."""
-        self._by_day: defaultdict[int, _Ints] = defaultdict(lambda: np.zeros((3, 0), np.int64))
+        self._by_day: defaultdict[int, Ints] = defaultdict(lambda: np.zeros((3, 0), np.int64))
         """By each day's start, a row of sorted cells, one of their good requests and one of their failed requests."""
         self._slots_by_hour: defaultdict[int, list[bytes]] = defaultdict(list)
         """Each batch's compressed slot cells and their requests. All are kept, since a failure may be read last."""
-        self._pending: list[_Ints] = []
+        self._pending: list[Ints] = []
         """The slot cell of each request that is not summed yet."""
         self._pending_requests = 0
 
@@ -91,7 +90,7 @@ class IntervalSums:
         if self._pending_requests >= PENDING_REQUESTS:
             self._settle()
 
-    def _add_lines(self, seconds: _Ints) -> None:
+    def _add_lines(self, seconds: Ints) -> None:
         for number, inside in _groups(seconds // INTERVAL_SECONDS):
             since, until = self._with_lines.get(number, (inf, -inf))
             self._with_lines[number] = (min(since, int(seconds[inside][0])), max(until, int(seconds[inside][-1]) + 1))
@@ -114,7 +113,7 @@ class IntervalSums:
             requests += int((good + failed)[(start <= starts) & (starts < end)].sum())
         return requests
 
-    def slots_of(self, starts: _Ints) -> Iterator[SlotCounts]:
+    def slots_of(self, starts: Ints) -> Iterator[SlotCounts]:
         """Yield the slots of the intervals with these starts, in batches that divide no interval."""
         self._settle()
         starts = np.unique(starts)
@@ -201,33 +200,33 @@ class IntervalSums:
             self._by_day[day] = _summed(*joined.take(order, axis=1))
 
 
-def _divided(numbers: _Ints, divisor: int) -> tuple[_Ints, _Ints]:
+def _divided(numbers: Ints, divisor: int) -> tuple[Ints, Ints]:
     """Return the same as ``np.divmod``, which lacks numpy's fast division by a single number."""
     quotients = numbers // divisor
     return quotients, numbers - quotients * divisor
 
 
-def _start_of(cells: _Ints) -> _Ints:
+def _start_of(cells: Ints) -> Ints:
     return cells // _PART_NUMBERS * INTERVAL_SECONDS
 
 
-def _part_of(cells: _Ints) -> _Ints:
+def _part_of(cells: Ints) -> Ints:
     return cells & (_PART_NUMBERS - 1)  # the remainder, which takes far longer with %
 
 
-def _groups(ordered: _Ints) -> Iterator[tuple[int, slice]]:
+def _groups(ordered: Ints) -> Iterator[tuple[int, slice]]:
     """Yield each distinct value of a sorted array, with its indexes."""
     for first, stop in pairwise([*firsts_of_runs(ordered).tolist(), len(ordered)]):
         yield int(ordered[first]), slice(first, stop)
 
 
-def _summed(ordered: _Ints, good: _Ints, failed: _Ints) -> _Ints:
+def _summed(ordered: Ints, good: Ints, failed: Ints) -> Ints:
     """Return a row of a sorted array's distinct values, one of their good requests and one of their failed requests."""
     firsts = firsts_of_runs(ordered)
     return np.array([ordered[firsts], np.add.reduceat(good, firsts), np.add.reduceat(failed, firsts)])
 
 
-def _pack(hour: int, slot_cells: _Ints, requests: _Ints) -> bytes:
+def _pack(hour: int, slot_cells: Ints, requests: Ints) -> bytes:
     """Compress an hour's sorted slot cells. The steps between them are small, so each takes about a byte."""
     steps = np.diff(slot_cells, prepend=hour * _SLOT_CELLS_PER_HOUR)
     bytes_by_number = np.array([steps, requests], np.int32).view(np.uint8).reshape(-1, 4)
@@ -235,14 +234,14 @@ def _pack(hour: int, slot_cells: _Ints, requests: _Ints) -> bytes:
     return zlib.compress(bytes_by_number.T.tobytes(), 1)
 
 
-def _unpack(hour: int, packed: bytes) -> _Ints:
+def _unpack(hour: int, packed: bytes) -> Ints:
     """Undo :func:`_pack`, and return a row of slot cells and one of their requests."""
     bytes_by_place = np.frombuffer(zlib.decompress(packed), np.uint8).reshape(4, -1)
     steps, requests = np.column_stack(list(bytes_by_place)).view(np.int32).reshape(2, -1)
     return np.array([hour * _SLOT_CELLS_PER_HOUR + steps.cumsum(dtype=np.int64), requests])
 
 
-def _in_intervals(table: _Ints, starts: _Ints) -> _Ints:
+def _in_intervals(table: Ints, starts: Ints) -> Ints:
     """Return those of the sorted slot cells, with their requests, that lie in the intervals with these starts."""
     lowest = starts // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERVAL
     firsts = table[_KEYS].searchsorted(lowest)
@@ -250,7 +249,7 @@ def _in_intervals(table: _Ints, starts: _Ints) -> _Ints:
     return np.concatenate([table[:, first:stop] for first, stop in zip(firsts, stops, strict=True)], axis=1)
 
 
-def _slot_counts(tables: list[_Ints]) -> SlotCounts:
+def _slot_counts(tables: list[Ints]) -> SlotCounts:
     slot_cells, requests = np.concatenate(tables, axis=1)
     cells, columns = _divided(slot_cells, _COLUMNS)
     return SlotCounts(_start_of(cells), _part_of(cells), columns, requests)

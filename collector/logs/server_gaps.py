@@ -15,6 +15,7 @@ from collector.logs.servers import server_of, short_name
 from fivenines_core.model.gap_wording import MAX_NAMED, time_range
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import Span, clip, length
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 INTERVALS_PER_HOUR = 3_600 // INTERVAL_SECONDS
@@ -23,8 +24,6 @@ MIN_MISSING_HOURS = 6
 HOURS_AROUND = 24
 STEADY_SHARE = 0.9
 """A server that shares the traffic has lines in this fraction of the hours before and after. An idle host has not."""
-
-_Ints = NDArray[np.int64]
 
 
 class ServerGap(NamedTuple):
@@ -38,7 +37,7 @@ class ServerLines:
     """The five-minute intervals in which each file has lines."""
 
     def __init__(self) -> None:
-        self._by_file: defaultdict[PurePath, list[_Ints]] = defaultdict(list)
+        self._by_file: defaultdict[PurePath, list[Ints]] = defaultdict(list)
         """For each block of a file, the numbers of its intervals. Intervals and hours are numbered from the epoch."""
 
     def add(self, file: PurePath, ended_at: NDArray[np.float64]) -> None:
@@ -51,7 +50,7 @@ class ServerLines:
 
     def gaps(self) -> list[ServerGap]:
         """Return the gaps of all servers. One that was added or retired has none before its first line or after its last."""
-        blocks_by_server: defaultdict[PurePath, list[_Ints]] = defaultdict(list)
+        blocks_by_server: defaultdict[PurePath, list[Ints]] = defaultdict(list)
         for file, blocks in self._by_file.items():
             blocks_by_server[server_of(file)] += blocks
         if len(blocks_by_server) <= 1:
@@ -75,7 +74,7 @@ class ServerLines:
         return gaps
 
 
-def _missing_hours(hours: _Ints, has_lines: NDArray[np.bool_]) -> Iterator[_Ints]:
+def _missing_hours(hours: Ints, has_lines: NDArray[np.bool_]) -> Iterator[Ints]:
     """Yield each long run of the others' ``hours`` in which a server has no lines, although it usually has."""
     present = np.flatnonzero(has_lines)
     for number in np.flatnonzero(np.diff(present) > MIN_MISSING_HOURS):
@@ -85,13 +84,13 @@ def _missing_hours(hours: _Ints, has_lines: NDArray[np.bool_]) -> Iterator[_Ints
             yield hours[first:stop]
 
 
-def _stands_in(hours: _Ints, missing: _Ints) -> bool:
+def _stands_in(hours: Ints, missing: Ints) -> bool:
     """Return whether a server has lines for just the ``missing`` hours, as a file does that was restored under a new name."""
     is_inside = missing[0] - 1 <= hours[0] and hours[-1] <= missing[-1] + 1
     return bool(is_inside and len(hours) >= STEADY_SHARE * len(missing))
 
 
-def _silence_at(interval: int, with_lines: _Ints) -> Span:
+def _silence_at(interval: int, with_lines: Ints) -> Span:
     """Return the whole time without lines around an interval, given the intervals ``with_lines``."""
     following = with_lines.searchsorted(interval)
     return float((with_lines[following - 1] + 1) * INTERVAL_SECONDS), float(with_lines[following] * INTERVAL_SECONDS)

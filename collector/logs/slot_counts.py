@@ -8,6 +8,7 @@ from msgspec import structs
 from numpy.typing import NDArray
 
 from fivenines_core.model.resources import owner_of
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.part import SUM_OF_PARTS, Part
@@ -21,7 +22,7 @@ from fivenines_core.wire.slots import (
     SLOT_COLUMNS,
     are_worth_keeping,
 )
-from fivenines_core.wire.totals import Ints, Totals, key_of, merge_totals
+from fivenines_core.wire.totals import Totals, key_of, merge_totals
 
 
 class SlotCounts(NamedTuple):

@@ -20,10 +20,11 @@ from collector.queries.ledger import LedgerReader
 from fivenines_core.model.location_counts import GOOD_AND_BAD, WIDTH, location_counts, service_and_location
 from fivenines_core.model.resources import owner_of, service_of, service_of_key
 from fivenines_core.model.time_units import HOUR_SECONDS
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.service_points import ALL_SERVICES, SOURCES, STORE, Point
-from fivenines_core.wire.totals import Ints, TotalKey, Totals
+from fivenines_core.wire.totals import TotalKey, Totals
 
 CACHED_STEPS_MAX = 2_000
 """The number of steps whose sums are cached; the console's fixed time ranges together have about 850."""

@@ -18,9 +18,10 @@ import numpy as np
 
 from collector.ingest.growth import was_reset
 from collector.scrape.alternation import times_of_workers
-from collector.scrape.history_samples import Floats, Mask, SeriesSamples
+from collector.scrape.history_samples import SeriesSamples
 from collector.scrape.prometheus_websockets import WebSockets
 from collector.scrape.series_tracker import SAME_SCRAPE_SECONDS, Process, SeriesTracker, Track, process_of
+from fivenines_core.wire.arrays import Floats, Mask
 from fivenines_core.wire.interval import interval_of
 
 _COLUMN_COUNT = 3

@@ -15,13 +15,11 @@ from numpy.typing import NDArray
 from collector.scrape.prometheus_response import QuerySeries
 from collector.scrape.series_tracker import FORGET_AFTER_SECONDS, Process, Track, process_of
 from fivenines_core.model.spans import Span
+from fivenines_core.wire.arrays import Floats, Mask
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 BASELINE_SECONDS = int(FORGET_AFTER_SECONDS) + INTERVAL_SECONDS
 """Counting a range needs the samples of so much time before it, because a series may pause for that long."""
-
-Floats = NDArray[np.float64]
-Mask = NDArray[np.bool_]
 
 
 class SeriesSamples(NamedTuple):

@@ -27,7 +27,7 @@ from collector.ledger.past_counts import FAILED, GOOD, SERIES, START, PastCounts
 from collector.ledger.slot_sums import SlotSums, totals_of
 from collector.scrape.error_counter import ERRORS_LABEL
 from collector.scrape.history_increases import AT, REQUESTS, SINCE, Scrapes, increases_of
-from collector.scrape.history_samples import Floats, SeriesSamples
+from collector.scrape.history_samples import SeriesSamples
 from collector.scrape.observers import Observers
 from collector.scrape.outcomes import OutcomeRules
 from collector.scrape.prometheus_response import QueryResponse, QuerySeries
@@ -38,11 +38,12 @@ from collector.scrape.websockets import websocket_metrics
 from fivenines_core.model.late_counts import GAP_SECONDS, portions
 from fivenines_core.model.resources import without_owner
 from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.wire.arrays import Floats, Ints
 from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, intervals_between
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import PartReadings, Series
-from fivenines_core.wire.totals import Ints, Totals
+from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import OTHER, SOURCE_BY_NAME
 
 SCRAPE_SECONDS_MAX = 60

@@ -15,7 +15,8 @@ from cfa.statistics.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.resources import service_of_key
-from fivenines_core.wire.totals import Ints, TotalKey, Totals
+from fivenines_core.wire.arrays import Ints
+from fivenines_core.wire.totals import TotalKey, Totals
 
 DIMENSIONS = ("service", "check", "location", "table")
 PERIOD_FORMATS = {"day": "%Y-%m-%d", "week": "%G-W%V", "month": "%Y-%m"}

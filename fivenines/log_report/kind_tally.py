@@ -25,6 +25,7 @@ from collector.logs.verdicts import FAILURES, Verdict, have_verdict
 from fivenines.log_report.doubtful_kinds import FELL_IDLE, GAVE_UP, DoubtfulKind, at_route, without_a_tenant
 from fivenines_core.model.routes import VALUE_LENGTH_MAX, routes_of
 from fivenines_core.model.spans import Span
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.traffic import OTHER
 
 QUARTER_SECONDS = 900
@@ -41,7 +42,6 @@ _NO_ROUTE = -1
 """It stands in place of a route's number, for a route that is empty, too long, or one too many."""
 
 _QUARTER_COLUMN = 0
-_Ints = NDArray[np.int64]
 
 
 class Majority(NamedTuple):
@@ -59,7 +59,7 @@ class KindTally:
         self._log = log
         self._parts = parts
         self._route_numbers: dict[str, int] = {}
-        self._failures: list[_Ints] = [np.zeros((0, 4), np.int64)]
+        self._failures: list[Ints] = [np.zeros((0, 4), np.int64)]
         """Tables with four columns: the start of a quarter of an hour, the part, the kind and the failures."""
         self._successes = Counter[tuple[int, int]]()
         """The sampled successes, by part (or ``WHOLE_SERVICE``) and kind."""
@@ -121,7 +121,7 @@ class KindTally:
         is_sampled[indexes] = True
         return is_sampled
 
-    def _kinds_of(self, lines: ParsedLines, requests: Requests) -> tuple[_Ints, _Ints]:
+    def _kinds_of(self, lines: ParsedLines, requests: Requests) -> tuple[Ints, Ints]:
         """Return two arrays that pair the indexes of requests with their kinds. A request has one entry per kind.
 
         For two requests without a route, of which the second gave up, they are ``[0, 1, 1]`` and

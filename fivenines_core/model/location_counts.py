@@ -3,10 +3,11 @@
 import numpy as np
 
 from fivenines_core.model.resources import service_of_key
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.counts import BUCKETS, OUTCOMES
 from fivenines_core.wire.service_points import STORE
-from fivenines_core.wire.totals import Ints, TotalKey, Totals
+from fivenines_core.wire.totals import TotalKey, Totals
 
 WIDTH = 2 + BUCKETS
 """A location's counts are its good probes, its bad probes, and the latency buckets of the good ones."""

@@ -21,6 +21,7 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import BAD, Level, OperationClass, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import BUCKETS, LATENCY_COLUMNS, OUTCOME_COLUMNS, OUTCOMES
@@ -49,7 +50,6 @@ UNSEALED = 0
 COMPACT_HEADER = "Totals-Compact"
 """A request with this header gets compact columns, which readers up to 0.5.0 do not know."""
 
-Ints = NDArray[np.int64]
 Packing = Callable[[Ints], bytes]
 
 

@@ -19,6 +19,7 @@ from cfa.detectors.tables_and_latency.rings import BAD, GOOD, SegmentedWindows
 from cfa.statistics.beta import log_factorial
 from cfa.statistics.count_evidence import Counts, Rows
 from cfa.statistics.objective import Verdict
+from fivenines_core.wire.arrays import Floats
 
 CHUNK = 16_384
 VERDICTS: tuple[Verdict, ...] = (
@@ -29,7 +30,6 @@ VERDICTS: tuple[Verdict, ...] = (
 )
 """The verdicts by numeric code; 0, the arrays' initial value, is unobserved."""
 _UNOBSERVED, _NOT_ENOUGH, _OK, _BREACH = range(len(VERDICTS))
-Floats = NDArray[np.float64]
 
 
 class WindowAssessment:

@@ -33,11 +33,8 @@ from numpy.typing import NDArray
 from cfa.config.policy import KINDS
 from cfa.statistics.cube import NO_NODE, SIDES, Cube
 from fivenines_core.model.resources import service_of
+from fivenines_core.wire.arrays import Floats, Ints, Mask
 from fivenines_core.wire.categories import Connection
-
-Floats = NDArray[np.float64]
-Ints = NDArray[np.int64]
-Mask = NDArray[np.bool_]
 
 MAX_EXPLANATIONS = 4
 MIN_GAIN = 3.0

@@ -22,14 +22,15 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.reports.figures.interval_counts import Mask, ScopeCounts
+from cfa.reports.figures.interval_counts import ScopeCounts
 from cfa.reports.model.report import source_name
 from fivenines_core.model.part_detail import small_parts_of
 from fivenines_core.model.resources import WHOLE_STORE, is_check, service_of_key
+from fivenines_core.wire.arrays import Ints, Mask
 from fivenines_core.wire.categories import BAD, Level, Outcome, Source
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.totals import Ints, TotalKey, Totals, sort_order, sum_groups
+from fivenines_core.wire.totals import TotalKey, Totals, sort_order, sum_groups
 
 
 class ScopeKey(NamedTuple):

@@ -5,9 +5,8 @@ import numpy as np
 from cfa.reports.model.trend_model import BudgetForecast
 from cfa.services.budget import full_budget_remaining
 from cfa.statistics.objective import budget_remaining
-from cfa.uptime.ledger.interval_shares import Floats
 from fivenines_core.model.time_units import DAY_SECONDS
-from fivenines_core.wire.totals import Ints
+from fivenines_core.wire.arrays import Floats, Ints
 
 RATE_DAYS = 7
 

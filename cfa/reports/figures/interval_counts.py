@@ -8,11 +8,9 @@ from numpy.typing import NDArray
 
 from cfa.reports.model.sla import ERRORS
 from cfa.statistics.counting import PROCESSED
+from fivenines_core.wire.arrays import Ints, Mask
 from fivenines_core.wire.categories import BAD, Outcome
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.totals import Ints
-
-Mask = NDArray[np.bool_]
 
 
 class IntervalCounts(NamedTuple):

@@ -11,8 +11,9 @@ from cfa.config.slow import SlowObjective
 from cfa.reports.model.report import LatencyLine
 from cfa.reports.model.sla import request_availability, verdict
 from fivenines_core.model.resources import service_of_key
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.latency_limit import buckets_within
-from fivenines_core.wire.totals import Ints, TotalKey
+from fivenines_core.wire.totals import TotalKey
 
 
 def latency_lines(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowObjective]) -> Iterable[LatencyLine]:

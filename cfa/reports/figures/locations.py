@@ -7,14 +7,14 @@ from math import ceil
 import numpy as np
 
 from cfa.config.slow import SlowObjective
-from cfa.reports.figures.interval_counts import Mask
 from cfa.reports.model.report import LocationLine
 from cfa.statistics.by_location import figures_by_location
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.location_counts import WIDTH, location_counts, service_and_location
+from fivenines_core.wire.arrays import Ints, Mask
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.service_points import ALL_SERVICES, STORE
-from fivenines_core.wire.totals import Ints, Totals, sort_order, sum_groups
+from fivenines_core.wire.totals import Totals, sort_order, sum_groups
 
 
 class LocationSums:

@@ -9,10 +9,9 @@ from itertools import pairwise
 
 import numpy as np
 
-from cfa.reports.figures.interval_counts import Mask
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import IntervalRun
-from fivenines_core.wire.totals import Ints
+from fivenines_core.wire.arrays import Ints, Mask
 
 SHADES = {
     "good": ("#62b98a", "no failure"),

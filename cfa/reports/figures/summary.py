@@ -21,11 +21,12 @@ from cfa.services.budget import full_budget_remaining
 from cfa.statistics.counting import bad_outcomes, is_counted
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.resources import WHOLE_STORE, is_check, service_of_key
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Outcome
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.latency_limit import latency_bounds
-from fivenines_core.wire.totals import Ints, Totals
+from fivenines_core.wire.totals import Totals
 
 BUDGET_SECONDS = 30 * 86400
 WEEKS = 4

@@ -14,8 +14,9 @@ from cfa.statistics.counting import good_and_bad, is_counted
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.resources import is_check, service_of_key
 from fivenines_core.model.time_units import DAY_SECONDS
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import Ints, TotalKey, Totals
+from fivenines_core.wire.totals import TotalKey, Totals
 
 HOURS_PER_WEEK = 168
 GOOD, BAD = range(2)

@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 
 from cfa.statistics.beta import beta_cdf
 from cfa.statistics.objective import jeffreys_interval
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import Ints
 
 Verdict = Literal["ok", "breach", "not_enough_evidence", "unobserved"]
 Agreement = Literal["standard", "global"]

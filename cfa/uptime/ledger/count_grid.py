@@ -8,10 +8,10 @@ five-minute interval for one *key*, which says what was counted, such as one che
 import numpy as np
 
 from cfa.statistics.counting import good_and_bad
-from cfa.uptime.ledger.interval_shares import Floats
+from fivenines_core.wire.arrays import Floats, Ints
 from fivenines_core.wire.categories import Level, Outcome
 from fivenines_core.wire.counts import OUTCOMES
-from fivenines_core.wire.totals import Ints, Totals
+from fivenines_core.wire.totals import Totals
 
 _LEFT_OUT = [OUTCOMES.index(Outcome.CUSTOMER_FAULT), OUTCOMES.index(Outcome.THROTTLED)]
 

@@ -10,9 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract
+from fivenines_core.wire.arrays import Floats
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
-Floats = NDArray[np.float64]
 Failures = NDArray[np.float64]
 """The failed intervals, one in each column. Row ``START`` has their starts, and ``SHARE`` their failed shares."""
 START = 0

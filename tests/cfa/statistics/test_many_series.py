@@ -5,10 +5,11 @@ import numpy as np
 
 from cfa.config import CfaConfig
 from cfa.statistics import intake
-from cfa.statistics.matrix import BUCKETS, LATENCY, OLD_SLOTS, StatusMatrix
+from cfa.statistics.matrix import LATENCY, OLD_SLOTS, StatusMatrix
 from cfa.statistics.packing import pack
 from cfa.statistics.windows import RollingWindows
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
+from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 START = 1_764_000_000
