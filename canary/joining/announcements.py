@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 
 from canary.joining.settings import AppliedAssignment
+from fivenines_core.model.formatting import list_first
 from fivenines_core.wire.canary_report import UnusableCheck
 
 NAMES_MAX = 5
@@ -22,7 +23,7 @@ def describe_change(old: AppliedAssignment | None, new: AppliedAssignment) -> li
         "changed": [name for name in after if name in before and before[name] != after[name]],
         "removed": [name for name in before if name not in after],
     }
-    described = "; ".join(f"{verb} {_listed(names)}" for verb, names in changes.items() if names)
+    described = "; ".join(f"{verb} {list_first(names, NAMES_MAX)}" for verb, names in changes.items() if names)
     running = f"running {count_checks(len(after))}"
     unusable = [each for each in new.unusable if old is None or each not in old.unusable]
     return [running if old is None else f"{described or 'new settings'}; {running}", *describe_unusable(unusable)]
@@ -32,7 +33,7 @@ def describe_unusable(unusable: Sequence[UnusableCheck]) -> list[str]:
     """Return a line for each check that cannot run, up to a limit."""
     lines = [f"cannot run {each.check}: {each.detail or each.reason}" for each in unusable[:UNUSABLE_MAX]]
     rest = [each.check for each in unusable[UNUSABLE_MAX:]]
-    return [*lines, f"cannot run {_listed(rest)}"] if rest else lines
+    return [*lines, f"cannot run {list_first(rest, NAMES_MAX)}"] if rest else lines
 
 
 def describe_clock(offset_seconds: float) -> str:
@@ -50,7 +51,3 @@ def _settings_by_name(applied: AppliedAssignment) -> dict[str, object]:
     return {
         each.name: each.model_dump(exclude={"locations"}) for kind in (config.checks, config.endpoints) for each in kind
     }
-
-
-def _listed(names: Sequence[str]) -> str:
-    return ", ".join(names[:NAMES_MAX]) + (f" and {len(names) - NAMES_MAX} more" if len(names) > NAMES_MAX else "")

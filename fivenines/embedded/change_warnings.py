@@ -9,6 +9,7 @@ from fivenines.config import Config
 from fivenines.config.misfits import misfit_mutes
 from fivenines.config.successors import Saved, rename_hints
 from fivenines.embedded.resolved import saved_settings
+from fivenines_core.model.formatting import list_first
 
 MAX_NAMED = 5
 _ADDRESS_KEYS = ("host", "port", "read_token_file", "operator_token_file")
@@ -30,9 +31,7 @@ def removed_customers(config: Config, previous: Saved) -> Iterator[str]:
     removed = [name for name in previous.get("customers", ()) if name not in config.customers]
     if not removed:
         return
-    names = ", ".join(removed[:MAX_NAMED])
-    if len(removed) > MAX_NAMED:
-        names += f" and {len(removed) - MAX_NAMED} more"
+    names = list_first(removed, MAX_NAMED)
     yield (
         f"customers no longer has {names}, so their pages end, and finished months no longer list them; "
         "keep a customer until the last report is sent"

@@ -14,6 +14,7 @@ from pathlib import Path
 import msgspec
 
 from fivenines.embedded.local_socket import serving_socket
+from fivenines_core.model.formatting import list_first
 
 logger = logging.getLogger("fivenines")
 RESPONSE_TIMEOUT_SECONDS = 180.0
@@ -70,9 +71,7 @@ class ReloadOutcome(msgspec.Struct, frozen=True):
         if self.problems:
             return "\n  ".join([f"{self.process}: reload refused; the old settings still run.", *self.problems])
         keys = self.edited or self.changed
-        listed = ", ".join(keys[:MAX_KEYS_SHOWN])
-        if len(keys) > MAX_KEYS_SHOWN:  # as after a new file of customers
-            listed += f" and {len(keys) - MAX_KEYS_SHOWN} more"
+        listed = list_first(keys, MAX_KEYS_SHOWN)  # a new file of customers changes many
         applied = f"reloaded {listed}; restarted {', '.join(self.restarted) or 'nothing'}"
         summary = f"{self.process}: {applied if self.changed else 'nothing changed'}."
         return "\n  warning: ".join([summary, *self.warnings])

@@ -121,6 +121,12 @@ def join_first_names(names: Sequence[str], limit: int = 5) -> str:
     return join_names([*names[:limit], "1 other" if unnamed == 1 else f"{unnamed:,} others"])
 
 
+def list_first(names: Sequence[str], limit: int) -> str:
+    """List names with commas, and count those beyond the ``limit``, as in ``a, b and 2 more``."""
+    listed = ", ".join(names[:limit])
+    return f"{listed} and {len(names) - limit} more" if len(names) > limit else listed
+
+
 def latency(ms: float) -> str:
     """Format a latency: 4.2 ms, 11 ms, 1.3 s."""
     if ms >= 1000:

@@ -19,6 +19,7 @@ from typing import Any, TypedDict
 
 import msgspec
 
+from fivenines_core.model.formatting import list_first
 from fivenines_core.wire.categories import Outcome, Phase
 from fivenines_core.wire.incident import ServerAssessment, Side
 from fivenines_core.wire.marks import ServiceName, Timestamp
@@ -138,7 +139,7 @@ class ServersView:
         if 2 * len(silent) >= len(members):
             return ServerAssessment(
                 verdict="silent",
-                detail=f"{_abbreviate_names(silent)} {'does' if len(silent) == 1 else 'do'} not answer",
+                detail=f"{list_first(silent, limit=4)} {'does' if len(silent) == 1 else 'do'} not answer",
             )
         bad, valid = self._counts(scope, since, excluded_scopes)
         detail = f"{len(scraped) - len(silent)} of {len(scraped)} answer; by their own count {bad:,} of {valid:,} requests failed"
@@ -244,7 +245,3 @@ def _matches(counted: ScrapedCounts, scope: Mapping[str, str]) -> bool:
     if any(key in scope and stored_value(counted, key) != scope[key] for key in ("version", "endpoint", "table")):
         return False
     return scope.get("partition") in (None, counted.partition) or counted.partition is None
-
-
-def _abbreviate_names(names: list[str]) -> str:
-    return ", ".join(names[:4]) + (f" and {len(names) - 4} more" if len(names) > 4 else "")

@@ -11,6 +11,7 @@ from typing import Any
 from cfa.config.destinations import Destination
 from fivenines.config.reach import delivery_digest
 from fivenines.embedded.reload_socket import Comparison, find_reload_sockets, request_comparison
+from fivenines_core.model.formatting import list_first
 
 MOST_KEYS_SHOWN = 10
 
@@ -31,7 +32,7 @@ class RunningSettings:
         """Yield a line, with its remedy, for each process that has other settings or could not be asked."""
         for each in self.comparisons:
             process = f"the running fivenines ({each.process}, pid {each.pid})"
-            difference = f"{process} has other settings for {_some_keys(each.changed)}"
+            difference = f"{process} has other settings for {list_first(each.changed, MOST_KEYS_SHOWN)}"
             problems = "; ".join(each.problems)
             if each.changed and problems:
                 yield f"{difference}, and would refuse a reload: {problems}"
@@ -84,8 +85,3 @@ def compare_with_running(file: Path, state_dir: Path) -> RunningSettings:
         except OSError as error:
             running.errors.append(f"no answer from {path.stem} ({error})")
     return running
-
-
-def _some_keys(keys: list[str]) -> str:
-    shown = ", ".join(keys[:MOST_KEYS_SHOWN])
-    return f"{shown} and {len(keys) - MOST_KEYS_SHOWN} more" if len(keys) > MOST_KEYS_SHOWN else shown
