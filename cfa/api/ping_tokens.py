@@ -4,14 +4,15 @@ from collections.abc import Mapping
 
 from cfa.config.jobs import JobSettings
 from fivenines_core.io.secret_file import read_token
-from fivenines_core.model.ping_token import ping_token_digest, validate_ping_token
+from fivenines_core.model.ping_token import validate_ping_token
+from fivenines_core.model.secret_digest import secret_digest
 
 
 def token_digest(job: JobSettings) -> str:
     """Return the digest of a job's current token. Raises ``OSError`` or ``ValueError`` if its file is unusable."""
     if job.token_file is None:
         return job.token_sha256 or ""
-    return ping_token_digest(validate_ping_token(read_token(job.token_file)))
+    return secret_digest(validate_ping_token(read_token(job.token_file)))
 
 
 def token_problems(jobs: Mapping[str, JobSettings]) -> dict[str, str]:

@@ -16,8 +16,8 @@ from cfa.config.jobs import JobSettings
 from cfa.engine.pings import PingQueue
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.model.ping_token import ping_token_digest
 from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.secret_digest import secret_digest
 from fivenines_core.wire.ping import PING_PATH, PingRequest
 
 logger = logging.getLogger("cfa.api")
@@ -53,7 +53,7 @@ class PingApi:
 
     def _service_of(self, token: str) -> str:
         """Return the job that has this token. Every job's token is compared, each in constant time."""
-        digest = ping_token_digest(token)
+        digest = secret_digest(token)
         services = [name for name in self._jobs if hmac.compare_digest(digest, self._digest_of(name))]
         if len(services) > 1:
             raise RequestRejected(409, "ambiguous_token", "several jobs have this token; give each its own")

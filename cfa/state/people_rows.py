@@ -1,10 +1,10 @@
 """Store users, the hashes of their sign-in links and sessions, and the key that signs links (shell)."""
 
-import hashlib
 import secrets
 import sqlite3
 from typing import Literal
 
+from fivenines_core.model.secret_digest import secret_digest
 from fivenines_core.wire.people import Role, User
 
 SCHEMA = """
@@ -55,7 +55,7 @@ class PeopleRows:
             return "expired"
         if not confirm:
             return user, ""
-        self._db.execute("UPDATE credentials SET kind = 'used' WHERE hash = ?", (_hash(link),))
+        self._db.execute("UPDATE credentials SET kind = 'used' WHERE hash = ?", (secret_digest(link),))
         self._db.execute("UPDATE users SET seen_at = ? WHERE name = ?", (now, user.name))
         return user, self._issue("session", user.name, now + IDLE_SECONDS)
 
@@ -67,14 +67,14 @@ class PeopleRows:
         seconds_since_renewal = now + IDLE_SECONDS - expires_at  # negative if the clock was set back
         if abs(seconds_since_renewal) >= SEEN_STEP_SECONDS:
             self._db.execute(
-                "UPDATE credentials SET expires_at = ? WHERE hash = ?", (now + IDLE_SECONDS, _hash(session))
+                "UPDATE credentials SET expires_at = ? WHERE hash = ?", (now + IDLE_SECONDS, secret_digest(session))
             )
             self._db.execute("UPDATE users SET seen_at = ? WHERE name = ?", (now, user.name))
         return user
 
     def end_session(self, session: str) -> None:
         """Sign a browser out."""
-        self._db.execute("DELETE FROM credentials WHERE hash = ? AND kind = 'session'", (_hash(session),))
+        self._db.execute("DELETE FROM credentials WHERE hash = ? AND kind = 'session'", (secret_digest(session),))
 
     def signing_key(self) -> str:
         """Return the key for acknowledgement links, which is made at first use."""
@@ -90,18 +90,14 @@ class PeopleRows:
 
     def _issue(self, kind: str, name: str, expires_at: float) -> str:
         secret = secrets.token_hex(24)
-        self._db.execute("INSERT INTO credentials VALUES (?, ?, ?, ?)", (_hash(secret), kind, name, expires_at))
+        self._db.execute("INSERT INTO credentials VALUES (?, ?, ?, ?)", (secret_digest(secret), kind, name, expires_at))
         return secret
 
     def _look_up(self, secret: str) -> tuple[str, float, User | None]:
         """Return a secret's kind (``link``, ``used`` or ``session``), expiry and user. An unknown one has no user."""
         query = "SELECT kind, expires_at, name, role, seen_at FROM credentials JOIN users USING (name) WHERE hash = ?"
-        row = self._db.execute(query, (_hash(secret),)).fetchone()
+        row = self._db.execute(query, (secret_digest(secret),)).fetchone()
         if row is None:
             return "", 0.0, None
         kind, expires_at, name, role, seen_at = row
         return kind, expires_at, User(name, role, seen_at)
-
-
-def _hash(secret: str) -> str:
-    return hashlib.sha256(secret.encode(errors="replace")).hexdigest()

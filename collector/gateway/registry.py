@@ -4,12 +4,13 @@ A removed location stays as a tombstone. So a revoked token can be named as such
 merge their registries in any order: of two entries with one name, the later one wins.
 """
 
-import hashlib
 import re
 from collections.abc import Collection, Mapping
 from typing import Self
 
 import msgspec
+
+from fivenines_core.model.secret_digest import secret_digest
 
 VERSION = 2
 """Version 1 lacks ``is_declared``, which then defaults to False."""
@@ -47,17 +48,17 @@ class Registry(msgspec.Struct, frozen=True):
 
     def location_of(self, secret: str) -> str | None:
         """Return the location whose valid secret this is. Hashes are compared, so timing reveals nothing useful."""
-        presented = hash_of(secret)
+        presented = secret_digest(secret)
         return next((name for name, entry in self.locations.items() if entry.secret_hash == presented), None)
 
     def revoked_location_of(self, secret: str) -> str | None:
         """Return the location whose secret this once was."""
-        presented = hash_of(secret)
+        presented = secret_digest(secret)
         return next((name for name, entry in self.locations.items() if presented in entry.revoked), None)
 
     def with_secret(self, name: str, secret: str, now: float) -> Self:
         """Return a copy in which ``secret`` is the only valid one of the location."""
-        return self._with_hash(name, hash_of(secret), now)
+        return self._with_hash(name, secret_digest(secret), now)
 
     def without(self, name: str, now: float) -> Self:
         """Return a copy in which the location is removed."""
@@ -79,7 +80,7 @@ class Registry(msgspec.Struct, frozen=True):
                 continue
             if owner is not None and owner != name:  # a token belongs to one location
                 registry = registry.without(owner, now)
-            registry = registry._with_hash(name, hash_of(secret), now, is_declared=True)
+            registry = registry._with_hash(name, secret_digest(secret), now, is_declared=True)
         return registry
 
     def _with_hash(self, name: str, secret_hash: str, now: float, *, is_declared: bool = False) -> Self:
@@ -92,11 +93,6 @@ class Registry(msgspec.Struct, frozen=True):
         """Return the union of both registries, with the later entry of each location."""
         newer = {name: max(entry, self.locations.get(name, entry)) for name, entry in other.locations.items()}
         return type(self)(self.locations | newer)
-
-
-def hash_of(secret: str) -> str:
-    """Return the hash that is stored for a secret. Secrets have 192 random bits, so it needs no salt."""
-    return hashlib.sha256(secret.encode(errors="replace")).hexdigest()
 
 
 def name_problem(name: str, taken: Collection[str]) -> str | None:

@@ -7,7 +7,8 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Fie
 from cfa.config.jobs import DEFAULT_GRACE_SECONDS, Cron
 from fivenines_core.io.quantities import parse_seconds
 from fivenines_core.model.input_kinds import Duration
-from fivenines_core.model.ping_token import ping_token_digest, validate_ping_token
+from fivenines_core.model.ping_token import validate_ping_token
+from fivenines_core.model.secret_digest import secret_digest
 from fivenines_core.model.settings import Holds, NeededBy, TokenFile
 from fivenines_core.model.time_zones import TimeZone
 
@@ -86,5 +87,5 @@ class JobHeartbeat(BaseModel):
             "grace_seconds": self.grace,
             "methods": self.methods,
             "token_file": self.token_file and str(self.token_file),
-            "token_sha256": self.token and ping_token_digest(self.token),
+            "token_sha256": self.token and secret_digest(self.token),
         }

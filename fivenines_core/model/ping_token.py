@@ -1,6 +1,5 @@
 """Validate and hash the token in a job's ping URL (pure)."""
 
-import hashlib
 import re
 
 _TOKEN = re.compile(r"[A-Za-z0-9_-]{16,128}")
@@ -11,8 +10,3 @@ def validate_ping_token(token: str) -> str:
     if not _TOKEN.fullmatch(token):
         raise ValueError("a ping token has 16 to 128 letters, digits, '-' or '_'; make one with `openssl rand -hex 16`")
     return token
-
-
-def ping_token_digest(token: str) -> str:
-    """Return the digest by which tokens are stored and compared."""
-    return hashlib.sha256(token.encode(errors="replace")).hexdigest()

@@ -9,7 +9,7 @@ from fivenines.config import Config
 from fivenines.config.shorthand import expand_shorthand
 from fivenines.practice.demo.shop.names import SERVICE
 from fivenines_core.model.listening import listener_url
-from fivenines_core.model.ping_token import ping_token_digest
+from fivenines_core.model.secret_digest import secret_digest
 
 TABLE = "sessions"
 PLACEHOLDER_URL = "http://127.0.0.1:8094"
@@ -34,7 +34,7 @@ def can_run_shop(config: Config) -> bool:
 def has_shop(resolved: Config) -> bool:
     """Return whether a resolved configuration monitors the shop."""
     job = resolved.cfa.jobs.get(SERVICE)
-    return job is not None and job.token_sha256 == ping_token_digest(JOB_TOKEN)
+    return job is not None and job.token_sha256 == secret_digest(JOB_TOKEN)
 
 
 def shop_yaml(resolved: Config) -> str:
