@@ -10,6 +10,7 @@ from typing import Self
 import msgspec
 
 from collector.history import layout
+from fivenines_core.model.time_units import DAY_SECONDS
 
 FORMAT = 1
 
@@ -65,7 +66,7 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     @property
     def path(self) -> str:
         """The path under which it belongs in the history."""
-        build_path = layout.day_manifest_path if self.seconds == layout.DAY_SECONDS else layout.hour_manifest_path
+        build_path = layout.day_manifest_path if self.seconds == DAY_SECONDS else layout.hour_manifest_path
         return build_path(self.start, self.ledger, self.number)
 
     def with_digest(self) -> Self:

@@ -16,6 +16,7 @@ from collector.history.manifest import Manifest, ManifestFile, SealedVersion
 from collector.history.storage import HistoryStorage
 from collector.ledger.columns import Table
 from collector.ledger.file import HistoryUnavailable
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.totals import Totals, merge_totals
 
 
@@ -88,7 +89,7 @@ class HistoryWriter:
             for version in ordered
         )
         path = layout.hour_manifest_path(hour, position.ledger, number)
-        return self._write_manifest(path, position, hour, layout.HOUR_SECONDS, number, versions, files, at)
+        return self._write_manifest(path, position, hour, HOUR_SECONDS, number, versions, files, at)
 
     def write_day(
         self,
@@ -108,7 +109,7 @@ class HistoryWriter:
             for kind, table in rollups.items()
         ]
         path = layout.day_manifest_path(day, position.ledger, number)
-        return self._write_manifest(path, position, day, layout.DAY_SECONDS, number, tuple(versions), files, at)
+        return self._write_manifest(path, position, day, DAY_SECONDS, number, tuple(versions), files, at)
 
     def _write_verified(self, kind: str, path: str, table: pa.Table, group_rows: int) -> ManifestFile:
         data = arrow.encode(table, group_rows=group_rows)
