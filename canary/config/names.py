@@ -8,14 +8,13 @@ from urllib.parse import urlsplit
 from pydantic import AfterValidator
 
 from fivenines_core.model.host_names import to_ascii_name
+from fivenines_core.model.input_kinds import validate_one_line
 
 DNS_PORT = 53
 
 
 def _normalize_host(text: str) -> str:
-    if not text.isprintable():
-        raise ValueError("line breaks and control characters do not belong here")
-    return to_ascii_name(text)
+    return to_ascii_name(validate_one_line(text))
 
 
 def _normalize_name_server(text: str) -> str:

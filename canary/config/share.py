@@ -29,7 +29,7 @@ class Written(msgspec.Struct, frozen=True, omit_defaults=True):
     def of(cls, nodes: dict[str, Node]) -> Self:
         """Return the text of a mapping's entries."""
         root = Node("", 0, nodes)
-        return cls(_texts(root), tuple(path for path, leaf in root.leaves() if not leaf.plain))
+        return cls(root.as_written(), tuple(path for path, leaf in root.leaves() if not leaf.plain))
 
     def nodes(self) -> dict[str, Node]:
         """Return the entries as they were parsed, without their lines."""
@@ -81,12 +81,6 @@ def withheld_message(setting: str) -> str:
         f"{setting} holds a secret that is written in the file, so the check is not sent to joined locations; "
         "write ${NAME} in its place, and set that variable on their canaries"
     )
-
-
-def _texts(node: Node) -> Any:
-    if isinstance(node.value, dict):
-        return {key: _texts(child) for key, child in node.value.items()}
-    return [_texts(child) for child in node.value] if isinstance(node.value, list) else node.value
 
 
 def _node(value: Any, path: KeyPath, quoted: frozenset[KeyPath]) -> Node:

@@ -257,3 +257,11 @@ class DrillDelivery:
     destination: str
     delivered_at: float | None
     error: str | None = None
+
+
+def by_incident(notifications: Iterable[Notification]) -> dict[str, list[Notification]]:
+    """Group notifications by their incident's id, and keep their order."""
+    groups: dict[str, list[Notification]] = {}
+    for notification in notifications:
+        groups.setdefault(notification.incident.id, []).append(notification)
+    return groups

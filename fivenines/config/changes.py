@@ -6,7 +6,6 @@ from typing import Any
 from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.config import Config
 from fivenines.config.shorthand import Watched
-from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.settings import Reload, keys_with
 
 RESTART_ONLY_KEYS = tuple(keys_with(Config, Reload.REFUSED))
@@ -40,19 +39,13 @@ def edited_keys(old: Config, new: Config, changed: list[str]) -> list[str]:
     if not changed:
         return []
     sections = {key.partition(".")[0] for key in changed}.union(Watched.model_fields)
-    before, after = _written_values(old.origin.tree), _written_values(new.origin.tree)
+    before, after = old.origin.tree.as_written(), new.origin.tree.as_written()
     return [
         key
         for section in after | before
         if section in sections
         for key in changed_keys(before.get(section) or {}, after.get(section) or {}, section)
     ]
-
-
-def _written_values(node: Node) -> Any:
-    if isinstance(node.value, dict):
-        return {key: _written_values(child) for key, child in node.value.items()}
-    return [_written_values(child) for child in node.value] if isinstance(node.value, list) else node.value
 
 
 def keys_under(keys: list[str], parents: Collection[str]) -> list[str]:

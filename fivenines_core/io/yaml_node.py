@@ -5,6 +5,7 @@ It is apart from the parser, which a joined canary does not need.
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from typing import Any
 
 from fivenines_core.io.encodings import FileError
 
@@ -72,6 +73,12 @@ class Node:
         if child is None or child.is_null:
             return None
         return child.get(*below) if below else child
+
+    def as_written(self) -> Any:
+        """Return the subtree as dictionaries, lists and texts. Numbers stay texts too."""
+        if isinstance(self.value, dict):
+            return {key: child.as_written() for key, child in self.value.items()}
+        return [child.as_written() for child in self.value] if isinstance(self.value, list) else self.value
 
     def leaves(self, *at: str | int) -> "Iterator[tuple[KeyPath, Node]]":
         """Yield every scalar under this node with the path of keys that leads to it."""

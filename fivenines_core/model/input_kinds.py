@@ -100,10 +100,11 @@ MAY_BE_EMPTY = BeforeValidator(lambda value: [] if value == "" else value)
 """For the lists in which releases have accepted an empty text, such as ``${OPERATORS:-}``."""
 
 
-def _validate_one_line(text: str) -> str:
+def validate_one_line(text: str) -> str:
+    """Return ``text``; raise ``ValueError`` if it has a line break or another control character."""
     if not text.isprintable():
         raise ValueError("line breaks and control characters do not belong here")
     return text
 
 
-Line = Annotated[str, AfterValidator(_validate_one_line)]
+Line = Annotated[str, AfterValidator(validate_one_line)]

@@ -1,4 +1,4 @@
-"""Validate and hash the token in a job's ping URL (pure)."""
+"""Validate the token in a job's ping URL (pure)."""
 
 import re
 

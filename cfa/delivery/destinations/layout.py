@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from itertools import takewhile
 from typing import Literal
 
-from cfa.incidents.notification import Notification
+from cfa.incidents.notification import Notification, by_incident
 from cfa.messages.compose import compose
 from cfa.messages.message import Link, Message, MessageContext
 from fivenines_core.model.plain_text import shorten
@@ -44,13 +44,13 @@ class WordedNotification:
 
 def digest_entries(notifications: Sequence[Notification], context: MessageContext) -> list[WordedNotification]:
     """Return the entries of a digest: the most urgent incident first, and within an incident in the given order."""
-    groups = sorted(_by_incident(notifications), key=lambda group: _urgency(_most_urgent_current(group)))
+    groups = sorted(by_incident(notifications).values(), key=lambda group: _urgency(_most_urgent_current(group)))
     return [_entry(notification, context) for group in groups for notification in group]
 
 
 def digest_headline(entries: Sequence[WordedNotification]) -> WordedNotification:
     """Return the most urgent entry as the headline of a digest, with a count such as "(+2 more)" in its heading."""
-    groups = _by_incident([entry.notification for entry in entries])
+    groups = list(by_incident(entry.notification for entry in entries).values())
     first = min(map(_most_urgent_current, groups), key=_urgency)
     message = next(entry.message for entry in entries if entry.notification is first)
     others = f" (+{len(entries) - 1} more)" if len(entries) > 1 else ""
@@ -74,13 +74,6 @@ def _entry(notification: Notification, context: MessageContext) -> WordedNotific
     to_own_services = context.link("Details", incident_id, notification.services)
     to_whole_incident = context.link("Details", incident_id)
     return WordedNotification(notification, compose(notification, context), (to_own_services, to_whole_incident))
-
-
-def _by_incident(notifications: Sequence[Notification]) -> list[list[Notification]]:
-    groups: dict[str, list[Notification]] = {}
-    for notification in notifications:
-        groups.setdefault(notification.incident.id, []).append(notification)
-    return list(groups.values())
 
 
 def _most_urgent_current(group: Sequence[Notification]) -> Notification:

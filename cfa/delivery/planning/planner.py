@@ -28,7 +28,7 @@ from cfa.delivery.planning.routes import Routes
 from cfa.delivery.planning.shown_incident import shown_incident
 from cfa.delivery.planning.tracked import HoldBack, IsFailing, PlanningContext, Routings, TrackedIncident
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.notification import CHANGED, Notification
+from cfa.incidents.notification import CHANGED, Notification, by_incident
 from cfa.messages.titles import NO_INVENTORY
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
@@ -77,9 +77,7 @@ class Planner:
 
         ``overdue`` holds the notifications that their destination has failed to accept in time.
         """
-        overdue_by_incident: dict[str, list[Notification]] = {}
-        for notification in overdue:
-            overdue_by_incident.setdefault(notification.incident.id, []).append(notification)
+        overdue_by_incident = by_incident(overdue)
 
         planned = []
         finished = []
