@@ -106,17 +106,18 @@ class Timeline:
 
     The downtime is the sum of two things:
 
-    * The *pieces* are the recorded outages of checks, cut so that each is wholly excused or wholly unexcused.
+    * The *pieces* are the recorded outages of checks, cut so that each is wholly excused or wholly unexcused. A caller
+      that has worked them out already passes them as ``pieces``.
     * The *charges* are what the ledger's counts add to those: the downtime of requests, and an estimate from probes for
       the times without a record. ``stages`` holds them three times: with nothing excused (``everything``), with planned
       work excused (``unplanned``), and with the exclusions excused too (``unexcused``), which is what counts.
     """
 
-    def __init__(self, evidence: UptimeEvidence) -> None:
+    def __init__(self, evidence: UptimeEvidence, pieces: Sequence[Piece] | None = None) -> None:
         self.service = evidence.service
         self.planned = evidence.planned_time
         self.evidence = evidence
-        self.pieces = pieces_of(evidence)
+        self.pieces = pieces_of(evidence) if pieces is None else pieces
         self.stages = stages_of(evidence, self.charges)
 
         self.watched = evidence.watched_time
