@@ -1,6 +1,6 @@
 """Move open incidents about checks from the scan to the detector for checks, for snapshots up to version 10 (pure).
 
-The scan (``evaluator.table_probes``) is the detector that searches for the scope of failed DynamoDB probes. Up to
+The scan (``evaluator.store_probes``) is the detector that searches for the scope of failed DynamoDB probes. Up to
 snapshot version 10 it handled the checks of services too, which now have their own alerts (``evaluator.alerts``). A
 moved incident keeps its id, its acknowledgement and its recipients. It is neither resolved nor paged again.
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 def move_check_incidents(evaluator: EvaluatorState) -> None:
     """Hand over the scan's open incidents in which only checks failed, and clear the scan's evidence about checks."""
     paths = evaluator.statistics.cube.paths
-    scan = evaluator.require_table_probes().alerts
+    scan = evaluator.require_store_probes().alerts
     if not any(is_check(path.operation) for path in paths):
         return
     for old in list(scan.open):

@@ -79,8 +79,8 @@ class Evaluator(EvaluatorState):
 
         events += run("canaries", self._detect_missing_canaries, self.at)
         events += run("canaries", self._update_blindness, self.at)
-        if self.table_probes and not self.is_blind:
-            events += run("tables", self.table_probes.evaluate, self.at)
+        if self.store_probes and not self.is_blind:
+            events += run("tables", self.store_probes.evaluate, self.at)
         # A cut-off says that the central machine had lost its own network, so its canaries' failures are taken back.
         if entry.cut_off:
             events += run("checks", self.alerts.retract, entry.cut_off, self.feed_at)
@@ -155,9 +155,9 @@ class Evaluator(EvaluatorState):
             self.canary_at = self.at
         # The first probe of a table creates the detector for tables. From then on, that detector sees every canary's
         # entry, to start or extend its current run of failed probes.
-        probes_tables = any(not is_check(reading.series.operation) for reading in entry.readings)
-        if self.table_probes or probes_tables:
-            self.require_table_probes().follow_episode(entry)
+        probes_store = any(not is_check(reading.series.operation) for reading in entry.readings)
+        if self.store_probes or probes_store:
+            self.require_store_probes().follow_episode(entry)
 
     def _resolve_removed(self) -> list[IncidentEvent]:
         """Close the open incidents about services or checks that were removed from the configuration."""
@@ -254,9 +254,9 @@ class Evaluator(EvaluatorState):
             return []
         self.is_blind = is_blind
         self.at = max(self.at, at)
-        if self.table_probes is None:
+        if self.store_probes is None:
             return []
-        return self.table_probes.set_blind(self.at, is_blind=is_blind)
+        return self.store_probes.set_blind(self.at, is_blind=is_blind)
 
     # --- Jobs ---
 

@@ -135,7 +135,7 @@ class EvaluatorState:
         self.tallies = RecentTallies()
         self.lead_faults = FaultBarrier()
         self.traffic: TrafficDetector | None = None
-        self.table_probes: TableProbeDetector | None = None
+        self.store_probes: TableProbeDetector | None = None
         self.counters: RequestFailureDetector | None = None
         self.slow: SlowResponseDetector | None = None
         if slow := config.objectives.slow:
@@ -163,7 +163,7 @@ class EvaluatorState:
             "jobs": self.jobs,  # the pings that jobs send, or fail to send
             "fleet": self.fleet,  # the canaries' own locations
             "rules": self.rules,  # expiring certificates and the like
-            "scan": self.table_probes,  # failed probes of DynamoDB tables
+            "scan": self.store_probes,  # failed probes of DynamoDB tables
             "counters": self.counters,  # failed requests that servers and customers count
             "slow": self.slow,  # slow responses, whoever timed them
         }
@@ -195,10 +195,10 @@ class EvaluatorState:
         """Return the incident that an older release has open for a part such as ``api/acme``, if there is one."""
         return self.counters.paged_before_upgrade(resource) if self.counters else None
 
-    def require_table_probes(self) -> "TableProbeDetector":
-        """Return ``table_probes``, which is created if need be."""
-        if self.table_probes is None:
-            self.table_probes = table_probe_detector_class()(
+    def require_store_probes(self) -> "TableProbeDetector":
+        """Return ``store_probes``, which is created if need be."""
+        if self.store_probes is None:
+            self.store_probes = table_probe_detector_class()(
                 config=self.config,
                 statistics=self.statistics,
                 observers=self.observers,
@@ -208,7 +208,7 @@ class EvaluatorState:
                 waiting_tables=self.triage.waiting_tables,
                 thresholds_for=self._page_thresholds_for,
             )
-        return self.table_probes
+        return self.store_probes
 
     def require_counters(self) -> "RequestFailureDetector":
         """Return ``counters``, which is created if need be."""
@@ -266,8 +266,8 @@ class EvaluatorState:
         statistics.rebuild_evidence(self.observers.trusted_rows(statistics.cube, recent))
         with_checks = {name for name, service in self.config.inventory.services.items() if service.checks}
         self.versions.retract(host, since, keep=with_checks)
-        if self.table_probes:
-            self.table_probes.recount(self.at)
+        if self.store_probes:
+            self.store_probes.recount(self.at)
 
     # --- What one detector needs to know of the others ---
 
@@ -321,7 +321,7 @@ class EvaluatorState:
     def _total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
         if incident.source is DetectorKind.CHECKS:
             return self.alerts.current.total_failures(incident, service)
-        return self.table_probes.worsenings(incident) if self.table_probes else []
+        return self.store_probes.worsenings(incident) if self.store_probes else []
 
     def _widely_failing_since(self, incident: Incident, service: str) -> float | None:
         return self.alerts.current.widely_failing_since(incident, service)
@@ -334,8 +334,8 @@ class EvaluatorState:
         """Return the services whose DynamoDB tables are failing, but have not caused a page yet."""
         inventory = self.config.inventory
         suspects = set()
-        if self.table_probes:
-            for resource in self.table_probes.suspected_tables(at):
+        if self.store_probes:
+            for resource in self.store_probes.suspected_tables(at):
                 suspects.add(Suspect(owner_of_resource(resource, inventory), DetectorKind.TABLE_PROBES))
         if self.counters:
             from cfa.detectors.tables_and_latency.suspects import newly_failing_tables  # noqa: PLC0415
@@ -345,7 +345,7 @@ class EvaluatorState:
         return suspects
 
     def _probes_may_locate(self, incident: Incident) -> bool:
-        return self.table_probes is not None and self.table_probes.may_locate(incident)
+        return self.store_probes is not None and self.store_probes.may_locate(incident)
 
     def _explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of other incidents that have already paged for the same failures, and so mute this one."""

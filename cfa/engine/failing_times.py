@@ -47,9 +47,9 @@ def follow_failing_times(
 
     times: dict[str, FailingTime] = {}  # the open and the new ones, by id
     open_time_of_part = {}
-    for open_time, parts_or_whole in recorder.open_times.get(service, []):
+    for open_time, failing_parts in recorder.open_times.get(service, []):
         times[open_time.id] = open_time
-        for part_or_whole in parts_or_whole:
+        for part_or_whole in failing_parts:
             open_time_of_part[open_time.source, open_time.lone_client, part_or_whole] = open_time
 
     failing_by_time: dict[str, list[_Failing]] = {}
@@ -193,4 +193,4 @@ def _ended(time: FailingTime, report: TrafficReport) -> OpenTime:
         # The time is then limited to the parts that began to fail within one count of its start.
         parts = [each.part for each in of_parts if abs(each.traced_to - time.started_at) <= each.sample_seconds]
         time = replace(time, parts=dict.fromkeys(parts, (time.started_at, time.ended_at)))
-    return OpenTime(replace(time, is_ongoing=False), parts_or_whole=[])
+    return OpenTime(replace(time, is_ongoing=False), failing_parts=[])

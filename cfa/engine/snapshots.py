@@ -134,7 +134,7 @@ def _load_for_configuration(evaluator: EvaluatorState, state: dict[str, Any]) ->
     """
     # These detectors are created only on demand, and must exist before their state can be loaded.
     if "scan" in state:
-        evaluator.require_table_probes()
+        evaluator.require_store_probes()
     if "traffic" in state:
         evaluator.require_traffic()
     if "counters" in state:

@@ -123,7 +123,7 @@ def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bo
 
     Pages about the engine itself do not count, and neither does the ticket for a service's long-standing errors.
     """
-    has_failing_tables = evaluator.table_probes and evaluator.table_probes.alerts.open
+    has_failing_tables = evaluator.store_probes and evaluator.store_probes.alerts.open
     has_failing_services = any(
         each.state == "open" and not each.is_about_standing_errors for each in evaluator.alerts.groups.last_reported()
     )

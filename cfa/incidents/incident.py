@@ -156,7 +156,7 @@ class Incident(IncidentRecord):
         return bool(self.scope.service) or are_only_checks(affected_operations)
 
     @property
-    def is_about_failing_tables(self) -> bool:
+    def is_about_counted_failures(self) -> bool:
         """True if it comes from the failed requests that servers or customers count."""
         return self.source is DetectorKind.COUNTERS and self.category == "availability"
 

@@ -128,7 +128,7 @@ class Review:
     def _awaits_probes(self) -> bool:
         """Return whether the page of failing tables should wait, because probes are about to name the culprit."""
         incident = self.incident
-        if not incident.is_about_failing_tables or incident.paged_at is None:
+        if not incident.is_about_counted_failures or incident.paged_at is None:
             return False
         if self.at >= incident.paged_at + MAX_WAIT_FOR_PROBES_SECONDS:
             return False

@@ -253,7 +253,7 @@ class Triage:
         """Return the incidents of failing tables that call for a page, and have neither paged nor been muted."""
         waiting = []
         for triaged in self.incidents.values():
-            calls_for_page = triaged.incident.is_about_failing_tables and triaged.incident.paged_at is not None
+            calls_for_page = triaged.incident.is_about_counted_failures and triaged.incident.paged_at is not None
             if calls_for_page and any(alert.is_firing_unmuted and not alert.has_paged for alert in triaged.alerts):
                 waiting.append(triaged.incident)
         return waiting

@@ -29,7 +29,7 @@ class OpenTime(NamedTuple):
     """A failing time, and the parts or the whole that may still prolong it (:mod:`cfa.engine.failing_times`)."""
 
     time: FailingTime
-    parts_or_whole: list[str]
+    failing_parts: list[str]
 
 
 class UptimeRecorder:
@@ -272,7 +272,7 @@ class UptimeRecorder:
         """Replace a service's open times. Those in which nothing fails any more have ended."""
         for time, _ in times:
             self._record_time(time)
-        self.open_times[service] = [each for each in times if each.parts_or_whole]
+        self.open_times[service] = [each for each in times if each.failing_parts]
 
     def end_failing_times(self, service: str) -> None:
         """End a service's open times as they are."""

@@ -31,7 +31,7 @@ _SLOT_CELLS_PER_INTERVAL = _PART_NUMBERS * _COLUMNS
 _SLOT_CELLS_PER_HOUR = HOUR_SECONDS // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERVAL
 
 _KEYS = 0
-"""The first row of a table has its sorted cells or slot cells. The other rows have their requests."""
+"""The first row of an array of sums has its sorted cells or slot cells. The other rows have their requests."""
 
 
 class Sums(NamedTuple):
@@ -99,8 +99,8 @@ class IntervalSums:
         """Return the intervals that begin in ``[start, end)``."""
         self._settle()
         first_and_end_cell = np.ceil(np.array([start, end]) / INTERVAL_SECONDS) * _PART_NUMBERS
-        days = [table for day, table in sorted(self._by_day.items()) if start - DAY_SECONDS < day < end]
-        inside = [table[:, slice(*table[_KEYS].searchsorted(first_and_end_cell))] for table in days]
+        days = [sums for day, sums in sorted(self._by_day.items()) if start - DAY_SECONDS < day < end]
+        inside = [sums[:, slice(*sums[_KEYS].searchsorted(first_and_end_cell))] for sums in days]
         cells, good, failed = np.concatenate([np.zeros((3, 0), np.int64), *inside], axis=1)
         return Sums(_start_of(cells), _part_of(cells), good, failed)
 
@@ -117,18 +117,18 @@ class IntervalSums:
         """Yield the slots of the intervals with these starts, in batches that divide no interval."""
         self._settle()
         starts = np.unique(starts)
-        tables = []
+        pieces = []
         slots = 0
         for hour, in_hour in _groups(starts // HOUR_SECONDS):
             for batch in self._slots_by_hour[hour]:
-                tables.append(_in_intervals(_unpack(hour, batch), starts[in_hour]))
-                slots += tables[-1].shape[1]
+                pieces.append(_in_intervals(_unpack(hour, batch), starts[in_hour]))
+                slots += pieces[-1].shape[1]
             if slots >= SLOTS_AT_ONCE:
-                yield _slot_counts(tables)
-                tables = []
+                yield _slot_counts(pieces)
+                pieces = []
                 slots = 0
-        if tables:
-            yield _slot_counts(tables)
+        if pieces:
+            yield _slot_counts(pieces)
 
     def starts(self) -> list[int]:
         """Return the start of each interval that has a request, in order."""
@@ -148,9 +148,9 @@ class IntervalSums:
             self.first_at = min(at for at in self._beginnings if at >= after_strays)
         # The named requests may have strays of their own, which lie among the unnamed ones.
         first = max(after_strays, self._first_real_start(without_part=unnamed))
-        for day, table in self._by_day.items():
+        for day, sums in self._by_day.items():
             if day < first:
-                self._by_day[day] = table[:, _start_of(table[_KEYS]) >= first]
+                self._by_day[day] = sums[:, _start_of(sums[_KEYS]) >= first]
         unnamed_seconds = max(0.0, first - self.first_at)
         self.first_at = max(first, self.first_at)
         return unnamed_seconds
@@ -176,8 +176,8 @@ class IntervalSums:
         The requests of the part with the number ``without_part`` are ignored.
         """
         days = [np.zeros((3, 0), np.int64)]
-        for _, table in sorted(self._by_day.items()):
-            cells, good, failed = table if without_part is None else table[:, _part_of(table[_KEYS]) != without_part]
+        for _, sums in sorted(self._by_day.items()):
+            cells, good, failed = sums if without_part is None else sums[:, _part_of(sums[_KEYS]) != without_part]
             days.append(_summed(_start_of(cells), good, failed))
         intervals = np.concatenate(days, axis=1)
         return first_real_start(*intervals) if intervals.size else -inf
@@ -192,10 +192,10 @@ class IntervalSums:
             self._slots_by_hour[hour].append(_pack(hour, slot_cells[in_hour], requests[in_hour]))
         cells, columns = _divided(slot_cells, _COLUMNS)
         failed = np.where(columns >= FAILED_SLOTS.start, requests, 0)
-        table = _summed(cells, requests - failed, failed)
-        for number, in_day in _groups(table[_KEYS] // _CELLS_PER_DAY):
+        sums = _summed(cells, requests - failed, failed)
+        for number, in_day in _groups(sums[_KEYS] // _CELLS_PER_DAY):
             day = number * DAY_SECONDS
-            joined = np.concatenate([self._by_day[day], table[:, in_day]], axis=1)
+            joined = np.concatenate([self._by_day[day], sums[:, in_day]], axis=1)
             order = joined[_KEYS].argsort(kind="stable")
             self._by_day[day] = _summed(*joined.take(order, axis=1))
 
@@ -241,15 +241,15 @@ def _unpack(hour: int, packed: bytes) -> Ints:
     return np.array([hour * _SLOT_CELLS_PER_HOUR + steps.cumsum(dtype=np.int64), requests])
 
 
-def _in_intervals(table: Ints, starts: Ints) -> Ints:
+def _in_intervals(sums: Ints, starts: Ints) -> Ints:
     """Return those of the sorted slot cells, with their requests, that lie in the intervals with these starts."""
     lowest = starts // INTERVAL_SECONDS * _SLOT_CELLS_PER_INTERVAL
-    firsts = table[_KEYS].searchsorted(lowest)
-    stops = table[_KEYS].searchsorted(lowest + _SLOT_CELLS_PER_INTERVAL)
-    return np.concatenate([table[:, first:stop] for first, stop in zip(firsts, stops, strict=True)], axis=1)
+    firsts = sums[_KEYS].searchsorted(lowest)
+    stops = sums[_KEYS].searchsorted(lowest + _SLOT_CELLS_PER_INTERVAL)
+    return np.concatenate([sums[:, first:stop] for first, stop in zip(firsts, stops, strict=True)], axis=1)
 
 
-def _slot_counts(tables: list[Ints]) -> SlotCounts:
-    slot_cells, requests = np.concatenate(tables, axis=1)
+def _slot_counts(pieces: list[Ints]) -> SlotCounts:
+    slot_cells, requests = np.concatenate(pieces, axis=1)
     cells, columns = _divided(slot_cells, _COLUMNS)
     return SlotCounts(_start_of(cells), _part_of(cells), columns, requests)

@@ -57,11 +57,11 @@ LEFT_OUT = (Verdict.LEFT_AT_ONCE, Verdict.CALLERS_FAULT, Verdict.EXCLUDED, *NOT_
 
 def have_verdict(verdicts: NDArray[np.int64], chosen: tuple[Verdict, ...]) -> NDArray[np.bool_]:
     """Mark the ``verdicts`` that are among the ``chosen`` ones, in a tenth of the time of ``np.isin``."""
-    return _table_of(chosen)[verdicts]
+    return _lookup_of(chosen)[verdicts]
 
 
 @cache
-def _table_of(chosen: tuple[Verdict, ...]) -> NDArray[np.bool_]:
+def _lookup_of(chosen: tuple[Verdict, ...]) -> NDArray[np.bool_]:
     return np.array([verdict in chosen for verdict in Verdict])
 
 

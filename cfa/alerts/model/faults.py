@@ -40,7 +40,7 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
     since: Timestamp
     until: Timestamp
     found_at: Timestamp
-    parts_or_whole: set[str] = msgspec.field(name="subjects", default=set())
+    failing_parts: set[str] = msgspec.field(name="subjects", default=set())
     summary: str = ""
     worst_share: float = 0.0
     involves_checks: bool = msgspec.field(default=False, name="have_checks_failed")  # the name in snapshots
@@ -58,7 +58,7 @@ class _FaultSoFar(msgspec.Struct, omit_defaults=True):
         if was_over_by_then:
             return False
         began_together = abs(failing_since - self.since) <= TOGETHER_SECONDS
-        if part_or_whole in self.parts_or_whole or began_together:
+        if part_or_whole in self.failing_parts or began_together:
             return True
         if part_or_whole == WHOLE:
             return False
@@ -114,12 +114,12 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
         """
         fitting = [each for each in reversed(self.entries) if each.takes_in(part_or_whole, since, worked_at)]
         if fitting:
-            entry = next((each for each in fitting if part_or_whole in each.parts_or_whole), fitting[0])
+            entry = next((each for each in fitting if part_or_whole in each.failing_parts), fitting[0])
         else:
             if len(self.entries) < MAX_FAULTS:
                 self.entries.append(_FaultSoFar(since=since, until=since, found_at=now))
             entry = self.entries[-1]
-        entry.parts_or_whole.add(part_or_whole)
+        entry.failing_parts.add(part_or_whole)
         return entry
 
     def faults(self, service: str, started_at: float, ended_at: float | None) -> list[Fault]:
@@ -145,7 +145,7 @@ class FaultLog(msgspec.Struct, omit_defaults=True):
                 until=until,
                 found_at=entry.found_at,
                 summary=entry.summary,
-                parts=() if WHOLE in entry.parts_or_whole else tuple(sorted(entry.parts_or_whole)[:MAX_WORST_PARTS]),
+                parts=() if WHOLE in entry.failing_parts else tuple(sorted(entry.failing_parts)[:MAX_WORST_PARTS]),
             )
             faults.append(fault)
         return faults

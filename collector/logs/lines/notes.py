@@ -91,6 +91,6 @@ def looks_like_a_failed_request(line: str) -> bool:
     return bool(has_failed and (_REQUEST.search(line) or _PATH.search(line))) and not _ANSWERED.search(line)
 
 
-def is_beside_herokus_router(line: str) -> bool:
+def is_herokus_application_line(line: str) -> bool:
     """Return whether a line is from an application on Heroku, all of whose requests the router logs."""
     return bool(_OF_HEROKUS_APPLICATION.match(line)) and " fwd=" not in line

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from collector.logs.lines.columns import ParsedLines, as_columns
 from collector.logs.lines.formats import FormatSetting, formats_for
 from collector.logs.lines.log_format import DURATION, STATUS, TIME, Found, LogFormat
-from collector.logs.lines.notes import is_beside_herokus_router, is_note
+from collector.logs.lines.notes import is_herokus_application_line, is_note
 from collector.logs.lines.second_look import SecondLook
 from collector.logs.lines.streams import Block
 from collector.logs.lines.wrappers import WRAPPERS_MAX, Unwrapped, compose_service, unwrap
@@ -48,8 +48,8 @@ class LogParser:
         lines = block.text.split("\n")
         lines.pop()  # the text ends with a line feed
         result = ParsedBlock(len(lines))
-        if block.has_herokus_router:
-            lines = [line for line in lines if not is_beside_herokus_router(line)]
+        if block.is_from_heroku:
+            lines = [line for line in lines if not is_herokus_application_line(line)]
             result.notes = result.all_lines - len(lines)
 
         commonest_first = [log_format for log_format, _ in self._lines_by_format.most_common()]

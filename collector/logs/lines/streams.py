@@ -36,7 +36,7 @@ class Block(NamedTuple):
 
     text: str
     header: str = ""
-    has_herokus_router: bool = False
+    is_from_heroku: bool = False
 
 
 class Stream:
@@ -45,7 +45,7 @@ class Stream:
     def __init__(self, formats: Formats) -> None:
         self._formats = formats
         self._header = formats.header
-        self._has_herokus_router = False
+        self._is_from_heroku = False
         self._unfinished = ""
 
     def take_header(self, line: str) -> None:
@@ -63,7 +63,7 @@ class Stream:
         if not text:
             return
         text = self._unfinished + text
-        self._has_herokus_router = self._has_herokus_router or _has_herokus_router(text)
+        self._is_from_heroku = self._is_from_heroku or _is_from_heroku(text)
         self.take_header(text[: text.find("\n")])
         if names_in(self._header) or self._has_header_below_a_title(text):
             yield from self._tables(text)
@@ -72,10 +72,10 @@ class Stream:
         # IIS writes a new header whenever it starts, perhaps with other columns.
         start = 0
         for end, header in _w3c_headers(text):
-            yield Block(text[start:end], self._header, self._has_herokus_router)
+            yield Block(text[start:end], self._header, self._is_from_heroku)
             self._header = header
             start = end
-        yield Block(text[start:], self._header, self._has_herokus_router)
+        yield Block(text[start:], self._header, self._is_from_heroku)
 
     def _has_header_below_a_title(self, text: str) -> bool:
         first_lines = text[:LINE_LENGTH_MAX].split("\n", TITLE_LINES_MAX + 1)[:-1]
@@ -100,21 +100,21 @@ class Stream:
                 open_row += f"{line}\n"
             elif not SIGN_OF_A_REQUEST.search(line) and self._is_header(line):
                 if rows:
-                    yield Block("".join(_with_title_as_comments(rows)), self._header, self._has_herokus_router)
+                    yield Block("".join(_with_title_as_comments(rows)), self._header, self._is_from_heroku)
                 self._header = line
                 table = self._formats.under(line)
                 rows = [f"{line}\n"]
             else:
                 rows.append(f"{line}\n")
         self._unfinished = open_row
-        yield Block("".join(rows), self._header, self._has_herokus_router)
+        yield Block("".join(rows), self._header, self._is_from_heroku)
 
     def finish(self) -> Block:
         """Return the lines whose end never came."""
-        return Block(self._unfinished, self._header, self._has_herokus_router)
+        return Block(self._unfinished, self._header, self._is_from_heroku)
 
 
-def _has_herokus_router(text: str) -> bool:
+def _is_from_heroku(text: str) -> bool:
     beginning = text[:2_000]
     # Searching every block of every log would be slow.
     may_be_herokus = "heroku" in beginning or re.search(r"\bapp[\[/ ]", beginning)

@@ -121,7 +121,7 @@ def test_failures_of_a_closed_incident_begin_no_new_episode() -> None:
     """The next episode begins with the next failure."""
     evaluator, events = evaluate(outage(seconds=55))
     assert events[-1][2] == "closed"
-    assert evaluator.table_probes.episode_at is None
+    assert evaluator.store_probes.episode_at is None
 
 
 def sparse(hours: float, share: float, seed: int) -> Iterable[FeedEntry]:

@@ -44,7 +44,7 @@ def is_marked(data_type):
 
 def test_each_field_that_is_named_like_a_time_or_a_service_has_a_mark():
     evaluator = Evaluator(Story({"shop": {"slow": "1s"}}).config.cfa)
-    evaluator.require_table_probes()
+    evaluator.require_store_probes()
     evaluator.require_counters()
     evaluator.require_traffic()
     assert len(evaluator.detectors) == 7

@@ -146,7 +146,7 @@ def test_an_acknowledged_incident_of_several_services_continues_in_the_detector_
     (incident,) = evaluator.incidents()
     assert (incident.state, incident.scope, incident.acknowledged_by) == ("open", {"region": "local"}, "ada")
     assert incident.services == ("carts", "search", "shop")
-    assert evaluator.table_probes.alerts.open == []
+    assert evaluator.store_probes.alerts.open == []
     events = [event for entry in all_services() if entry.received_at > START + 35 for event in evaluator.step(entry)]
     ((end, kind),) = messages(events, paged=[incident])
     assert (kind, end.incident.id, end.incident.acknowledged_by) == ("resolve", incident.id, "ada")
