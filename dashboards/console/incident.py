@@ -3,17 +3,11 @@
 The title comes from the alarm engine. The incident's field ``told`` lists the destinations that were notified.
 """
 
-import glob
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from dashboards.console import wording
 from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.wire.api_incidents import Incident
-from fivenines_core.wire.incident import AffectedService
-from fivenines_core.wire.scope import Scope
-
-INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill", "trouble", "drafts"})
-"""The scope keys of incidents about the alarm engine itself, which no silence covers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,108 +105,6 @@ def failure_ratio(incident: Incident) -> str:
     """Format the part of the attempts that failed. The incident must have attempts."""
     evidence = incident.evidence
     return wording.failed_percent(evidence.share or evidence.failures / evidence.attempts)
-
-
-def narrowed(incident: Incident, services: str) -> Incident | None:
-    """Return the incident with only the named ``services``, or None if it has none of them.
-
-    ``services`` is a list such as ``blog,shop``, from a link or a team. The page's buttons then act only on those.
-    """
-    # The list is searched instead of split, because a name may have commas.
-    affected_services = [each for each in incident.affected if f",{each.service}," in f",{services},"]
-    if not affected_services:
-        return None
-    names = [each.service for each in affected_services]
-    scope = incident.scope | {"service": ",".join(names)}
-    return replace(incident, affected=tuple(affected_services), services=tuple(names), scope=Scope(scope))
-
-
-def unacknowledged(incident: Incident) -> list[str]:
-    """Return the failing services that nobody has acknowledged."""
-    return [each.service for each in incident.affected if each.state == "failing" and not each.acknowledged_by]
-
-
-def silence_scope(incident: Incident) -> dict[str, str]:
-    """Return the glob patterns for a silence of this incident, or nothing if it cannot be silenced.
-
-    They are as narrow as possible: the failing parts, or else one check, or else the services, or else the incident's
-    scope.
-    """
-    # In a scope, the key "table" holds a part, and "endpoint" holds a check.
-    if parts := _silenced_parts(incident):
-        return {"table": _patterns(parts)}
-    if services := _silenced_services(incident):
-        scope = {"service": _patterns(services)}
-        if check := _silenced_check(incident):
-            scope["endpoint"] = glob.escape(check)
-        return scope
-    if incident.scope.keys() & INTERNAL_SCOPE_KEYS:
-        return {}
-    # The key "tables" only says that many tables fail, and names nothing to match.
-    return {key: glob.escape(name) for key, name in incident.scope.items() if key != "tables"}
-
-
-def silence_severity(incident: Incident) -> str:
-    """Return the highest severity to silence. A ticket's scope can be the whole region, so it never mutes a page."""
-    return "page" if incident.severity == "page" else "ticket"
-
-
-def silence_text(incident: Incident) -> str:
-    """Say what the incident's silence mutes."""
-    # These are the keys of the silence, with their plain names instead of the escaped patterns.
-    scope = {key: incident.scope[key] for key in silence_scope(incident) if key in incident.scope}
-    if names := _silenced_parts(incident) or _silenced_services(incident):
-        subject = wording.listing(names)
-        if check := _silenced_check(incident):
-            subject = f"the check {check} of {subject}"
-    elif list(scope) == ["region"]:
-        subject = "any service"
-    else:
-        subject = wording.scope(scope)
-    if silence_severity(incident) == "page":
-        return f"Nobody is notified about {subject}."
-    return f"No tickets are sent about {subject}. Pages still are."
-
-
-def _patterns(names: list[str]) -> str:
-    """Return a comma-separated list of patterns that match exactly these names, even if they have commas."""
-    return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
-
-
-def _still_affected(incident: Incident) -> list[AffectedService]:
-    """Return the services that have not recovered, or all of them if all have.
-
-    An incident of a database lists no services. Those in a location's incident (``observer_zone``) are left out, so
-    that its silence covers the location instead of them.
-    """
-    if "observer_zone" in incident.scope:
-        return []
-    return [each for each in incident.affected if each.state != "recovered"] or list(incident.affected)
-
-
-def _silenced_services(incident: Incident) -> list[str]:
-    return sorted(each.service for each in _still_affected(incident))
-
-
-def _silenced_parts(incident: Incident) -> list[str]:
-    """Return the failing parts, such as ``api/acme``, if nothing else fails and the incident lists them all."""
-    parts = []
-    for affected in _still_affected(incident):
-        scopes = affected.failure_scopes
-        are_all_listed = affected.traffic is None or affected.traffic.part_count <= len(scopes)
-        if not are_all_listed or any("table" not in scope for scope in scopes):
-            return []
-        parts += [scope["table"] for scope in scopes]
-    return sorted(parts)
-
-
-def _silenced_check(incident: Incident) -> str | None:
-    """Return the check that fails, if nothing else does and its service has others that work."""
-    match _still_affected(incident):
-        case [affected] if affected.healthy_checks:
-            checks = {scope.get("endpoint") for scope in affected.failure_scopes}
-            return checks.pop() if len(checks) == 1 else None
-    return None
 
 
 def _chips(incident: Incident, zone: str) -> tuple[str, ...]:

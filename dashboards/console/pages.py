@@ -13,7 +13,7 @@ from aiohttp import web
 from dashboards.console import evidence, incident_page, overview, scopes
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.histories import HistoryCache, HistoryQuery
-from dashboards.console.incident import narrowed
+from dashboards.console.incident_buttons import narrowed
 from dashboards.console.incident_charts import charts
 from dashboards.console.incident_leads import leads_by_service
 from dashboards.console.incident_traffic import worst_parts

@@ -29,6 +29,7 @@ from dashboards.console import (
     gaps,
     graphs,
     incident,
+    incident_buttons,
     jobs,
     locations,
     matrix,
@@ -128,7 +129,7 @@ class Renderer:
             "outage_id": outage_id,
             "parse_outage_id": parse_outage_id,
         }
-        templates.globals |= {"gaps": gaps, "gap_words": gap_wording}
+        templates.globals |= {"gaps": gaps, "gap_words": gap_wording, "incident_buttons": incident_buttons}
         templates.globals |= {"field_text": field_text, "recorded_together": recorded_together}
         templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment

@@ -17,6 +17,10 @@ class _Field:
         return scope.get(self.stored_name, "")
 
 
+_MANY_TABLES = "tables"
+"""The key of an entry that names nothing. It only says that many database tables fail."""
+
+
 class Scope(dict[str, str]):
     """The place of a problem, such as ``Scope(zone="az1", service="shop")`` (``docs/reference/scope.md``).
 
@@ -50,6 +54,15 @@ class Scope(dict[str, str]):
         super().__init__(stored)
         for name, value in fields.items():
             self[vars(Scope)[name].stored_name] = value
+
+    @property
+    def is_internal(self) -> bool:
+        """True if the problem is one of fivenines itself."""
+        return any((self.internal_problem, self.destination, self.task, self.fire_drill, self.drafts))
+
+    def only_names(self) -> "Scope":
+        """Return the entries that name something, and can therefore be matched by a pattern."""
+        return Scope((key, name) for key, name in self.items() if key != _MANY_TABLES)
 
     def within(self, **fields: str) -> "Scope":
         """Return this scope with those of the enclosing ``fields`` that it lacks. They come first."""

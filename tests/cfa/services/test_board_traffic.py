@@ -8,7 +8,8 @@ import pytest
 from cfa.services.history import with_uptime
 from cfa.uptime.timeline import Timeline
 from dashboards.console import evidence
-from dashboards.console.incident import card, silence_scope
+from dashboards.console.incident import card
+from dashboards.console.incident_buttons import silence_scope
 from fivenines_core.wire.api_history import Graph
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.categories import Source

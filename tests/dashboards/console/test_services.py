@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from msgspec import convert
 
-from dashboards.console import graphs, incident, overview
+from dashboards.console import graphs, incident_buttons, overview
 from dashboards.console.mute_form import MuteForm, to_request_body
 from fivenines_core.wire.api_history import IncidentSpan, Series
 from fivenines_core.wire.api_incidents import Incident
@@ -125,7 +125,9 @@ def test_daily_bars_begin_on_the_second_day() -> None:
 
 def test_a_silence_matches_an_address_with_brackets() -> None:
     """The scope of a silence is a pattern, and an IPv6 address looks like one."""
-    assert fnmatchcase("[::1]:80", incident.silence_scope(Incident(id="i", scope={"router": "[::1]:80"}))["router"])
+    assert fnmatchcase(
+        "[::1]:80", incident_buttons.silence_scope(Incident(id="i", scope={"router": "[::1]:80"}))["router"]
+    )
 
 
 @pytest.mark.parametrize(("starts", "offset"), [("2027-01-10T02:30", "+01"), ("2027-07-10T02:30", "+02")])

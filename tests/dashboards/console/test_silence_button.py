@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.incidents.silence import Mute
-from dashboards.console.incident import silence_scope, silence_severity, silence_text
+from dashboards.console.incident_buttons import silence_scope, silence_severity, silence_text
 from dashboards.console.mute_form import MuteForm, to_request_body
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_reading import read
@@ -75,6 +75,7 @@ ONE_CHECK = AffectedService(service="shop", state="failing", scope={}, checks=("
         ({"scope": {"service": "backup"}}, {"service": "backup"}, "about service backup."),
         ({"scope": {"region": "local"}}, {"region": "local"}, "Nobody is notified about any service."),
         ({"scope": {"region": "local"}, "severity": "ticket"}, {"region": "local"}, "Pages still are."),
+        ({"scope": {"region": "local", "tables": "many"}}, {"region": "local"}, "about any service."),
         ({"scope": {"trouble": "disk_full"}}, {}, ""),
     ],
 )

@@ -25,7 +25,7 @@ from cfa.process import Ports, build
 from cfa.services.unreadable import idle_services, unchecked_services, unwatched_services
 from cfa.state.database import EngineDatabase
 from cfa.state.renamed_rows import rename_stored_services
-from dashboards.console.incident import silence_scope
+from dashboards.console.incident_buttons import silence_scope
 from fivenines.embedded.removed import with_removed
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.responses import RequestRejected
