@@ -6,16 +6,10 @@ from functools import partial
 
 from cfa.delivery.committing.commit import Committer
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.lifecycle import (
-    AlarmSignal,
-    Detection,
-    close_incident,
-    incident_id,
-    internal_problem_details,
-    open_incident,
-)
+from cfa.incidents.lifecycle import AlarmSignal, Detection, close_incident, internal_problem_details, open_incident
 from cfa.reports.model.period import Period
 from cfa.state.database import EngineDatabase
+from fivenines_core.wire.incident_id import incident_id
 from fivenines_core.wire.scope import Scope
 
 WAITING = "drafts_waiting"

@@ -18,13 +18,12 @@ from cfa.services.live import LiveUptime
 from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.record import RETENTION_SECONDS
 from fivenines_core.io.responses import RequestRejected, json_response
-from fivenines_core.model.outage_id import OutageTime, outage_id
+from fivenines_core.model.outage_id import OutageTime, record_id
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.part import ServiceOrPart, WholeService
 from fivenines_core.wire.recorded_times import (
-    EXPLANATION_PREFIX,
     OwnTime,
     RecordBody,
     RecordedKind,
@@ -117,11 +116,11 @@ class RecordingApi:
             self._check_name(body.kind, name, names)
         _check_times(body.kind, body.start, body.end, self._engine.now())
         # The order of the names must not matter, or the same request could be recorded twice.
-        record_id = outage_id(WholeService(min(name.service for name in names)), body.start, body.end)
+        first_service = min(name.service for name in names)
         return OperatorAction(
             kind=ACTION_OF_KIND[body.kind],
             by=body.by,
-            object_id=EXPLANATION_PREFIX + record_id if body.kind == "explanation" else record_id,
+            object_id=record_id(body.kind, first_service, body.start, body.end),
             text=body.reason,
             public_reason=body.public_reason.strip(),
             services=tuple(map(str, names)),

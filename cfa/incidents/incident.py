@@ -39,9 +39,6 @@ RESULTS_RESUMED = "canary_data_again"
 MAX_LOG_YEARS = 27.6
 """The natural logarithm of the largest "once in … years" that is reported (10^12)."""
 
-FIRE_DRILL_PREFIX = "t-"
-"""The id prefix of fire drills, which are left out of all lists, statistics and reports (``NOT LIKE 't-%'`` in SQL)."""
-
 
 Outage = tuple[float, float | None]
 """The start and the end of a failure. The end is None while it lasts."""

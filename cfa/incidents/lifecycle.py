@@ -6,17 +6,13 @@ Detectors report what they see as a :class:`Detection`, and a transition table t
 A closed incident can reopen, which begins a new episode.
 """
 
-import datetime as dt
-import hashlib
-import json
-import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from types import MappingProxyType
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
-from cfa.incidents.incident import FIRE_DRILL_PREFIX, Incident, IncidentEvent
+from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.source import DetectorKind
 from cfa.incidents.timeline import next_id, with_entry
 from fivenines_core.model.formatting import duration, time_of_day
@@ -39,6 +35,7 @@ from fivenines_core.wire.incident import (
     Side,
     TimelineEntry,
 )
+from fivenines_core.wire.incident_id import incident_id
 from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import CutOff
 
@@ -150,28 +147,6 @@ class IncidentDetails(TypedDict):
     related: NotRequired[tuple[str, ...]]
 
 
-MAX_SCOPE_CHARACTERS = 160
-"""The length limit for the scope in an id; PagerDuty accepts 255 characters, and a table name alone can be as long."""
-
-
-def incident_id(opened_at: float, scope: Mapping[str, str], key: str = "") -> str:
-    """Return an id such as ``i-20261123-090000-zone-az1``, from the opening time (UTC), the scope and ``key``.
-
-    The id is deterministic, so a replay produces the same one. A digest is appended if the scope is truncated or could
-    be confused with another (``shop.orders``, ``shop-orders``).
-    """
-    stamp = dt.datetime.fromtimestamp(opened_at, tz=dt.UTC).strftime("%Y%m%d-%H%M%S")
-    parts = [word for name, value in scope.items() for word in (name, value)]
-    if key:
-        parts.append(key)
-    slug = re.sub(r"[^A-Za-z0-9_-]+", "-", "-".join(parts))
-    is_ambiguous = not all(re.fullmatch(r"[A-Za-z0-9_]+", part) for part in parts)
-    if is_ambiguous or len(slug) > MAX_SCOPE_CHARACTERS:
-        digest = hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
-        slug = f"{slug[:MAX_SCOPE_CHARACTERS]}-{digest}"
-    return f"i-{stamp}-{slug}"
-
-
 @dataclass(frozen=True, slots=True)
 class Detection:
     """A detector's report: a signal, its reason, its time and the incident's details (None keeps the old ones).
@@ -193,9 +168,8 @@ def with_details(old: Incident, details: IncidentDetails, severity: Severity = "
 
 
 def _new_incident(detection: Detection, details: IncidentDetails) -> Incident:
-    name = incident_id(detection.at, details["scope"], detection.key)
-    if details.get("category") == "fire_drill":
-        name = FIRE_DRILL_PREFIX + name.removeprefix("i-")
+    is_fire_drill = details.get("category") == "fire_drill"
+    name = incident_id(detection.at, details["scope"], detection.key, is_fire_drill=is_fire_drill)
     severity = SEVERITIES.get(detection.signal, "watch")
     return Incident(id=name, severity=severity, opened_at=detection.at, reason=detection.reason, **details)
 

@@ -3,8 +3,8 @@
 from collections.abc import Mapping, Sequence
 
 from cfa.incidents.actions import ActionKind, OperatorAction
-from fivenines_core.model.outage_id import parse_outage_id
-from fivenines_core.wire.recorded_times import EXPLANATION_PREFIX, RecordedKind, RecordedTime
+from fivenines_core.model.outage_id import parse_record_id
+from fivenines_core.wire.recorded_times import RecordedKind, RecordedTime
 
 ACTION_OF_KIND: Mapping[RecordedKind, ActionKind] = {
     "downtime": "record_downtime",
@@ -19,7 +19,7 @@ def recorded_after(recorded: Sequence[RecordedTime], action: OperatorAction, at:
     others = [each for each in recorded if not action.names(each.id, each.service)]
     if action.kind == "undo_record":
         return others
-    time = parse_outage_id(action.object_id.removeprefix(EXPLANATION_PREFIX))
+    time = parse_record_id(action.object_id)
     assert time is not None
     own_times = {own.service: own for own in action.own_times}
     added = [

@@ -45,6 +45,7 @@ from cfa.state.salvage import UNREADABLE
 from cfa.state.subscription_rows import SCHEMA as _SUBSCRIPTIONS
 from cfa.state.subscription_rows import SubscriptionRows
 from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
+from fivenines_core.wire.incident_id import FIRE_DRILL_ID_RANGE
 
 __all__ = ["Commit", "EngineDatabase", "PendingNotification", "Snapshot"]
 
@@ -351,9 +352,9 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
     def _select_incidents(
         self, where: str, *values: float | str, limit: int, order: str = "opened_at DESC, id DESC"
     ) -> list[Incident]:
-        # The ids of fire drills begin with "t-".
-        query = f"SELECT body FROM incidents WHERE {where} AND id NOT LIKE 't-%' ORDER BY {order} LIMIT ?"  # noqa: S608 -- constants
-        return [msgspec.json.decode(body, type=Incident) for (body,) in self._db.execute(query, (*values, limit))]
+        query = f"SELECT body FROM incidents WHERE {where} AND id NOT BETWEEN ? AND ? ORDER BY {order} LIMIT ?"  # noqa: S608 -- constants
+        bodies = self._db.execute(query, (*values, *FIRE_DRILL_ID_RANGE, limit))
+        return [msgspec.json.decode(body, type=Incident) for (body,) in bodies]
 
     def incident(self, incident_id: str) -> Incident | None:
         """Return the incident with this id, or None."""

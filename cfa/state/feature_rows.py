@@ -16,8 +16,9 @@ import msgspec
 
 from cfa.detectors.jobs.state import JobState, read_job_state
 from cfa.incidents.counter_inputs import PossibleCause, TableInputs
-from cfa.incidents.incident import FIRE_DRILL_PREFIX, Incident
+from cfa.incidents.incident import Incident
 from cfa.incidents.notification import DrillDelivery
+from fivenines_core.wire.incident_id import FIRE_DRILL_ID_RANGE
 
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS tables_placed (number INTEGER PRIMARY KEY, at REAL NOT NULL);
@@ -25,8 +26,6 @@ CREATE TABLE IF NOT EXISTS tables_causes (at REAL PRIMARY KEY, body BLOB NOT NUL
 CREATE TABLE IF NOT EXISTS jobs (service TEXT PRIMARY KEY, body BLOB NOT NULL) WITHOUT ROWID;
 """
 REPORT_PREFIX = "report:"
-_DRILL_ID_RANGE = (FIRE_DRILL_PREFIX, f"{FIRE_DRILL_PREFIX}~")
-"""The ids of all fire drills sort between these two. Unlike ``LIKE``, such a range can use the table's index."""
 
 
 class FeatureRows:
@@ -53,7 +52,7 @@ class FeatureRows:
         """Return the latest drills, newest first, each with the delivery status of its page at every destination."""
         bodies = self._db.execute(
             "SELECT body FROM incidents WHERE id >= ? AND id < ? ORDER BY id DESC LIMIT ?",
-            (*_DRILL_ID_RANGE, limit),
+            (*FIRE_DRILL_ID_RANGE, limit),
         )
         drills = [msgspec.json.decode(body, type=Incident) for (body,) in bodies]
         return [(drill, self._drill_deliveries(drill)) for drill in drills]
@@ -70,7 +69,7 @@ class FeatureRows:
         self._db.execute(
             "UPDATE outbox SET abandoned_at = ? WHERE delivered_at IS NULL AND abandoned_at IS NULL AND notify = 'trigger' "
             "AND incident IN (SELECT id FROM incidents WHERE id >= ? AND id < ? AND closed_at IS NOT NULL)",
-            (now, *_DRILL_ID_RANGE),
+            (now, *FIRE_DRILL_ID_RANGE),
         )
 
     def reports_sent(self) -> dict[str, int]:

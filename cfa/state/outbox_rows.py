@@ -2,8 +2,8 @@
 
 A ``trigger`` notification starts a page; ``update`` and ``resolve`` follow it. :mod:`cfa.delivery` sends the rows.
 
-``notify`` is a notification's kind, and ``n`` numbers those of one kind for one incident and destination. Incidents
-whose id begins with ``t-`` are fire drills. In queries, 9e18 stands for the closing time of an incident that is open.
+``notify`` is a notification's kind, and ``n`` numbers those of one kind for one incident and destination. In queries,
+9e18 stands for the closing time of an incident that is open.
 
 Several queries select ``MAX(number)`` beside plain columns. SQLite then takes those columns from the row that has the
 maximum, which is the latest one of its group (https://www.sqlite.org/lang_select.html#bareagg).
@@ -23,6 +23,7 @@ from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, Noti
 from cfa.state.older_notifications import decode_notification
 from fivenines_core.model.faults import start_before_page
 from fivenines_core.wire.incident import TimelineEntry
+from fivenines_core.wire.incident_id import FIRE_DRILL_ID_RANGE
 
 _IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
 _IS_OPEN_PAGE = "notify = 'trigger' AND incident IN (SELECT id FROM incidents WHERE closed_at IS NULL)"
@@ -260,8 +261,9 @@ class OutboxRows:
         """Return the sent and pending pages for ``GET /v1/pages``, newest first, without tickets and fire drills."""
         rows = self._db.execute(
             "SELECT incident, notify, n, destination, at, created_at, delivered_at, attempts, last_error, abandoned_at "
-            "FROM outbox WHERE notify != 'ticket' AND created_at >= ? AND incident NOT LIKE 't-%' ORDER BY number DESC LIMIT ?",
-            (since, limit),
+            "FROM outbox WHERE notify != 'ticket' AND created_at >= ? AND incident NOT BETWEEN ? AND ? "
+            "ORDER BY number DESC LIMIT ?",
+            (since, *FIRE_DRILL_ID_RANGE, limit),
         )
         names = ("incident", "event", "n", "destination", "at", "created_at", "delivered_at", "attempts", "last_error")
         return [
@@ -273,7 +275,9 @@ class OutboxRows:
         """Count the notifications of each kind that were planned for the log, which gets every page once."""
         return dict(
             self._db.execute(
-                "SELECT notify, COUNT(*) FROM outbox WHERE destination = 'log' AND incident NOT LIKE 't-%' GROUP BY notify"
+                "SELECT notify, COUNT(*) FROM outbox WHERE destination = 'log' AND incident NOT BETWEEN ? AND ? "
+                "GROUP BY notify",
+                FIRE_DRILL_ID_RANGE,
             ).fetchall()
         )
 

@@ -116,10 +116,9 @@ def _chips(incident: Incident, zone: str) -> tuple[str, ...]:
         chips.append(f"acknowledged for {wording.listing(taken)} only")
     elif incident.state == "open" and incident.paged_at is not None:
         chips.append("not acknowledged")
-    explaining = explaining_incidents(incident)
-    if mutes := [name for name in incident.muted_by if name not in explaining]:
+    if mutes := incident.suppressors.mutes:
         chips.append(f"muted by {', '.join(mutes)}")
-    if explaining:
+    if incident.suppressors.incidents:
         chips.append("no page of its own: another incident explains it")
     if incident.earlier:
         chips.append(f"reopened {wording.plural(len(incident.earlier), 'time')}")
@@ -137,8 +136,3 @@ def notification_summary(incident: Incident) -> str:
     if incident.told is None or incident.severity == "watch" or incident.muted_by:
         return ""
     return f"nobody notified: no destination accepts {incident.severity}s"
-
-
-def explaining_incidents(incident: Incident) -> list[str]:
-    """Return the paged incidents that explain this one. Other ids in ``muted_by`` are silences or maintenance."""
-    return [name for name in incident.muted_by if name.startswith("i-")]

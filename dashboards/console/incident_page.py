@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
-from dashboards.console.incident import card, duration_of, explaining_incidents, failure_ratio, is_acute
+from dashboards.console.incident import card, duration_of, failure_ratio, is_acute
 from dashboards.console.incident_traffic import (
     WorstPart,
     parts_heading,
@@ -421,7 +421,7 @@ def _dependencies(own: Sequence[Service], services: Mapping[str, Service]) -> li
 def _related_incidents(incident: Incident, others: Sequence[Incident], now: float) -> tuple[Related, ...]:
     """Return the incidents that were merged with this one or explain it, and then those at the same time."""
     relations = {incident.folded_into: "this incident was merged into it"} if incident.folded_into else {}
-    relations |= dict.fromkeys(explaining_incidents(incident), "explains this incident")
+    relations |= dict.fromkeys(incident.suppressors.incidents, "explains this incident")
     relations |= dict.fromkeys(incident.children, "merged into this incident")
     known = {other.id: other for other in others if other.id != incident.id}
     for other in known.values():

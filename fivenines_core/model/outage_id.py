@@ -6,10 +6,13 @@ from math import ceil, floor
 from typing import NamedTuple
 from urllib.parse import quote, unquote
 
-from fivenines_core.wire.part import ServiceOrPart, parse_name
+from fivenines_core.wire.part import ServiceOrPart, WholeService, parse_name
+from fivenines_core.wire.recorded_times import RecordedKind
 
 _TIME_FORMAT = "%Y%m%d-%H%M%S"
 _ID = re.compile(r"o-(2\d{7}-\d{6})-([1-9]\d{0,7})s-(.+)", re.ASCII)
+_EXPLANATION = "why-"
+"""An explanation's id is this and an outage's id. Without it, it could be taken for downtime with the same times."""
 
 
 class OutageTime(NamedTuple):
@@ -37,3 +40,14 @@ def parse_outage_id(text: str) -> OutageTime | None:
     except ValueError:
         return None
     return OutageTime(parse_name(unquote(name.replace(":", "/"))), start, start + int(seconds))
+
+
+def record_id(kind: RecordedKind, service: str, start: float, end: float) -> str:
+    """Return the id of a time that an operator records."""
+    prefix = _EXPLANATION if kind == "explanation" else ""
+    return prefix + outage_id(WholeService(service), start, end)
+
+
+def parse_record_id(text: str) -> OutageTime | None:
+    """Return what a :func:`record_id` says. A stored action has its times only there."""
+    return parse_outage_id(text.removeprefix(_EXPLANATION))

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 import msgspec
 
 from fivenines_core.wire.incident import FailureExample, IncidentRecord, Severity, Side
+from fivenines_core.wire.incident_id import Suppressors, parse_muted_by
 from fivenines_core.wire.scope import Scope, StoredScope
 
 
@@ -56,6 +57,11 @@ class Incident(IncidentRecord):
         times = [each.recovered_at or 0.0 for each in self.affected if each.state != "recovered"]
         do_all_work_again = bool(times) and all(times)
         return max(times) if self.state == "open" and do_all_work_again else None
+
+    @property
+    def suppressors(self) -> Suppressors:
+        """The mutes, and the other incidents, that hold back its notifications."""
+        return parse_muted_by(self.muted_by)
 
     @property
     def downtime(self) -> float | None:

@@ -15,8 +15,6 @@ RecordedKind = Literal["downtime", "idle", "explanation"]
 
 ``idle`` says that a time is no gap. An ``explanation`` gives its public reason to the outages in that time.
 """
-EXPLANATION_PREFIX = "why-"
-"""An explanation's id is this and an outage's id. Without it, it could be taken for downtime with the same times."""
 
 
 class RecordedTime(msgspec.Struct, frozen=True, kw_only=True):

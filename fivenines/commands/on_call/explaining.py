@@ -9,13 +9,13 @@ from fivenines.commands.display.recorded_lines import undo_command
 from fivenines.commands.on_call.correcting import print_outcome
 from fivenines.commands.shared.options_operators import escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import fail
-from fivenines_core.model.outage_id import OutageTime, outage_id
+from fivenines_core.model.outage_id import OutageTime, outage_id, record_id
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.api_exclusions import Preview
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.part import WholeService
-from fivenines_core.wire.recorded_times import EXPLANATION_PREFIX, RecordBody
+from fivenines_core.wire.recorded_times import RecordBody
 
 _NO_CHANGE = Preview(changes=())
 
@@ -56,6 +56,6 @@ def withdraw_explanation(
     whole_service = WholeService(outage.about.service)
     if not names and outage.about != whole_service:
         names = [str(outage.about)]
-    record_id = EXPLANATION_PREFIX + outage_id(whole_service, outage.start, outage.end)
-    response = client.undo_recording(record_id, operator_name(by), names)
+    explanation_id = record_id("explanation", outage.about.service, outage.start, outage.end)
+    response = client.undo_recording(explanation_id, operator_name(by), names)
     print_outcome(response, _NO_CHANGE, "The public reason is withdrawn.", as_json=as_json)

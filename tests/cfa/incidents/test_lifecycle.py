@@ -3,8 +3,9 @@
 import pytest
 
 from cfa.dynamodb.probes.recovery import clear_reason, quiet_seconds_needed, successes_needed
-from cfa.incidents.lifecycle import TRANSITIONS, AlarmSignal, AlarmState, incident_id, transition
+from cfa.incidents.lifecycle import TRANSITIONS, AlarmSignal, AlarmState, transition
 from cfa.statistics.objective import failure_ratio_upper_bound
+from fivenines_core.wire.incident_id import incident_id
 
 
 def test_every_state_accepts_every_signal() -> None:

@@ -26,11 +26,12 @@ from cfa.engine.operator_actions import ActionQueue
 from cfa.incidents.actions import OperatorAction, RecordedAction, validate_action, validate_fields
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import IncidentEvent
-from cfa.incidents.lifecycle import append_event, incident_id
+from cfa.incidents.lifecycle import append_event
 from cfa.incidents.silence import Mute, expand_scope, validate_mute
 from cfa.incidents.triage import Triage
 from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.incident import Episode
+from fivenines_core.wire.incident_id import incident_id
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.incidents.empty_feed import EmptyFeed
 from tests.cfa.on_call import OnCall, older_message

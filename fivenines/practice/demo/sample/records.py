@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from cfa.incidents.incident import Incident
-from cfa.incidents.lifecycle import incident_id
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.source import DetectorKind
 from cfa.services.budget import full_budgets
@@ -24,6 +23,7 @@ from fivenines_core.model.resources import WHOLE_STORE
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.incident import AffectedService, IncidentEvidence, RecoveryEvidence, TimelineEntry
+from fivenines_core.wire.incident_id import incident_id
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, FailedShare, FailingTraffic
