@@ -55,9 +55,11 @@ def describe_checks(situation: Situation) -> Description:
         *_remarks_on_traffic(affected_services),
         *_blip_remark(situation, failing),
     ]
+    subject, problem = _subject_and_problem(situation, failing)
     description = Description(
         topic=situation.names([each.service for each in affected_services]),
-        title=_title(situation, failing),
+        subject=subject,
+        problem=problem,
         lead=" ".join(sentences),
         services=_most_relevant_first(incident, failing),
         rows=tuple(rows) if len(affected_services) > 1 else (),
@@ -104,7 +106,7 @@ def _most_relevant_first(incident: Incident, failing: Sequence[AffectedService])
     return tuple(each.service for each in pending_last)
 
 
-def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
+def _subject_and_problem(situation: Situation, failing: Sequence[AffectedService]) -> tuple[str | None, str]:
     """Say which services fail and how, in the most specific words that are true of all of them."""
     incident = situation.incident
     first = failing[0]
@@ -113,21 +115,21 @@ def _title(situation: Situation, failing: Sequence[AffectedService]) -> str:
     place = f" in {incident.scope.zone}" if incident.scope.zone else ""
     place += f" at {incident.scope.address}" if incident.scope.address else ""
     if len(failing) == 1:
-        return f"{names}{place}: {'intermittent ' if _is_partial(incident, first) else ''}{first.summary}"
+        return f"{names}{place}", f"{'intermittent ' if _is_partial(incident, first) else ''}{first.summary}"
     if is_mere_stop(*failing):
         are_alike = all(each.summary == first.summary for each in failing)
-        return f"{names}: {first.summary if are_alike else 'good requests are missing'}"
+        return names, first.summary if are_alike else "good requests are missing"
     if incident.cause:
         others = situation.names([each.service for each in failing[1:]])
         verb = "fails" if len(failing[1:]) == 1 else "fail"
-        return f"{situation.names([first.service])}: {phrase}; {others} {verb} with it"
+        return situation.names([first.service]), f"{phrase}; {others} {verb} with it"
     if address := _shared_address(failing):
         place = f" at {address}"
     fail_alike = all(phrase_of(each.reason, each.status) == phrase for each in failing)
     # An alert keeps the reason for which it paged. This is no mere stop, so the phrase for a stop would mislead.
     if fail_alike and first.reason != TRAFFIC_STOPPED:
-        return f"{names}{place}: {phrase}"
-    return f"{names} fail{place or ' at the same time'}"
+        return f"{names}{place}", phrase
+    return None, f"{names} fail{place or ' at the same time'}"
 
 
 def _is_partial(incident: Incident, affected: AffectedService) -> bool:
@@ -393,7 +395,7 @@ def _describe_location(
     others = sorted(set.intersection(*(set(each.healthy_locations) for each in failing)))
     return Description(
         topic=f"{names} from {location}",
-        title=f"{location} cannot reach {names}: {phrase_of(first.reason, first.status)}",
+        problem=f"{location} cannot reach {names}: {phrase_of(first.reason, first.status)}",
         lead=f"Failing from {location} {situation.since}." + (f" Healthy from {join_names(others)}." if others else ""),
         services=tuple(each.service for each in failing),
         rows=tuple(_rows(situation, failing)) if len(failing) > 1 else (),

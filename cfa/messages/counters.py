@@ -58,7 +58,8 @@ def describe_counters(situation: Situation) -> Description:
     step = "check the tables' capacity and recent changes" if is_store else "check its log and its last deployment"
     return Description(
         topic=f"{name}{where}",
-        title=f"{name}: {operations_text(incident) if is_store else 'requests'} fail{where}",
+        subject=name,
+        problem=f"{operations_text(incident) if is_store else 'requests'} fail{where}",
         lead=f"{_counts(situation)} have failed {situation.since}, {SOURCES[incident.side]}.",
         services=services,
         facts=(
@@ -93,7 +94,8 @@ def describe_slowness(situation: Situation) -> Description:
     version = f" with version {incident.scope.version}" if incident.scope.version else ""
     return Description(
         topic=f"{name}{where}",
-        title=f"{name}: slow responses{where or on_check_or_part}{zone}{version}",
+        subject=name,
+        problem=f"slow responses{where or on_check_or_part}{zone}{version}",
         lead=lead,
         services=services,
         facts=(Fact("Slow responses", latencies),) if slow else _worst_facts(situation),

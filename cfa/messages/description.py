@@ -13,6 +13,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.incident import AffectedService, FailureExample
+from fivenines_core.wire.title import with_subject
 
 _ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
 """What Python adds to an error's text and a message does not need, such as ``[Errno -2]`` and ``(_ssl.c:1006)``."""
@@ -22,7 +23,7 @@ _ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
 class Description:
     """The wording of an open incident.
 
-    ``topic`` is what fails, and ``title`` adds how. ``services`` are those whose owners and runbooks apply, the most
+    ``topic`` is what fails, and ``problem`` says how. ``services`` are those whose owners and runbooks apply, the most
     relevant first. ``facts`` are sorted by importance, and ``steps`` in the order in which to take them. ``recovery``
     is the word for its end, as in "back after 3 min". ``spends_budget`` is true if it costs a store's budget.
 
@@ -30,7 +31,9 @@ class Description:
     """
 
     topic: str
-    title: str
+    subject: str | None = None
+    """What the title names before its colon, if it has that form."""
+    problem: str
     lead: str
     services: tuple[str, ...] = ()
     rows: tuple[ServiceRow, ...] = ()
@@ -42,6 +45,11 @@ class Description:
     spends_budget: bool = False
     console_link: Link | None = None
     """A path in the console that is of more use than the incident's own page."""
+
+    @property
+    def title(self) -> str:
+        """What fails and how, in one line."""
+        return self.problem if self.subject is None else with_subject(self.subject, self.problem)
 
 
 @dataclass(frozen=True, slots=True)

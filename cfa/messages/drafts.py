@@ -10,7 +10,7 @@ def describe_drafts(situation: Situation) -> Description:
     period = incident.scope.drafts
     return Description(
         topic=f"customers' reports for {period}",
-        title=incident.summary,
+        problem=incident.summary,
         lead=f"Counted at {situation.time(incident.opened_at)}. Nothing is broken. A draft waits until you send it.",
         steps=(f"check and send the drafts under Customers, or run: fivenines customers send --month {period}",),
         console_link=Link("Drafts", f"/customers?period={period}"),

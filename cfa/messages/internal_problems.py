@@ -33,7 +33,7 @@ def describe_internal_problem(situation: Situation) -> Description:
         facts.append(Fact("Also", ", ".join(example.check for example in examples[MAX_LISTED:])))
     return Description(
         topic=f"{wording.topic} of {situation.names(services)}" if services else wording.topic,
-        title=title,
+        problem=title,
         lead=f"{when}. {consequence}",
         facts=tuple(facts),
         steps=(wording.remedy,),

@@ -19,7 +19,8 @@ def describe_job(situation: Situation) -> Description:
     problem, lead, step = _wording(situation, job)
     return Description(
         topic=name,
-        title=f"{name}: {problem}",
+        subject=name,
+        problem=problem,
         lead=lead,
         services=incident.services,
         facts=tuple(_facts(situation, job)),

@@ -28,7 +28,7 @@ def describe_locations(situation: Situation) -> Description:
     step = next_step(reason, locations, situation.inventory)
     return Description(
         topic=topic,
-        title=title,
+        problem=title,
         lead=f"{wording.effect} {situation.since}." + (" An outage could go unnoticed." if unwatched else ""),
         services=unwatched,
         facts=tuple(_facts(situation))[:MAX_LISTED],

@@ -17,7 +17,7 @@ def describe_silence(situation: Situation) -> Description:
         return _describe_past_silence(situation, recovery.last_failure_at)
     return Description(
         topic="monitoring",
-        title="monitoring is down: no probe results arrive",
+        problem="monitoring is down: no probe results arrive",
         lead=f"No results for any service {situation.since}. An outage could go unnoticed.",
         steps=(
             "check that all fivenines processes run and have disk space",
@@ -32,7 +32,7 @@ def _describe_past_silence(situation: Situation, ended_at: float) -> Description
     period = f"from {situation.time(began_at)} to {situation.time(ended_at)}"
     return Description(
         topic="monitoring",
-        title=f"monitoring was down for {duration(ended_at - began_at)}",
+        problem=f"monitoring was down for {duration(ended_at - began_at)}",
         lead=f"No results arrived {period}. They arrive again, but an outage in that time may have been missed.",
         steps=("unless fivenines was stopped on purpose, look for the cause in its log",),
     )
@@ -42,7 +42,7 @@ def describe_repeated_gaps(situation: Situation) -> Description:
     """Describe the gaps of a process that keeps restarting."""
     return Description(
         topic="monitoring",
-        title="monitoring keeps stopping",
+        problem="monitoring keeps stopping",
         lead=f"Results have had repeated gaps {situation.since}, in which an outage could go unnoticed. "
         "This ticket stands for further short gaps, and ends after ten minutes without one.",
         steps=("unless fivenines was restarted on purpose, look for the cause in its log",),
@@ -64,7 +64,7 @@ def describe_rejection(situation: Situation) -> Description:
         names += f" from {shorten(place, 40)}"
     return Description(
         topic=f"monitoring of {names}",
-        title=f"monitoring of {names} has stopped",
+        problem=f"monitoring of {names} has stopped",
         lead=f"No usable probe results {situation.since}. An outage could go unnoticed.",
         facts=tuple(Fact("Cause", cause) for cause in causes[:MAX_LISTED]),
         steps=(
@@ -78,7 +78,7 @@ def describe_destination(situation: Situation) -> Description:
     name = situation.inventory.destination_title(situation.incident.scope.destination)
     return Description(
         topic=f"delivery to {name}",
-        title=f"{name} does not accept notifications from fivenines",
+        problem=f"{name} does not accept notifications from fivenines",
         lead=f"Another page has been undelivered {situation.since}. Delivery is being retried.",
         facts=_error_facts(situation.incident),
         steps=(f"check the settings for {name}, and look at the open incidents",),
@@ -91,7 +91,7 @@ def describe_late_test(situation: Situation) -> Description:
     name = situation.inventory.destination_title(incident.scope.fire_drill)
     return Description(
         topic=f"delivery to {name}",
-        title=f"a test page did not reach {name} in time",
+        problem=f"a test page did not reach {name} in time",
         lead=f"It was sent at {situation.time(incident.first_failure_at)}. A real page could be just as late.",
         facts=_error_facts(incident),
         steps=(f"check {name}, then run: fivenines drill page",),
@@ -104,7 +104,7 @@ def describe_task(situation: Situation) -> Description:
     name = shorten(situation.incident.scope.task, 40)
     return Description(
         topic=f"background task {name}",
-        title=f"fivenines: background task {name} failed",
+        problem=f"fivenines: background task {name} failed",
         lead=f"It failed at {situation.time(situation.incident.first_failure_at)} and restarts by itself.",
         facts=_error_facts(situation.incident),
         steps=("read the error in the log of fivenines, and report it",),
@@ -117,7 +117,7 @@ def describe_test(situation: Situation) -> Description:
     by = next((f" by {entry.by}" for entry in situation.incident.timeline[:1] if entry.by), "")
     return Description(
         topic="test page",
-        title="nothing is wrong; this only tests that pages reach you",
+        problem="nothing is wrong; this only tests that pages reach you",
         lead=f"Started{by} at {situation.time(situation.incident.first_failure_at)}.",
         steps=("acknowledge it like a real page, or let it end by itself",),
         recovery="ended",

@@ -21,7 +21,8 @@ def describe_certificates(situation: Situation) -> Description:
     name = situation.names(incident.blast_radius.resources)
     return Description(
         topic=f"certificate of {name}",
-        title=f"{name}: {_expiry(situation) or reason.phrase}",
+        subject=name,
+        problem=_expiry(situation) or reason.phrase,
         lead=f"Still valid, so requests succeed. First seen at {situation.time(incident.first_failure_at)}.",
         services=incident.blast_radius.resources,
         facts=tuple(Fact(f"Check {e.check}", e.detail) for e in incident.examples[:MAX_LISTED] if e.detail),
@@ -46,7 +47,8 @@ def describe_replicas(situation: Situation) -> Description:
     sources = some_of(sorted({example.detail or "" for example in incident.examples} - {""}) or ["another region"])
     return Description(
         topic=f"replication to {situation.names(services)}",
-        title=f"{situation.names(services)}: no recent writes from {sources}",
+        subject=situation.names(services),
+        problem=f"no recent writes from {sources}",
         lead=f"Stale {situation.since}. Requests here succeed, but may read old data.",
         services=services,
         steps=(REASONS["replica_stale"].step,),
@@ -58,7 +60,8 @@ def describe_archive(situation: Situation) -> Description:
     incident, where = situation.incident, place_of(situation.incident.scope).where
     return Description(
         topic=f"log archiving {where}",
-        title=f"{STORE}: the write-ahead log is not archived {where}",
+        subject=STORE,
+        problem=f"the write-ahead log is not archived {where}",
         lead=f"Stalled {situation.since}. Recent writes have no backup.",
         facts=(Fact("Log space", incident.servers.detail),) if incident.servers.detail else (),
         steps=("check the archive's storage, credentials and network", "check the nodes' free disk space"),

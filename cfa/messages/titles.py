@@ -61,7 +61,7 @@ def _describe_by_summary(situation: Situation, error: Exception) -> Description:
     incident = situation.incident
     return Description(
         topic=f"incident {incident.id}",
-        title=incident.summary,
+        problem=incident.summary,
         lead=f"It began at {situation.time(incident.first_failure_at)}.",
         services=incident.services,
         facts=(Fact("Note", f"fivenines cannot describe this incident in full: {error!r}"),),

@@ -204,7 +204,8 @@ def describe_standing_errors(situation: Situation) -> Description:
     counts = f"{traffic.failures:,} of {traffic.requests:,} requests ({failed_percent(traffic.share)})"
     return Description(
         topic=name,
-        title=f"{name}: {how_requests_fail(traffic)}",
+        subject=name,
+        problem=how_requests_fail(traffic),
         lead=f"Outside outages, {counts} failed within a day. These errors page nobody.",
         services=(affected.service,),
         where=(*lead_facts(situation, [affected]), *robot_facts(traffic.leads)),

@@ -1,0 +1,17 @@
+"""Join an incident's title or summary, such as ``shop: connection refused``, and take it apart again (pure).
+
+The API and stored records hold only the joined text.
+"""
+
+
+def with_subject(subject: str, problem: str) -> str:
+    """Return the title that says what fails, and how."""
+    return f"{subject}: {problem}"
+
+
+def without_subject(subject: str, title: str) -> str:
+    """Return the problem in a title about this subject, and any other title as it is.
+
+    The subject must be given, because both it and the problem may contain a colon.
+    """
+    return title.removeprefix(with_subject(subject, ""))
