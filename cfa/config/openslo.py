@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from difflib import get_close_matches
 
-from cfa.config.slow import SlowObjective, check_latency_limit
+from cfa.config.slow import SlowObjective, UnmeasurableLimit, check_latency_limit
 from fivenines_core.io.encodings import FileError
 from fivenines_core.io.quantities import parse_ratio
 from fivenines_core.io.yaml_node import Node
@@ -244,9 +244,10 @@ def _to_milliseconds(node: Node, limit: str, metric: str) -> float:
         )
     try:
         return check_latency_limit(round(float(limit) * units.pop(), 6))
+    except UnmeasurableLimit as error:
+        raise node.error(error.problem, error.remedy) from error
     except ValueError as error:
-        problem, _, remedy = str(error).partition("; ")
-        raise node.error(problem, remedy or "write one number") from error
+        raise node.error(str(error), "write one number") from error
 
 
 def _target_ratio(objective: Node) -> float:

@@ -11,12 +11,23 @@ from cfa.config.destinations import Frozen
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 
 
+class UnmeasurableLimit(ValueError):
+    """A latency limit that is no bucket bound."""
+
+    def __init__(self, problem: str, remedy: str) -> None:
+        super().__init__(f"{problem}; {remedy}")
+        self.problem = problem
+        self.remedy = remedy
+
+
 def check_latency_limit(limit_ms: float) -> float:
     """Return the limit if it is a latency bucket bound; otherwise raise ``ValueError`` naming the nearest two."""
     if limit_ms not in LATENCY_BOUNDS_MS:
         index = min(max(bisect(LATENCY_BOUNDS_MS, limit_ms), 1), len(LATENCY_BOUNDS_MS) - 1)
         below, above = LATENCY_BOUNDS_MS[index - 1 : index + 1]
-        raise ValueError(f"only checks can be measured against {limit_ms:g} ms; write {below:g} ms or {above:g} ms")
+        raise UnmeasurableLimit(
+            f"only checks can be measured against {limit_ms:g} ms", f"write {below:g} ms or {above:g} ms"
+        )
     return limit_ms
 
 

@@ -32,7 +32,12 @@ from fivenines_core.wire.recorded_times import RecordedTimes
 PAGE_SIZE = 20
 SEARCH_LENGTH_MAX = 200
 TIME_DIGITS_MAX = 10
-RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
+RANGES = {
+    "1h": {"label": "1 hour", "after_last": "hour"},
+    "1d": {"label": "24 hours", "after_last": "24 hours"},
+    "30d": {"label": "30 days", "after_last": "30 days"},
+}
+"""The times that graphs can cover, each with its link's label and its words after "last"."""
 HOME_PARTS = 24
 """The most parts, such as tables, that are fetched for a service on the home page."""
 SERVICE_PARTS = 40

@@ -103,7 +103,7 @@ def _local(at: float, zone: str) -> datetime:
 
 def zone_name(at: float, zone: str) -> str:
     """Return the abbreviation of a time zone at that time, such as ``CET`` or ``UTC+04``."""
-    return formatting.local_time(at, zone).rpartition(" ")[2]
+    return formatting.zone_name(_local(at, zone))
 
 
 def clock(at: float | None, zone: str = "UTC") -> str:

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 from msgspec import UNSET
 
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.formatting import duration, join_names, local_time, uptime_percent
+from fivenines_core.model.formatting import duration, join_names, uptime_percent, zone_name
 from fivenines_core.wire.public_status import (
     CountedOutage,
     Day,
@@ -253,8 +253,7 @@ class Wording:
 
     def _parts(self, moment: datetime) -> tuple[str, str, str]:
         local = moment.astimezone(ZoneInfo(self._time_zone))
-        zone = local_time(moment.timestamp(), self._time_zone).partition(" ")[2]
-        return f"{local:%a} {short_date(local.date())}", f"{local:%H:%M}", zone
+        return f"{local:%a} {short_date(local.date())}", f"{local:%H:%M}", zone_name(local)
 
     def names(self, services: Iterable[str]) -> str:
         """Join the titles of some services, and count the rest."""

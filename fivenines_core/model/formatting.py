@@ -15,12 +15,17 @@ def uptime_percent(ratio: float) -> str:
 
     Exactly 0 and 1 have no decimals, and nothing but 1 is shown as 100 %.
     """
+    return f"{shown_percent(ratio)} %"
+
+
+def shown_percent(ratio: float) -> Decimal:
+    """Return the number that :func:`uptime_percent` shows."""
     if ratio in (0, 1):
-        return f"{int(ratio) * 100} %"
+        return Decimal(int(ratio) * 100)
     # Rounding to 15 decimals first removes the float's own error, or 1 - 0.07 would be shown as 92.99 %.
     exact = min(Decimal(f"{ratio:.15f}") * 100, Decimal("99.9999"))
     step = Decimal("0.0001") if exact >= 99 else Decimal("0.01")
-    return f"{exact.quantize(step, ROUND_FLOOR)} %"
+    return exact.quantize(step, ROUND_FLOOR)
 
 
 def objective_percent(ratio: float) -> str:
@@ -79,9 +84,14 @@ def local_time(at: float, time_zone: str, now: float | None = None) -> str:
     zone = ZoneInfo(time_zone)
     moment = dt.datetime.fromtimestamp(at, zone)
     is_today = now is None or dt.datetime.fromtimestamp(now, zone).date() == moment.date()
-    name = moment.tzname() or ""
-    text = f"{moment:%H:%M:%S} {name if name.isalpha() else f'UTC{name}'}"
+    text = f"{moment:%H:%M:%S} {zone_name(moment)}"
     return text if is_today else f"{moment.day} {moment:%b} {text}"
+
+
+def zone_name(moment: dt.datetime) -> str:
+    """Return the abbreviation of a moment's time zone, such as ``CET`` or ``UTC+04``."""
+    name = moment.tzname() or ""
+    return name if name.isalpha() else f"UTC{name}"
 
 
 def sample_note(until: float | None, time_zone: str) -> str:

@@ -149,12 +149,16 @@ class Period:
 
     def __str__(self) -> str:
         """Return text such as ``2026-W47, Mon 16 Nov to Sun 22 Nov 2026 (UTC)``."""
+        return self.days_text if self.unit == "range" else f"{self.name}, {self.days_text}"
+
+    @property
+    def days_text(self) -> str:
+        """Text such as ``Mon 16 Nov to Sun 22 Nov 2026 (UTC)``."""
         first, last = self.local(self.start), self.local(self.end - 1)
         begin = "" if first.date() == last.date() else f"{first:%a %d %b} to "
         if first.year != last.year:
             begin = f"{first:%a %d %b %Y} to "
-        days = f"{begin}{last:%a %d %b %Y} ({self.zone})"
-        return days if self.unit == "range" else f"{self.name}, {days}"
+        return f"{begin}{last:%a %d %b %Y} ({self.zone})"
 
     def local(self, at: float) -> dt.datetime:
         """Convert an epoch time to the period's time zone."""

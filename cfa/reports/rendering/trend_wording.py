@@ -24,6 +24,12 @@ def date(at: float, trends: Trends) -> str:
     return f"{local:%a} {local.day} {local:%b}"
 
 
+def day_and_month(at: float, trends: Trends) -> str:
+    """Format a time as ``5 Oct``."""
+    local = dt.datetime.fromtimestamp(at, ZoneInfo(trends.time_zone))
+    return f"{local.day} {local:%b}"
+
+
 def span(trends: Trends) -> str:
     """Return text such as ``12 weeks, Mon 5 Oct to Sat 26 Dec 2026 (UTC)``."""
     first, last = (

@@ -115,8 +115,7 @@ def period_name(period: Period) -> str:
 
 def period_and_days(period: Period) -> str:
     """Return text such as ``Week 47 of 2026, Mon 16 Nov to Sun 22 Nov 2026 (UTC)``."""
-    days = str(period).removeprefix(f"{period.name}, ")
-    return days if period.unit in ("day", "range") else f"{period_name(period)}, {days}"
+    return period.days_text if period.unit in ("day", "range") else f"{period_name(period)}, {period.days_text}"
 
 
 def awaits_verdict(line: Uptime, report: Report) -> bool:
@@ -204,10 +203,9 @@ def against(ratio: float | None, *objectives: float) -> str:
     """Format an availability as the console does, or with more decimals if it would seem to miss an objective it met."""
     if ratio is None:
         return "–"
-    usual = formatting.uptime_percent(ratio)
-    shown = round(float(usual.removesuffix(" %")) / 100, 10)
+    shown = round(float(formatting.shown_percent(ratio)) / 100, 10)
     seems_to_miss = any(shown < round(objective, 10) <= ratio for objective in objectives)
-    return availability(ratio) if seems_to_miss else usual
+    return availability(ratio) if seems_to_miss else formatting.uptime_percent(ratio)
 
 
 def uptime(figures: Figures, *objectives: float) -> str:

@@ -113,8 +113,7 @@ def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
     yield Text(f"{'Week':<8}  {'From':<6} {figure:>10} {loss:>11} {'Pages':>6} {'Blips':>6}", "bold")
     max_burn = max(1.0, *(_burn(week, trend.objective) for week in trend.weeks))
     for week in trend.weeks:
-        _weekday, _, day_and_month = trend_wording.date(week.start, trends).partition(" ")
-        line = Text(f"{week.week}  {day_and_month:>6} ")
+        line = Text(f"{week.week}  {trend_wording.day_and_month(week.start, trends):>6} ")
         if week.headline is None:
             yield line.append(f"{'no data':>10}", "dim")
             continue

@@ -22,7 +22,14 @@ from dashboards.console.service_detail import counts_heading, traffic_label, win
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines.commands.display.lead_tables import lead_section
 from fivenines_core.model.faults import fault_text
-from fivenines_core.model.formatting import budget_percent, duration, local_time, objective_percent, uptime_percent
+from fivenines_core.model.formatting import (
+    budget_percent,
+    duration,
+    local_time,
+    objective_percent,
+    shown_percent,
+    uptime_percent,
+)
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.resources import is_check
@@ -211,7 +218,8 @@ def availability_table(status: Status) -> Table:
 
 def _format_window(window: Window) -> Text:
     _, style = _VERDICTS.get(window.verdict, ("", ""))
-    return Text(format_percent(window.availability).removesuffix(" %"), style=style if window.verdict != "ok" else "")
+    number = wording.NOTHING if window.availability is None else str(shown_percent(window.availability))
+    return Text(number, style=style if window.verdict != "ok" else "")
 
 
 def incident_title(incident: Incident | ServiceIncident) -> str:
