@@ -2,7 +2,6 @@
 
 import ssl
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Any
 
@@ -10,6 +9,7 @@ from canary.client.classify import Verdict, failed
 from canary.client.trace import Trace
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.categories import Phase
+from fivenines_core.wire.certificate_end import end_detail
 
 DEFAULT_MIN_DAYS = 14.0
 
@@ -47,7 +47,7 @@ def _parse_chain(certificates: tuple[Any, ...]) -> Chain:
 
 def _parse(info: dict[str, Any], *, is_issuer: bool) -> Certificate:
     start, end = ssl.cert_time_to_seconds(info["notBefore"]), ssl.cert_time_to_seconds(info["notAfter"])
-    detail = f"ends at {datetime.fromtimestamp(end, UTC):%Y-%m-%d %H:%M} UTC"
+    detail = end_detail(end)
     if is_issuer:
         name = dict(pair for part in info["subject"] for pair in part).get("commonName", "")
         detail += f" with its issuer {''.join(filter(str.isprintable, name))}".rstrip()

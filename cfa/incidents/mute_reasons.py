@@ -42,6 +42,16 @@ def unmute_reason(
     return BROADER
 
 
+def note_of_mutes(muted_by: Iterable[str]) -> str:
+    """Return the note of a ``muted`` or ``unmuted`` entry. The timeline has no other field for these ids."""
+    return ", ".join(muted_by)
+
+
+def mutes_in_note(note: str | None) -> list[str]:
+    """Return the ids in a :func:`note_of_mutes`."""
+    return (note or "").split(", ")
+
+
 def has_one_ended(muted_by: Iterable[str], mutes: Mapping[str, Mute], at: float) -> bool:
     """Return whether one of the silences and windows that have muted an alert is over."""
     return any(not mutes[name].is_active(at) for name in muted_by if name in mutes)

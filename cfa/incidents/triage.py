@@ -20,7 +20,7 @@ from cfa.incidents.actions import ANNOTATIONS, OperatorAction, annotation_entry
 from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
-from cfa.incidents.mute_reasons import mute_reason, unmute_reason
+from cfa.incidents.mute_reasons import mute_reason, note_of_mutes, unmute_reason
 from cfa.incidents.needs import Needs
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.review import Review
@@ -172,11 +172,11 @@ class Triage:
             ]
         if triaged.muted_by and not was_muted_by:
             reason = mute_reason(triaged.muted_by, self.mutes)
-            return [triaged.record("muted", at, reason, note=", ".join(triaged.muted_by))]
+            return [triaged.record("muted", at, reason, note=note_of_mutes(triaged.muted_by))]
         if was_muted_by and not triaged.muted_by:
             services = [triaged.incident.service_of(alert) for alert in triaged.alerts if not alert.muted_by]
             reason = unmute_reason(was_muted_by, self.mutes, at, services)
-            return [triaged.record("unmuted", at, reason, note=", ".join(was_muted_by))]
+            return [triaged.record("unmuted", at, reason, note=note_of_mutes(was_muted_by))]
         return [triaged.event("updated", at, "changed")]
 
     # --- Operator actions and restores ---

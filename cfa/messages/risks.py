@@ -1,7 +1,5 @@
 """Describe incidents in which no request fails yet: certificates, stale replicas and a stalled archive (pure)."""
 
-import re
-from datetime import datetime
 from zoneinfo import ZoneInfo
 
 from cfa.messages.description import Description, Situation
@@ -10,9 +8,9 @@ from cfa.messages.store import place_of, services_in
 from cfa.phrases.names import some_of
 from fivenines_core.model.reasons import REASONS
 from fivenines_core.model.resources import STORE
+from fivenines_core.wire.certificate_end import parse_end
 
 MAX_LISTED = 5
-_END = re.compile(r"ends at (\d{4}-\d\d-\d\d \d\d:\d\d) UTC")
 
 
 def describe_certificates(situation: Situation) -> Description:
@@ -33,10 +31,10 @@ def describe_certificates(situation: Situation) -> Description:
 
 def _expiry(situation: Situation) -> str:
     """Say on which day the first certificate expires, in the reader's time zone; nothing if no example tells."""
-    ends = {match[1] for example in situation.incident.examples if (match := _END.match(example.detail or ""))}
+    ends = {end for example in situation.incident.examples if (end := parse_end(example.detail or ""))}
     if not ends:
         return ""
-    first = datetime.fromisoformat(f"{min(ends)}Z").astimezone(ZoneInfo(situation.inventory.time_zone))
+    first = min(ends).astimezone(ZoneInfo(situation.inventory.time_zone))
     which = "first certificate" if len(ends) > 1 else "certificate"
     return f"{which} expires on {first.day} {first:%b %Y}"
 

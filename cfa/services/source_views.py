@@ -75,8 +75,7 @@ def source_lines(
 
 def _targets_of(evaluator: Evaluator, service: str, source: str) -> list[ScrapeState]:
     own = [each for each in evaluator.servers.targets.values() if each.service == service]
-    # A large service's latencies are a query of their own, which says nothing about its counts.
-    return [each for each in own if each.role == _ROLES.get(source) and not each.target.endswith("/durations")]
+    return [each for each in own if each.role == _ROLES.get(source) and not each.is_of_durations]
 
 
 def _are_servers_read(target: ScrapeState) -> list[bool]:

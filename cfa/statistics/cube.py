@@ -25,7 +25,7 @@ from fivenines_core.wire.categories import Connection, OperationClass
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.versions import HEADER_VERSION_PREFIX
+from fivenines_core.wire.versions import is_from_header
 
 SIDES = ("read", "write")
 """The names of index 0 and 1 on every array's side axis."""
@@ -87,7 +87,7 @@ def path_of(series: Series, failure: Observation | None = None) -> AttemptPath:
         source.node or series.node,
         source.node_zone or series.node_zone,
         # A version from a check's response header gets no scope, because two services may have the same number.
-        None if version and version.startswith(HEADER_VERSION_PREFIX) else version,
+        None if version and is_from_header(version) else version,
     )
 
 

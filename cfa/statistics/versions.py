@@ -22,7 +22,7 @@ from fivenines_core.wire.categories import BAD, Level, Outcome, Source
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.marks import ServiceName, Timestamp
 from fivenines_core.wire.series import FeedEntry, Reading
-from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VERSIONS_MAX
+from fivenines_core.wire.versions import VERSIONS_MAX, plain_version
 
 SLOT_SECONDS = 5
 SLOTS = 360
@@ -105,9 +105,7 @@ class VersionHistory:
         if series.source is Source.CANARY:
             source = CANARIES
         observers = self.services.setdefault(service_of(series.resource, series.operation), {})
-        observer = VersionObserver(
-            source, series.host, (series.software_version or UNNAMED).removeprefix(HEADER_VERSION_PREFIX)
-        )
+        observer = VersionObserver(source, series.host, plain_version(series.software_version or UNNAMED))
         if (cells := observers.get(observer)) is None:
             # To bound the memory, versions beyond the limit are counted as unnamed.
             if len({other.version for other in (*observers, observer)} - {UNNAMED}) > 2 * VERSIONS_MAX:

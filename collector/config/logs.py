@@ -10,6 +10,7 @@ from collector.config.scrape import Matching, SortedRequests
 from collector.config.selector import validate_pattern
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.settings import File, Holds, Public, Unset
+from fivenines_core.wire.series import target_name
 from fivenines_core.wire.traffic import TrafficSource
 
 # These find the status and the time in a log format: nginx's ``$status`` and ``$time_local``, Apache's ``%>s`` and
@@ -92,4 +93,4 @@ class LoggedRequests(SortedRequests):
     @property
     def name(self) -> str:
         """The name of the log among the collector's targets."""
-        return f"{self.service}/log" if self.counted_by == "servers" else f"{self.service}/clients/log"
+        return target_name(self.service, self.counted_by, "log")

@@ -53,7 +53,7 @@ from collector.scrape.service_reader import ServiceReader
 from collector.scrape.statuses import labels_with_4xx
 from collector.scrape.survey import Survey, survey
 from collector.scrape.websockets import failed_resets, websocket_metrics
-from fivenines_core.wire.series import PartReadings, seconds_covered
+from fivenines_core.wire.series import PartReadings, durations_target_name, seconds_covered
 
 RAW_DURATIONS_SERIES_MAX = 500
 """If the counter has more series than this, Prometheus sums the histogram."""
@@ -331,7 +331,7 @@ class SummedDurations:
         tracker: SeriesTracker,
         replica_labels: Collection[str],
     ) -> None:
-        self.target = target.model_copy(update={"name": f"{target.name}/durations"})
+        self.target = target.model_copy(update={"name": durations_target_name(target.name)})
         self._observer = Observer(target.name, target.zone)
         self._config, self._builder, self._tracker, self._replica_labels = counters, builder, tracker, replica_labels
         self._version_label = counters.version_label or ("version" if counters.build_info else "")

@@ -52,6 +52,7 @@ from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.model.unbroken import with_unbroken_values
 from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
+from fivenines_core.wire.part import parse_name, parse_part
 from fivenines_core.wire.recorded_times import recorded_together
 
 if TYPE_CHECKING:
@@ -128,6 +129,8 @@ class Renderer:
             "outage_words": outage_wording,
             "outage_id": outage_id,
             "parse_outage_id": parse_outage_id,
+            "parse_name": parse_name,
+            "parse_part": parse_part,
         }
         templates.globals |= {"gaps": gaps, "gap_words": gap_wording, "incident_buttons": incident_buttons}
         templates.globals |= {"field_text": field_text, "recorded_together": recorded_together}

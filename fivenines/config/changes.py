@@ -1,6 +1,6 @@
 """Compare two configurations for a reload, and identify changes that cannot be applied while running (pure)."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from typing import Any
 
 from cfa.config.destinations import Destination, destinations_by_name
@@ -57,6 +57,12 @@ def monitored_scopes(config: Config) -> set[str]:
     """Return the monitored services, checks and endpoints as incident scopes, such as ``service=shop``."""
     probed = [target.name for target in config.canary.checks] + [target.name for target in config.canary.endpoints]
     return {f"service={name}" for name in config.services} | {f"endpoint={name}" for name in probed}
+
+
+def services_in(scopes: Iterable[str]) -> list[str]:
+    """Return the services among stored :func:`monitored_scopes`."""
+    pairs = (scope.partition("=") for scope in scopes)
+    return [name for key, _, name in pairs if key == "service"]
 
 
 def renamed_destination_problems(old: Config, new: Config) -> list[str]:

@@ -30,6 +30,7 @@ from fivenines.config.defaults import PositiveSeconds
 from fivenines_core.model.input_kinds import Duration, ListOf
 from fivenines_core.model.masking import path_fingerprint, without_secrets
 from fivenines_core.model.settings import Holds, Public
+from fivenines_core.wire.series import target_name
 from fivenines_core.wire.traffic import TrafficSource
 
 PUSHED_LOG = Path("pushed")
@@ -253,13 +254,11 @@ def counter_settings(
     """Build an entry of ``collector.service_counters``. ``zone_of`` maps addresses to zones."""
     urls_by_zone = {"": [counters.prometheus]} if counters.prometheus else counters.scrape
     access = counters.model_dump(include=set(ScrapeAccess.model_fields), exclude_defaults=True)
-    # One Prometheus server may have the counts of both sources, and each target needs a name of its own.
-    prefix, role = (service, "server") if counted_by == "servers" else (f"{service}/clients", "client")
     targets = [
         {
-            "name": _target_name(prefix, url),
+            "name": _target_name(service, counted_by, url),
             "zone": zone or _zone_of_server(url, zone_of),
-            "role": role,
+            "role": "server" if counted_by == "servers" else "client",
             "url": url,
             "access": access or None,
         }
@@ -298,11 +297,11 @@ def _zone_of_server(url: str, zone_of: Mapping[str, str]) -> str:
     return zone_of.get(parts.netloc) or next(zones, "")
 
 
-def _target_name(prefix: str, url: str) -> str:
+def _target_name(service: str, counted_by: TrafficSource, url: str) -> str:
     """Name a scrape target after both service and server, because one server may count for several services."""
     parts = urlsplit(url)
     path = "" if parts.path == "/metrics" else parts.path.rstrip("/")
     # A token in the path must not show in the name. The digest keeps two masked paths apart.
     if digest := path_fingerprint(path):
         path = f"{without_secrets(path, anywhere=True)}/{digest}"
-    return f"{prefix}/{parts.netloc}{path}"
+    return target_name(service, counted_by, f"{parts.netloc}{path}")

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from collector.ledger.file import database_path
 from fivenines.config import Config, remembered_renames
+from fivenines.config.changes import services_in
 from fivenines.config.renames import RENAMES_FILE, reused_names
 from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.io.validation_errors import locate
@@ -63,7 +64,7 @@ def _monitored_services(state_dir: Path) -> list[str]:
             return names
     with contextlib.suppress(OSError, ValueError, TypeError):
         scopes = json.loads((state_dir / "cfa" / "watched.json").read_bytes())
-        return [scope.removeprefix("service=") for scope in scopes if scope.startswith("service=")]
+        return services_in(scopes)
     return []
 
 

@@ -8,6 +8,8 @@ from fivenines_core.wire.traffic import TrafficSource
 INTERNAL_PROBLEMS_PATH = "/v1/troubles"
 UNREADABLE_SECONDS = 120.0
 """A collector reports ``counters_unreadable`` once it has failed to read a server or a log for this long."""
+_OF_SERVERS = "service "
+_OF_CLIENTS = "clients of "
 
 
 class InternalProblemKind(StrEnum):
@@ -64,12 +66,17 @@ class InternalProblem:
     is_over: bool = False
     may_have_moved: bool = False
 
+    @property
+    def unreadable_service(self) -> str | None:
+        """The service whose counters or logs cannot be read, if that is the problem.
+
+        A report has the service only within its :func:`service_component`.
+        """
+        if self.kind is not InternalProblemKind.COUNTERS_UNREADABLE:
+            return None
+        return self.component.removeprefix(_OF_SERVERS).removeprefix(_OF_CLIENTS)
+
 
 def service_component(service: str, source: TrafficSource = "servers") -> str:
     """Return the component name under which a problem with a service's servers, or clients, is reported."""
-    return f"service {service}" if source == "servers" else f"clients of {service}"
-
-
-def service_in(component: str) -> str:
-    """Return the service that a :func:`service_component` names."""
-    return component.removeprefix("service ").removeprefix("clients of ")
+    return _OF_SERVERS + service if source == "servers" else _OF_CLIENTS + service

@@ -246,6 +246,26 @@ class Instances:
     """Those of the ``unreadable`` ones whose ``up`` in Prometheus is zero."""
 
 
+_CLIENTS = "clients/"
+_DURATIONS = "/durations"
+
+
+def target_name(service: str, counted_by: TrafficSource, host: str) -> str:
+    """Name a scraped host or a log. One Prometheus may have the counts of both sources, and each needs its own name."""
+    return f"{service}/{host}" if counted_by == "servers" else f"{service}/{_CLIENTS}{host}"
+
+
+def durations_target_name(target: str) -> str:
+    """Name the separate query for the latencies of a large service's target."""
+    return target + _DURATIONS
+
+
+def parse_target(name: str) -> tuple[str, str]:
+    """Return the service and the host in a :func:`target_name`. Of any other name, the host is empty."""
+    service, _, host = name.partition("/")
+    return service, host.removeprefix(_CLIENTS)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScrapeState:
     """The result of a server's last scrape. If the server did not respond, its health is unknown, not good.
@@ -288,6 +308,11 @@ class ScrapeState:
         """The service of a target such as ``api/pods:9090``. For a server of the store, it is the target's own name."""
         service, _, _ = self.target.partition("/")
         return service
+
+    @property
+    def is_of_durations(self) -> bool:
+        """True for the query of a large service's latencies, which says nothing about its counts."""
+        return self.target.endswith(_DURATIONS)
 
     @property
     def is_read_by_host(self) -> dict[str, bool]:

@@ -15,6 +15,16 @@ def version_text(text: str) -> str:
     return "".join(c if c.isprintable() else "?" for c in text.strip()[:VERSION_TEXT_MAX])
 
 
+def is_from_header(stored: str) -> bool:
+    """Return whether a series' version was read from a check's ``version_header``."""
+    return stored.startswith(HEADER_VERSION_PREFIX)
+
+
+def plain_version(stored: str) -> str:
+    """Return a series' version as the service has reported it."""
+    return stored.removeprefix(HEADER_VERSION_PREFIX)
+
+
 def header_text(value: str) -> str:
     """Reinterpret a header value that was read as Latin-1 as UTF-8, which most servers send, if it is valid as such."""
     try:

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from cfa.incidents.followers import MAX_LAG_SECONDS
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.maintenance import MaintenanceWindow
+from cfa.incidents.mute_reasons import mutes_in_note
 from cfa.incidents.silence import ExpandScope
 from cfa.services.open_incidents import is_note
 from cfa.uptime.calculator import DOWN_SHARE
@@ -294,7 +295,7 @@ def outage_seconds(timeline: Timeline, start: float, end: float) -> float | None
 def _has_muted(window: MaintenanceWindow, incident: Incident) -> bool:
     """Return whether the window covered the incident at some time; the incident's scope may have changed since."""
     return any(
-        entry.event == "muted" and window.contains(entry.at) and window.mute.id in (entry.note or "").split(", ")
+        entry.event == "muted" and window.contains(entry.at) and window.mute.id in mutes_in_note(entry.note)
         for entry in incident.timeline
     )
 

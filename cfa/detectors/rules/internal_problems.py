@@ -29,7 +29,6 @@ from fivenines_core.wire.internal_problems import (
     InternalProblem,
     InternalProblemKind,
     service_component,
-    service_in,
 )
 from fivenines_core.wire.scope import Scope
 
@@ -110,12 +109,8 @@ def _grouped(
         # Up to 0.4.0, all services shared one ticket. If that is still open, it keeps those that it names.
         shared = groups[problem.kind, None].incidents
         is_shared = any(each.state == "open" and _is_named_in(problem, each) for each in shared)
-        groups[problem.kind, None if is_shared else _service_of(problem)].problems.append(problem)
+        groups[problem.kind, None if is_shared else problem.unreadable_service].problems.append(problem)
     return groups
-
-
-def _service_of(problem: InternalProblem) -> str | None:
-    return service_in(problem.component) if problem.kind is InternalProblemKind.COUNTERS_UNREADABLE else None
 
 
 def _is_due(problem: InternalProblem, incident: Incident | None, unchecked: Sequence[str], now: float) -> bool:
@@ -124,7 +119,7 @@ def _is_due(problem: InternalProblem, incident: Incident | None, unchecked: Sequ
         return True
     if incident and _is_named_in(problem, incident):
         return True
-    wait_seconds = UNCHECKED_SECONDS if _service_of(problem) in unchecked else STILL_WATCHED_SECONDS
+    wait_seconds = UNCHECKED_SECONDS if problem.unreadable_service in unchecked else STILL_WATCHED_SECONDS
     return now - _began_at(problem) >= wait_seconds
 
 
@@ -154,7 +149,7 @@ def _left_unwatched(problems: Iterable[InternalProblem], unwatched: Sequence[str
 
 
 def _unreadable_services(problems: Iterable[InternalProblem]) -> set[str]:
-    return {service for problem in problems if (service := _service_of(problem))}
+    return {service for problem in problems if (service := problem.unreadable_service)}
 
 
 def _is_explained(problem: InternalProblem, incidents: Iterable[Incident]) -> bool:
@@ -238,7 +233,7 @@ def _details(problems: Sequence[InternalProblem], unwatched: Sequence[str], idle
         f"{t.component}: {t.detail}" for t in problems
     )
     details = internal_problem_details(Scope(internal_problem=first.kind.value), _began_at(first), summary)
-    if service := _service_of(first):
+    if service := first.unreadable_service:
         details["scope"]["service"] = service
     details["examples"] = tuple(warning_example(t.since, "internal_error", t.component, t.detail) for t in problems)
     services = _left_unwatched(problems, unwatched)

@@ -40,7 +40,15 @@ from fivenines_core.model.resources import probed_target_of, service_of
 from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.part import SUM_OF_PARTS
-from fivenines_core.wire.series import COLLECTOR, FeedEntry, PartReadings, Reading, ScrapeState, TrafficTimes
+from fivenines_core.wire.series import (
+    COLLECTOR,
+    FeedEntry,
+    PartReadings,
+    Reading,
+    ScrapeState,
+    TrafficTimes,
+    parse_target,
+)
 from fivenines_core.wire.traffic import NUMBER_SIGN, TrafficSource
 
 OVERFLOW_SECONDS = 120.0
@@ -203,8 +211,7 @@ class TrafficDetector:
         source = _SOURCE_OF_ROLE.get(target.role)
         if source is None or not self._inventory.has_traffic_alert(service):
             return None
-        # A large service's latencies are a query of their own, which says nothing about its counts.
-        if target.target.endswith("/durations"):
+        if target.is_of_durations:
             return None
         self._record_state(self._traffic(service).source(source).writers, target, at)
         # A log stays readable when its server dies, so reading it does not show that the service was watched.
@@ -253,9 +260,9 @@ class TrafficDetector:
     def _host_name(self, target: str, service: str) -> str:
         """Return a scraped host's name without that of its service, so that it stays the same after a rename."""
         # A count that was under way at the rename still has the former name.
-        owner, _, host = target.partition("/")
+        owner, host = parse_target(target)
         is_scraped = bool(host) and self._inventory.renames.name(owner) == service
-        return host.removeprefix("clients/") if is_scraped else target
+        return host if is_scraped else target
 
     def adopt_usual_shares(self, name: str, shares: dict[TrafficSource, UsualShares], *, is_complete: bool) -> None:
         """Give a service's series their usual shares of failed requests, if they have none yet.
