@@ -55,10 +55,10 @@ def describe_checks(situation: Situation) -> Description:
         *_remarks_on_traffic(affected_services),
         *_blip_remark(situation, failing),
     ]
-    subject, problem = _subject_and_problem(situation, failing)
+    named, problem = _named_and_problem(situation, failing)
     description = Description(
         topic=situation.names([each.service for each in affected_services]),
-        subject=subject,
+        named=named,
         problem=problem,
         lead=" ".join(sentences),
         services=_most_relevant_first(incident, failing),
@@ -106,7 +106,7 @@ def _most_relevant_first(incident: Incident, failing: Sequence[AffectedService])
     return tuple(each.service for each in pending_last)
 
 
-def _subject_and_problem(situation: Situation, failing: Sequence[AffectedService]) -> tuple[str | None, str]:
+def _named_and_problem(situation: Situation, failing: Sequence[AffectedService]) -> tuple[str | None, str]:
     """Say which services fail and how, in the most specific words that are true of all of them."""
     incident = situation.incident
     first = failing[0]

@@ -168,7 +168,7 @@ def _closing_message(situation: Situation, description: Description, context: Me
     )
     if incident.closed_reason == CENTRE_CUT_OFF:  # its failures and their cost were not real
         return _with_facts(message, (), *(Fact("Next", step) for step in ending.steps))
-    problem = description.problem if description.subject == description.topic else description.title
+    problem = description.problem if description.named == description.topic else description.title
     facts = [
         *_note_facts(incident, situation.at),
         *([Fact("Problem", problem)] if incident.evidence.failures and not message.services else []),

@@ -58,7 +58,7 @@ def describe_counters(situation: Situation) -> Description:
     step = "check the tables' capacity and recent changes" if is_store else "check its log and its last deployment"
     return Description(
         topic=f"{name}{where}",
-        subject=name,
+        named=name,
         problem=f"{operations_text(incident) if is_store else 'requests'} fail{where}",
         lead=f"{_counts(situation)} have failed {situation.since}, {SOURCES[incident.side]}.",
         services=services,
@@ -94,7 +94,7 @@ def describe_slowness(situation: Situation) -> Description:
     version = f" with version {incident.scope.version}" if incident.scope.version else ""
     return Description(
         topic=f"{name}{where}",
-        subject=name,
+        named=name,
         problem=f"slow responses{where or on_check_or_part}{zone}{version}",
         lead=lead,
         services=services,

@@ -13,7 +13,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.reasons import REASONS
 from fivenines_core.wire.incident import AffectedService, FailureExample
-from fivenines_core.wire.title import with_subject
+from fivenines_core.wire.title import with_name
 
 _ERRNO = re.compile(r"\[Errno -?\d+\] *| *\(_ssl\.c:\d+\)")
 """What Python adds to an error's text and a message does not need, such as ``[Errno -2]`` and ``(_ssl.c:1006)``."""
@@ -31,7 +31,7 @@ class Description:
     """
 
     topic: str
-    subject: str | None = None
+    named: str | None = None
     """What the title names before its colon, if it has that form."""
     problem: str
     lead: str
@@ -49,7 +49,7 @@ class Description:
     @property
     def title(self) -> str:
         """What fails and how, in one line."""
-        return self.problem if self.subject is None else with_subject(self.subject, self.problem)
+        return self.problem if self.named is None else with_name(self.named, self.problem)
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ def describe_job(situation: Situation) -> Description:
     problem, lead, step = _wording(situation, job)
     return Description(
         topic=name,
-        subject=name,
+        named=name,
         problem=problem,
         lead=lead,
         services=incident.services,

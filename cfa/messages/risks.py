@@ -19,7 +19,7 @@ def describe_certificates(situation: Situation) -> Description:
     name = situation.names(incident.blast_radius.resources)
     return Description(
         topic=f"certificate of {name}",
-        subject=name,
+        named=name,
         problem=_expiry(situation) or reason.phrase,
         lead=f"Still valid, so requests succeed. First seen at {situation.time(incident.first_failure_at)}.",
         services=incident.blast_radius.resources,
@@ -45,7 +45,7 @@ def describe_replicas(situation: Situation) -> Description:
     sources = some_of(sorted({example.detail or "" for example in incident.examples} - {""}) or ["another region"])
     return Description(
         topic=f"replication to {situation.names(services)}",
-        subject=situation.names(services),
+        named=situation.names(services),
         problem=f"no recent writes from {sources}",
         lead=f"Stale {situation.since}. Requests here succeed, but may read old data.",
         services=services,
@@ -58,7 +58,7 @@ def describe_archive(situation: Situation) -> Description:
     incident, where = situation.incident, place_of(situation.incident.scope).where
     return Description(
         topic=f"log archiving {where}",
-        subject=STORE,
+        named=STORE,
         problem=f"the write-ahead log is not archived {where}",
         lead=f"Stalled {situation.since}. Recent writes have no backup.",
         facts=(Fact("Log space", incident.servers.detail),) if incident.servers.detail else (),

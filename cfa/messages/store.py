@@ -115,7 +115,7 @@ def describe_store(situation: Situation) -> Description:
     needs_own_step = incident.finding == "correctness" or reason.startswith(("dns_", "certificate_", "tls_"))
     description = Description(
         topic=f"{name}{where.replace(' only ', ' ')}",
-        subject=name,
+        named=name,
         problem=problem,
         lead=f"Failing{' again' if incident.earlier else ''} {situation.since}{_how_many_fail(incident, place)}.",
         services=services,
@@ -132,7 +132,7 @@ def describe_store(situation: Situation) -> Description:
     # The figures are from before a gap in the results, such as a restart of fivenines. The fault may be long over.
     return replace(
         description,
-        subject=f"{name}, when last measured",
+        named=f"{name}, when last measured",
         lead=f"Before the gap, it failed from {situation.time(incident.first_failure_at)}{_how_many_fail(incident, place)}.",
         facts=tuple(dependent_facts(situation)),
         steps=(f"if it still fails, {description.steps[0]}", *description.steps[1:]),

@@ -204,7 +204,7 @@ def describe_standing_errors(situation: Situation) -> Description:
     counts = f"{traffic.failures:,} of {traffic.requests:,} requests ({failed_percent(traffic.share)})"
     return Description(
         topic=name,
-        subject=name,
+        named=name,
         problem=how_requests_fail(traffic),
         lead=f"Outside outages, {counts} failed within a day. These errors page nobody.",
         services=(affected.service,),

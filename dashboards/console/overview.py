@@ -8,7 +8,7 @@ from fivenines_core.model.formatting import budget_left, downtime_left
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, Services
-from fivenines_core.wire.title import without_subject
+from fivenines_core.wire.title import without_name
 
 HEALTHY_ROWS = 4
 """If all services are healthy and do not fit on one page, this many keep their rows."""
@@ -180,7 +180,7 @@ def period(service: Service, zone: str = "UTC") -> str:
 def cause(service: Service) -> str:
     """Return the title of the service's worst incident, without the service name that its row already shows."""
     worst = service.incidents[0]
-    title = without_subject(service.name, without_subject(service.label, worst.title or worst.summary))
+    title = without_name(service.name, without_name(service.label, worst.title or worst.summary))
     if worst.is_note:
         return f"Note: {title}"
     return f"Was: {title}" if worst.recovered_at else title

@@ -4,14 +4,14 @@ The API and stored records hold only the joined text.
 """
 
 
-def with_subject(subject: str, problem: str) -> str:
+def with_name(name: str, problem: str) -> str:
     """Return the title that says what fails, and how."""
-    return f"{subject}: {problem}"
+    return f"{name}: {problem}"
 
 
-def without_subject(subject: str, title: str) -> str:
-    """Return the problem in a title about this subject, and any other title as it is.
+def without_name(name: str, title: str) -> str:
+    """Return the problem in a title about this name, and any other title as it is.
 
-    The subject must be given, because both it and the problem may contain a colon.
+    The name must be given, because both it and the problem may contain a colon.
     """
-    return title.removeprefix(with_subject(subject, ""))
+    return title.removeprefix(with_name(name, ""))

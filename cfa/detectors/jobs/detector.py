@@ -35,7 +35,7 @@ from fivenines_core.wire.incident import MAX_FAULTS, BlastRadius, FailureExample
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.ping import HOLD_SECONDS, Ping
 from fivenines_core.wire.scope import Scope
-from fivenines_core.wire.title import with_subject, without_subject
+from fivenines_core.wire.title import with_name, without_name
 
 NEXT_RUN_SECONDS = 3_600.0
 """A page that was held back waits for the job's next run only if that is due within this time."""
@@ -194,7 +194,7 @@ class JobDetector:
             operations=("read",),
             side="server",
             first_failure_at=failure.since,
-            summary=with_subject(service, _SUMMARIES.get(failure.reason, "the job has not pinged in time")),
+            summary=with_name(service, _SUMMARIES.get(failure.reason, "the job has not pinged in time")),
             examples=(example,),
             blast_radius=BlastRadius(resources=(service,)),
             services=(service,),
@@ -271,7 +271,7 @@ def _with_further_fault(old: Incident, recovered_at: float, new: IncidentDetails
     (service,) = old.services
 
     def fault(since: float, until: float | None, found_at: float, summary: str) -> Fault:
-        summary = without_subject(service, summary)
+        summary = without_name(service, summary)
         return Fault(service=service, since=since, until=until, found_at=found_at, summary=summary)
 
     if len(old.faults) >= MAX_FAULTS:  # there is no room for another, so the last one goes on

@@ -31,7 +31,7 @@ from cfa.reports.rendering.heartbeats import jobs_outcome
 from cfa.reports.rendering.tenants import tenants_outcome
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.resources import STORE, WHOLE_STORE, service_of
-from fivenines_core.wire.title import without_subject
+from fivenines_core.wire.title import without_name
 
 SOURCES = tuple(wording.SOURCES)
 """The values of :attr:`cfa.reports.model.report.AvailabilityFigure.source`, in display order."""
@@ -326,7 +326,7 @@ def remarks(account: Account, most: int, report: Report) -> Iterator[tuple[str, 
     """Yield labelled lines on a service's incidents that have no row of downtime."""
     for incident, outage in account.others[:most]:
         when = f"{report.span.format_time(outage.began_at)}, {wording.duration(outage.duration_seconds)}"
-        what = without_subject(account.title, incident.title_during(outage))
+        what = without_name(account.title, incident.title_during(outage))
         label = "Alert" if incident.severity == "page" else "Warning"
         yield label, f"{what} ({when})" + "".join(f" “{note}”" for note in incident.notes)
     if rest := account.others[most:]:
