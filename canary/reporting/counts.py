@@ -1,11 +1,10 @@
 """Accumulate a canary host's probe results until the next flush: failures in full, successes as counts (pure)."""
 
-from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 from canary.schedule.plan import Cell
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Connection, OperationClass, Outcome
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, bucket_of
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Reading, Series, Unobserved
@@ -36,11 +35,6 @@ class BatchContent:
 
     readings: tuple[Reading, ...] = ()
     unobserved: tuple[Unobserved, ...] = ()
-
-
-def bucket_of(total_ms: float) -> int:
-    """Return a latency's bucket in the histogram of :data:`~fivenines_core.wire.categories.LATENCY_BOUNDS_MS`."""
-    return bisect_left(LATENCY_BOUNDS_MS, total_ms)
 
 
 class SeriesCounter:

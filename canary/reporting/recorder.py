@@ -17,7 +17,7 @@ from canary.client.classify import TIMEOUT_REASONS, Verdict
 from canary.client.clock import Clock
 from canary.client.path import MAX_CACHED_PATHS, PathMap, RequestPath
 from canary.client.trace import Trace
-from canary.reporting.counts import ResultCounts, SeriesCounter, bucket_of
+from canary.reporting.counts import ResultCounts, SeriesCounter
 from canary.reporting.metrics import Metrics
 from canary.reporting.probe_stats import ProbeStats
 from canary.schedule.plan import Cell, Host
@@ -27,7 +27,7 @@ from canary.self_check.stalls import StallLog
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import is_check
 from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT, CERTIFICATE_REPEAT_SECONDS, fitting
-from fivenines_core.wire.categories import Level, Outcome, Source
+from fivenines_core.wire.categories import Level, Outcome, Source, bucket_of
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Observation
 from fivenines_core.wire.own_faults import HOST_FAULTS, HOST_LAG, LATE, NO_NETWORK, OWN_FAULTS, STILL_RUNNING

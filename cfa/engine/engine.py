@@ -35,7 +35,7 @@ from cfa.engine.feed_status import FeedStatus
 from cfa.engine.operator_actions import CATCHING_UP, OUTDATED, ActionQueue, ActionResult, needs_disk
 from cfa.engine.pings import PingQueue
 from cfa.engine.progress import FeedProgress
-from cfa.engine.recovery import Cell, differences
+from cfa.engine.recovery import differences
 from cfa.engine.replay import Replay
 from cfa.engine.saving import Saver
 from cfa.engine.stored_incidents import check_stored_incident, is_counter_incident
@@ -49,6 +49,7 @@ from cfa.incidents.actions import (
 from cfa.incidents.incident import Incident
 from cfa.state.database import EngineDatabase
 from cfa.state.file import NotStoredError
+from cfa.statistics.matrix import Cell
 from cfa.uptime.record import MEMORY_SECONDS
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.api_monitoring import FeedState

@@ -8,10 +8,11 @@ from cfa.config import CfaConfig
 from cfa.engine.collector_clock import CollectorClock
 from cfa.engine.evaluator import Evaluator
 from cfa.engine.operator_actions import ActionQueue
-from cfa.engine.recovery import Cell, responding_cells
+from cfa.engine.recovery import responding_cells
 from cfa.engine.replay import Replay
 from cfa.incidents.incident import IncidentEvent
 from cfa.state.database import EngineDatabase, Snapshot
+from cfa.statistics.matrix import Cell
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import FeedEntry

@@ -10,12 +10,10 @@ from collections.abc import Collection, Sequence
 
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import close_incident
+from cfa.statistics.matrix import Cell
 from fivenines_core.model.resources import is_check
 from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading
-
-Cell = tuple[str, str, str, str]
-"""A cell's zone, check, operation and connection type."""
 
 STATE_LOST = "judgement_state_lost"
 """The reason for closing an orphaned incident."""

@@ -7,7 +7,6 @@ A mute suppresses only notifications; measuring and recording continue. An incid
 notifies at once.
 """
 
-import glob
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
@@ -191,12 +190,6 @@ def patterns_in(key: str, value: str) -> list[str]:
     if key == "table":
         return parts_in(value) or [value]
     return [value]
-
-
-def exact_services(names: Collection[str]) -> str:
-    """Return the value of a scope that matches exactly these services, or these parts."""
-    # A comma within a name is put in brackets, so that ``patterns_in`` does not split the name there.
-    return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
 
 
 def matches(key: str, value: str, name: str) -> bool:

@@ -11,8 +11,9 @@ from dataclasses import replace
 
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.followers import needs_under
-from cfa.incidents.silence import Mute, exact_services
+from cfa.incidents.silence import Mute
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.part_scopes import exact_services
 from fivenines_core.wire.scope import Scope
 
 

@@ -14,10 +14,11 @@ days.
 
 from typing import NamedTuple
 
-from cfa.services.figures import HOUR, ServiceFigures
+from cfa.services.figures import ServiceFigures
 from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 from fivenines_core.model.resources import WHOLE_STORE
+from fivenines_core.model.time_units import HOUR_SECONDS
 
 
 class FailureBudget(NamedTuple):
@@ -62,7 +63,7 @@ def earned_budget(service: ServiceFigures) -> FailureBudget:
     if left is None or rate is None or left <= 0 or rate <= 1:
         return FailureBudget(left, gone_at=None)
     # The window's attempts as a time of current traffic: 1,440 attempts are 24 hours if the last hour had 60.
-    traffic_seconds = (month.good + month.bad) / (hour.good + hour.bad) * HOUR
+    traffic_seconds = (month.good + month.bad) / (hour.good + hour.bad) * HOUR_SECONDS
     # That is only an estimate, so a window that is nearly full counts as full.
     is_window_full = traffic_seconds >= 0.99 * BUDGET_SECONDS
     # In a full window, the budget is refilled as old failures drop out; their average burn rate is ``1 - left``. Until

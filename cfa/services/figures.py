@@ -11,9 +11,8 @@ from cfa.statistics.objective import burn_rate
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.api_status import WindowCounts
-
-HOUR = 3_600
 
 
 class ServiceFigures(NamedTuple):
@@ -57,14 +56,14 @@ class ServiceFigures(NamedTuple):
         if first_hour is None:
             return False
         # Only the hour of the first probe is known, so probing is certain to have begun only by the end of that hour.
-        probed_from = max(first_hour + HOUR, start)
+        probed_from = max(first_hour + HOUR_SECONDS, start)
         recorded_from, _ = timeline.watched[0]
         return probed_from < recorded_from
 
     def watched_since(self) -> float | None:
         """Return since when the service has been probed or counted, or None if that is unknown or over 30 days."""
         since = self.first_probed_at() if self.is_probed else self._first_counted_at()
-        return since if since is not None and self.at - since < BUDGET_SECONDS - HOUR else None
+        return since if since is not None and self.at - since < BUDGET_SECONDS - HOUR_SECONDS else None
 
     def _first_counted_at(self) -> float | None:
         if not self.has_uptime or not self.calculator.has_ledger:

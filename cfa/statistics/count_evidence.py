@@ -37,6 +37,7 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import CLUSTERING, GRID, SECONDS_PER_YEAR
 from cfa.statistics.evidence import alternatives
+from cfa.statistics.windows import Counts
 from fivenines_core.wire.arrays import Floats
 
 UNORDERED_FACTORS: tuple[float, ...] = (1.15, 1.5, 2.0, 2.6)
@@ -51,7 +52,6 @@ The threshold grows with the request rate. Without this minimum, a row that star
 threshold.
 """
 
-Counts = NDArray[np.int64]
 Rows = NDArray[np.int64]
 ORDERED = len(GRID)
 WIDTH = ORDERED + len(UNORDERED_FACTORS)

@@ -25,13 +25,12 @@ from cfa.statistics.cube import NO_NODE, Cube, path_of
 from cfa.statistics.evidence import SequentialTest
 from cfa.statistics.matrix import StatusMatrix
 from cfa.statistics.objective import Objective
-from cfa.statistics.windows import GOOD, KINDS, RESOLUTIONS, RollingWindows, sum_by_kind
+from cfa.statistics.windows import GOOD, KINDS, RESOLUTIONS, Counts, RollingWindows, sum_by_kind
 from fivenines_core.model.resources import is_check
 from fivenines_core.wire.categories import Connection, Level, Outcome
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Reading
 
-Counts = NDArray[np.int64]
 MAX_DENSE_NODES = 1_000
 """With up to this many scopes, updating all of them costs less than selecting those that an entry concerns."""
 

@@ -9,9 +9,8 @@ DynamoDB API reference (operations, "Common Error Types").
 """
 
 import re
-from bisect import bisect_left
 
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, OperationClass, Outcome
+from fivenines_core.wire.categories import OperationClass, Outcome
 
 OPERATIONS: dict[str, OperationClass] = {
     "GetItem": OperationClass.EVENTUAL_READ,
@@ -174,11 +173,6 @@ def _classify_exception(name: str) -> tuple[Outcome, str]:
     if any(hint in lowered for hint in _NEVER_SENT_HINTS):
         return Outcome.CUSTOMER_FAULT, reason
     return Outcome.UNREACHABLE, reason
-
-
-def bucket_of(milliseconds: float) -> int:
-    """Return the index of the histogram bucket for a latency."""
-    return bisect_left(LATENCY_BOUNDS_MS, milliseconds)
 
 
 def table_of(name: str) -> str:

@@ -25,11 +25,11 @@ from collector.queries.intervals import IntervalReader, take_small_summaries
 from collector.queries.part_series import START, PartSeries, dated, has_failures, summed_over_time
 from collector.queries.rollup_file import Revision, RollupFile
 from fivenines_core.model.part_detail import PartDetail
+from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.totals import UNSEALED, Totals
 from fivenines_core.wire.traffic import UNSPLIT
 
-HOUR = 3600
 CACHED_INTERVALS_MAX = 48
 OPEN_SECONDS_PER_ROW = 0.001
 """An interval that still receives counts is cached for this long per row, so one of 40,000 rows for 40 s."""
@@ -162,7 +162,7 @@ class PartRollups:
         """Return the hours whose twelve intervals are all sealed and all begin within this time, the oldest first."""
         ledger = read_ledger_name(database)
         hours = {}
-        for hour, intervals in groupby(database.execute(_SEALED, (since, until, HOUR)), key=itemgetter(0)):
+        for hour, intervals in groupby(database.execute(_SEALED, (since, until, HOUR_SECONDS)), key=itemgetter(0)):
             _, versions, sealing_times = zip(*intervals, strict=True)
             if len(versions) == len(_intervals_of(hour)):
                 last_sealed_at = max((at for at in sealing_times if at is not None), default=None)
@@ -188,7 +188,7 @@ class PartRollups:
 
     def roll_up(self, database: sqlite3.Connection, hour: int) -> None:
         """Reduce an hour and store it. Raises ``sqlite3.Error``, or ``ValueError`` if an interval is damaged."""
-        before = self._finished_hours(database, hour, hour + HOUR).get(hour)
+        before = self._finished_hours(database, hour, hour + HOUR_SECONDS).get(hour)
         pieces: dict[PartDetail, list[Table]] = {detail: [] for detail in self.details()}
         for start in _intervals_of(hour):
             version, counts = self._read_interval(database, start)
@@ -197,7 +197,7 @@ class PartRollups:
             if "large" in pieces:
                 pieces["large"].append(dated(self.parts.large_parts(counts), start, version))
         # If an interval was corrected meanwhile, nothing is stored, and the hour is still due in the next round.
-        has_changed = self._finished_hours(database, hour, hour + HOUR).get(hour) != before
+        has_changed = self._finished_hours(database, hour, hour + HOUR_SECONDS).get(hour) != before
         if before and before.is_local and not has_changed:
             rollups = {detail: np.concatenate(of_detail, axis=1) for detail, of_detail in pieces.items()}
             self._file.write(hour, before.revision, rollups, _oldest_interval(database))
@@ -210,11 +210,11 @@ def _has_parts(database: sqlite3.Connection) -> bool:
 
 
 def _widened_to_hours(starts: range) -> tuple[int, int]:
-    return starts.start // HOUR * HOUR, math.ceil(starts.stop / HOUR) * HOUR
+    return starts.start // HOUR_SECONDS * HOUR_SECONDS, math.ceil(starts.stop / HOUR_SECONDS) * HOUR_SECONDS
 
 
 def _intervals_of(hour: int) -> range:
-    return range(hour, hour + HOUR, INTERVAL_SECONDS)
+    return range(hour, hour + HOUR_SECONDS, INTERVAL_SECONDS)
 
 
 def _oldest_interval(database: sqlite3.Connection) -> int:

@@ -4,6 +4,7 @@ import glob
 from dataclasses import replace
 
 from dashboards.console import wording
+from fivenines_core.model.part_scopes import exact_services
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.scope import Scope
@@ -35,11 +36,11 @@ def silence_scope(incident: Incident) -> dict[str, str]:
     scope.
     """
     if parts := _silenced_parts(incident):
-        return dict(Scope(resource=_patterns(parts)))
+        return dict(Scope(resource=exact_services(parts)))
     if services := _silenced_services(incident):
         if check := _silenced_check(incident):
-            return dict(Scope(service=_patterns(services), check=glob.escape(check)))
-        return dict(Scope(service=_patterns(services)))
+            return dict(Scope(service=exact_services(services), check=glob.escape(check)))
+        return dict(Scope(service=exact_services(services)))
     return {key: glob.escape(name) for key, name in _silenced_place(incident).items()}
 
 
@@ -62,11 +63,6 @@ def silence_text(incident: Incident) -> str:
     if silence_severity(incident) == "page":
         return f"Nobody is notified about {subject}."
     return f"No tickets are sent about {subject}. Pages still are."
-
-
-def _patterns(names: list[str]) -> str:
-    """Return a comma-separated list of patterns that match exactly these names, even if they have commas."""
-    return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
 
 
 def _silenced_place(incident: Incident) -> Scope:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from typing import Protocol
 from zoneinfo import ZoneInfo
 
-from fivenines_core.model.formatting import duration, join_names
+from fivenines_core.model.formatting import duration, join_names, zone_name
 from fivenines_core.model.spans import Span, clip, length, union
 from fivenines_core.wire.part import ServiceOrPart
 
@@ -52,14 +52,9 @@ def named_gaps(line: WithGaps) -> Sequence[Span]:
 def time_range(span: Span, time_zone: str) -> str:
     """Format a time as ``22 Dec 10:15 to 11:40 CET``, or as ``22 Dec 23:15 to 23 Dec 01:40 CET``."""
     start, end = (dt.datetime.fromtimestamp(at, ZoneInfo(time_zone)) for at in span)
-    start_zone = "" if start.tzname() == end.tzname() else f" {_zone_of(start)}"
+    start_zone = "" if start.tzname() == end.tzname() else f" {zone_name(start)}"
     end_day = "" if start.date() == end.date() else f"{end.day} {end:%b} "
-    return f"{start.day} {start:%b %H:%M}{start_zone} to {end_day}{end:%H:%M} {_zone_of(end)}"
-
-
-def _zone_of(moment: dt.datetime) -> str:
-    name = moment.tzname() or ""
-    return name if name.isalpha() else f"UTC{name}"
+    return f"{start.day} {start:%b %H:%M}{start_zone} to {end_day}{end:%H:%M} {zone_name(end)}"
 
 
 def what_arrived(had_left_out: Sequence[bool]) -> str:

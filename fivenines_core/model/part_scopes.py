@@ -4,8 +4,9 @@ People may write the stored form too. The scope of a silence or maintenance wind
 several parts. The filter of an exclusion holds one exact name.
 """
 
+import glob
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.resources import owner_of, service_of
@@ -14,6 +15,12 @@ from fivenines_core.model.resources import owner_of, service_of
 def split_patterns(value: str) -> list[str]:
     """Split a list of patterns at the commas outside brackets."""
     return [pattern.strip() for pattern in re.split(r",(?![^\[]*\])", value)]
+
+
+def exact_services(names: Iterable[str]) -> str:
+    """Return the list of patterns that matches exactly these services, or these parts."""
+    # A comma within a name is put in brackets, so that ``split_patterns`` does not split the name there.
+    return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
 
 
 def parts_in(resource: str) -> list[str]:

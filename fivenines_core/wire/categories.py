@@ -3,6 +3,7 @@
 The botocore hook imports this module in customers' programs, so it uses only the standard library.
 """
 
+from bisect import bisect_left
 from enum import StrEnum
 
 LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)
@@ -93,3 +94,8 @@ class Outcome(StrEnum):
 
 
 BAD = frozenset({Outcome.SERVER_FAULT, Outcome.TIMEOUT, Outcome.UNREACHABLE, Outcome.WRONG_ANSWER})
+
+
+def bucket_of(milliseconds: float) -> int:
+    """Return the index of a latency's bucket in :data:`LATENCY_BOUNDS_MS`."""
+    return bisect_left(LATENCY_BOUNDS_MS, milliseconds)

@@ -178,7 +178,7 @@ def state(name: str) -> dict[str, Any]:
         ]
         cells = matrix({"az1": (0, 0), "az2": (19, 11), "az3": (29, 1)})
         answers["status"] = status(
-            matrix=cells, availability=availability(96), targets=targets("az1"), untrusted=sick, incidents_open=1
+            matrix=cells, availability=availability(96), targets=targets("az1"), recused=sick, incidents_open=1
         )
         failed = page(destination="alertmanager", delivered_at=None, attempts=4, last_error="connect refused")
         answers |= {"open": [incident()], "closed": [past], "pages": [page(), failed]}

@@ -17,7 +17,8 @@ import numpy as np
 from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.evidence import BAD, TOTAL, Events, evidence_above, evidence_worse
 from cfa.deployments.gate.rollout import Rollout, other_version_counts
-from cfa.statistics.versions import FAILED, UNNAMED, UNTIMED, Counts, no_counts
+from cfa.statistics.versions import FAILED, UNNAMED, UNTIMED, no_counts
+from cfa.statistics.windows import Counts
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.latency_limit import buckets_within
 

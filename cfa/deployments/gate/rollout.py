@@ -11,7 +11,8 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.statistics.versions import SLOTS, UNNAMED, Counts, no_counts
+from cfa.statistics.versions import SLOTS, UNNAMED, no_counts
+from cfa.statistics.windows import Counts
 
 SWITCH_SLOTS = 2
 """A version replaced the others at once if they stop within this many slots of its first response."""

@@ -17,8 +17,9 @@ from cfa.config.policy import VERDICT_ALPHA
 from cfa.detectors.tables_and_latency.policy import SEGMENTS
 from cfa.detectors.tables_and_latency.rings import BAD, GOOD, SegmentedWindows
 from cfa.statistics.beta import log_factorial
-from cfa.statistics.count_evidence import Counts, Rows
+from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Verdict
+from cfa.statistics.windows import Counts
 from fivenines_core.wire.arrays import Floats
 
 CHUNK = 16_384

@@ -13,7 +13,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.statistics.count_evidence import Counts, Rows
+from cfa.statistics.count_evidence import Rows
+from cfa.statistics.windows import Counts
 
 _NARROW_TYPES: tuple[Any, ...] = (np.uint8, np.uint16, np.uint32)
 EXCEPTION_BYTES = 12  # one entry in the list of remainders: four bytes for its row, and eight for its value

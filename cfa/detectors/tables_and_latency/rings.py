@@ -22,9 +22,10 @@ import numpy as np
 
 from cfa.detectors.tables_and_latency.columns import PackedColumn, merge_columns, pack
 from cfa.detectors.tables_and_latency.policy import SEGMENTS
-from cfa.statistics.count_evidence import Counts, Rows
+from cfa.statistics.count_evidence import Rows
 from cfa.statistics.packing import pack as pack_array
 from cfa.statistics.packing import unpack
+from cfa.statistics.windows import Counts
 
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)

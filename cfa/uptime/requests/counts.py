@@ -38,24 +38,24 @@ class Slots(NamedTuple):
     """True if failures from a late count, one sample of over 70 seconds, were spread over the interval."""
 
 
-_Table = TypeVar("_Table", IntervalSums, Slots)
+SumsOrSlots = TypeVar("SumsOrSlots", IntervalSums, Slots)
 _NO_ROWS = np.zeros((0, SLOTS_PER_INTERVAL))
 NO_SUMS = IntervalSums(np.zeros(0), np.zeros(0), np.zeros(0))
 NO_SLOTS = Slots(np.zeros(0), _NO_ROWS, _NO_ROWS, np.zeros(0, bool))
 
 
-def rows_of(table: _Table, rows: Array | slice) -> _Table:
+def rows_of(table: SumsOrSlots, rows: Array | slice) -> SumsOrSlots:
     """Return some of a table's intervals."""
     return type(table)(*[column[rows] for column in table])
 
 
-def _touched(table: _Table, start: float, end: float) -> _Table:
+def _touched(table: SumsOrSlots, start: float, end: float) -> SumsOrSlots:
     """Return the intervals of a table that a period touches."""
     first = table.starts.searchsorted(start - INTERVAL_SECONDS, "right")
     return rows_of(table, slice(first, table.starts.searchsorted(end)))
 
 
-def in_order(tables: Sequence[_Table]) -> _Table:
+def in_order(tables: Sequence[SumsOrSlots]) -> SumsOrSlots:
     """Return the intervals of several tables in one. If one occurs twice, the first table's counts are used."""
     together, *others = tables
     if others:

@@ -7,17 +7,15 @@ reaches from one into the next. They move by whole days, which leaves every slot
 
 from collections.abc import Iterable, Sequence
 from math import ceil
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 
-from cfa.uptime.requests.counts import IntervalSums, Requests, Slots
+from cfa.uptime.requests.counts import Requests, SumsOrSlots
 from cfa.uptime.requests.downtime import Array, Downtime
 from cfa.uptime.requests.rules import Shared, downtime_of
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.model.time_units import DAY_SECONDS
-
-_Table = TypeVar("_Table", IntervalSums, Slots)
 
 
 class DowntimeInputs(NamedTuple):
@@ -69,7 +67,7 @@ class _EndToEnd:
             for start, end in clip(own, self._since, self._until)
         ]
 
-    def table(self, by_line: Sequence[_Table]) -> _Table:
+    def table(self, by_line: Sequence[SumsOrSlots]) -> SumsOrSlots:
         starts, *counts = map(np.concatenate, zip(*by_line, strict=True))
         columns = [starts + self._shift_of_rows([each.starts for each in by_line]), *counts]
         is_inside = (self._since <= starts) & (starts < self._until)

@@ -12,9 +12,9 @@ from math import isfinite
 import msgspec
 
 from collector.clients.directory import IgnoreReason
-from collector.clients.vocabulary import bucket_of, operation_of, outcome_of
+from collector.clients.vocabulary import operation_of, outcome_of
 from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
-from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Phase
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Phase, bucket_of
 from fivenines_core.wire.observation import Observation
 
 DATAGRAM_BYTES_MAX = 8 * 1024

@@ -19,9 +19,8 @@ import weakref
 from dataclasses import dataclass
 from typing import Any
 
-from collector.clients.vocabulary import bucket_of
 from fivenines_core.io.certificates import verifying_context
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Level, OperationClass, Outcome
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Level, OperationClass, Outcome, bucket_of
 
 logger = logging.getLogger("fivenines.customer")
 

@@ -3,10 +3,9 @@
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
-from canary.reporting.counts import bucket_of
 from canary.reporting.metrics import Metrics
 from canary.schedule.plan import Cell
-from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome
+from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, bucket_of
 
 CELL = Cell(0, "standard", OperationClass.WRITE, Connection.POOLED)
 

@@ -5,10 +5,10 @@ import json
 import pytest
 
 from cfa.incidents.renaming import with_current_names
-from cfa.incidents.silence import Mute, exact_services, matches
+from cfa.incidents.silence import Mute, matches
 from collector.api.ledger import ExclusionRequest, build_exclusion
 from fivenines.commands.display.views import mute_text
-from fivenines_core.model.part_scopes import stored_scope, typed_scope, with_services_of_parts
+from fivenines_core.model.part_scopes import exact_services, stored_scope, typed_scope, with_services_of_parts
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire import api_monitoring
 from fivenines_core.wire.api_reading import read
