@@ -14,6 +14,8 @@ from typing import Any, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
+from fivenines_core.model.settings import Frozen
+
 Kind = Literal["canary_sick", "skew", "partition", "delay", "drop"]
 _REQUIRED_AND_OPTIONAL_FIELDS: dict[str, tuple[frozenset[str], frozenset[str]]] = {
     "canary_sick": (frozenset({"canary"}), frozenset()),
@@ -24,10 +26,8 @@ _REQUIRED_AND_OPTIONAL_FIELDS: dict[str, tuple[frozenset[str], frozenset[str]]] 
 }
 
 
-class RolePlace(BaseModel):
+class RolePlace(Frozen):
     """All components with a role in one zone, or in the entire region if ``zone`` is omitted."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     zone: str | None = None
     role: Literal["router", "node", "memds", "canary"] | None = None
@@ -66,10 +66,8 @@ class Fault(BaseModel):
         return self
 
 
-class Installation(BaseModel):
+class Installation(Frozen):
     """The body of ``POST /faults``: a fault and the id to install it under."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     id: str = Field(min_length=1, max_length=200)
     fault: Fault

@@ -4,7 +4,7 @@ from collections import Counter
 from itertools import count
 from typing import Annotated, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, SkipValidation, field_validator, model_validator
+from pydantic import BeforeValidator, Field, SkipValidation, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from canary.config.checks import Address, Check
@@ -13,18 +13,24 @@ from canary.config.names import HostAndPort, HostName, NameServer, host_and_port
 from canary.config.transport import CollectorTlsConfig, JetStreamConfig, SpoolConfig
 from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.settings import CaFile, Holds, Host, NeededBy, Public, Reload, SentWith, TokenFile, Url
+from fivenines_core.model.setting_rules import refuse_written_inventory
+from fivenines_core.model.settings import (
+    CaFile,
+    Frozen,
+    Holds,
+    Host,
+    NeededBy,
+    Public,
+    Reload,
+    SentWith,
+    TokenFile,
+    Url,
+)
 
 OperationName = Literal["write", "strong_read", "eventual_read", "query", "transaction", "batch", "control"]
 FIRST_ADMIN_PORT = 8091
 RegionName = Annotated[str, Field(pattern=r"^[a-z0-9][a-z0-9-]*$")]
 Seconds = Annotated[float, Field(gt=0)]
-
-
-class Frozen(BaseModel):
-    """Base of the configuration models, which are read once and never changed."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
 
 class EndpointConfig(LocationChoice):
@@ -187,7 +193,9 @@ class CanaryConfig(Frozen):
         description="How many probes per minute each canary host may send to confirm, at once, failures that "
         "canaries in other zones have seen. 0 turns these probes off.",
     )
-    inventory: SkipJsonSchema[SkipValidation[Inventory]] = Field(default_factory=Inventory, exclude=True)
+    inventory: Annotated[SkipJsonSchema[SkipValidation[Inventory]], BeforeValidator(refuse_written_inventory)] = Field(
+        default_factory=Inventory, exclude=True
+    )
     """The monitored services. It is derived from the whole configuration when that is loaded, and never written."""
     close_probes_per_second: Annotated[float, SentWith.ANY] = Field(
         4.0,
@@ -255,13 +263,6 @@ class CanaryConfig(Frozen):
         addresses = {other: (self.admin_host, self.admin_port(other)) for other in self.zones}
         addresses |= {other: host_and_port(peer, self.admin_port(other)) for other, peer in self.peers.items()}
         return {other: address for other, address in addresses.items() if address != own} | {zone: own}
-
-    @field_validator("inventory", mode="before")
-    @classmethod
-    def _refuse_written_inventory(cls, value: object) -> object:
-        if not isinstance(value, Inventory):
-            raise ValueError("fivenines derives this from services; remove it")  # noqa: TRY004 -- pydantic needs a ValueError
-        return value
 
     @model_validator(mode="after")
     def _check_peers(self) -> Self:

@@ -12,6 +12,7 @@ from canary.config.json_path import parse_path
 from canary.config.locations import LocationChoice
 from canary.config.names import format_address, host_and_port, is_address
 from fivenines_core.model.input_kinds import ListOf
+from fivenines_core.model.setting_rules import validate_pattern
 from fivenines_core.model.settings import Holds, Inherited, NeededBy, Public
 
 
@@ -20,11 +21,7 @@ def _validate_pattern(text: str) -> str:
         raise ValueError(
             r"in double quotes, YAML reads \b as a backspace; write single quotes, or \x08 for a backspace"
         )
-    try:
-        re.compile(text)
-    except re.error as error:
-        raise ValueError(f"not a regular expression: {error}") from error
-    return text
+    return validate_pattern(text)
 
 
 def _validate_json_path(text: str) -> str:

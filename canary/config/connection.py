@@ -8,11 +8,11 @@ from functools import lru_cache
 from typing import Annotated, Literal, Self
 from urllib.parse import unquote, urlsplit
 
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config.names import HostName
 from fivenines_core.model.host_names import to_ascii_name
-from fivenines_core.model.settings import CaFile, CertificateFile, Inherited, KeyFile, NeededBy, TokenFile
+from fivenines_core.model.settings import CaFile, CertificateFile, Frozen, Inherited, KeyFile, NeededBy, TokenFile
 
 IpChoice = Literal[4, 6, "prefer-4", "prefer-6"]
 _IP_SPELLINGS = {f"{prefix}{version}": version for prefix in ("", "v", "ip", "ipv") for version in (4, 6)}
@@ -60,10 +60,8 @@ def _normalize_ip(value: object) -> object:
     return _IP_SPELLINGS.get(text, text)
 
 
-class IpSettings(BaseModel):
+class IpSettings(Frozen):
     """The choice between IPv4 and IPv6."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     ip: Annotated[IpChoice, BeforeValidator(_normalize_ip), NeededBy.PROBES, Inherited.IF_NOT_WRITTEN] | None = Field(
         None,

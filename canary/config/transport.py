@@ -3,16 +3,15 @@
 from pathlib import Path
 from typing import Annotated, Self
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import Field, model_validator
 
 from fivenines_core.io.nats_access import NatsAccess
-from fivenines_core.model.settings import CaFile, CertificateFile, Folder, KeyFile, Reload
+from fivenines_core.model.setting_rules import require_both_or_neither
+from fivenines_core.model.settings import CaFile, CertificateFile, Folder, Frozen, KeyFile, Reload
 
 
-class SpoolConfig(BaseModel):
+class SpoolConfig(Frozen):
     """The spool, which holds results until a collector has acknowledged them."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     dir: Annotated[Folder | None, Reload.REFUSED] = Field(
         Path(".fivenines/canary"),
@@ -40,10 +39,8 @@ class SpoolConfig(BaseModel):
     )
 
 
-class CollectorTlsConfig(BaseModel):
+class CollectorTlsConfig(Frozen):
     """TLS for https collectors: the CA that verifies them, and the canary's client certificate."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     ca_file: CaFile | None = Field(
         None, description="The CA file that verifies the collectors' certificates. Defaults to the system's CAs."
@@ -55,8 +52,7 @@ class CollectorTlsConfig(BaseModel):
 
     @model_validator(mode="after")
     def _check_key_pair(self) -> Self:
-        if (self.certificate_file is None) != (self.key_file is None):
-            raise ValueError("certificate_file and key_file belong together")
+        require_both_or_neither(self, "certificate_file", "key_file")
         return self
 
 

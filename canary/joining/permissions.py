@@ -13,7 +13,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import NamedTuple, Self
 
-from canary.kinds.command import CommandCheck
+from canary.kinds.command import ASSIGNMENT, CommandCheck
 from canary.kinds.kind import Kind
 from canary.kinds.python import PythonCheck
 from fivenines_core.model.join_token import TOKEN_VARIABLES
@@ -21,7 +21,6 @@ from fivenines_core.model.join_token import TOKEN_VARIABLES
 ANYTHING = "*"
 _PROCESS_FILES = Path("/proc")
 """The canary's environment and command line, and so its token, can be read there."""
-_ASSIGNMENT = re.compile(r"\w+=")
 _ONLY_WORDS = re.compile(
     r"""
     (?!\s*\w+=)              # no variable is set first
@@ -57,7 +56,7 @@ class _AllowedCommand(NamedTuple):
         cwd, env = None, {}
         if words[:1] == ["cd"] and words[2:3] == ["&&"]:
             cwd, words = Path(words[1]).expanduser(), words[3:]
-        while words and _ASSIGNMENT.match(words[0]):
+        while words and ASSIGNMENT.match(words[0]):
             name, _, value = words.pop(0).partition("=")
             env[name] = value
         if not words or words[0] == ANYTHING:

@@ -32,7 +32,7 @@ _CANNOT_EXECUTE = (126, 127)
 """The exit statuses of a shell that cannot execute, or cannot find, a program."""
 _PLAIN_WORD = re.compile(r"\s*([\w./+-]+)(?:\s|$)")
 """A line's first word if it has no shell syntax: ``./smoke.sh`` or ``npx``, but not ``$TOOL`` or ``NAME=1``."""
-_ASSIGNMENT = re.compile(r"\w+=")
+ASSIGNMENT = re.compile(r"\w+=")
 
 
 def _validate_text(text: str) -> str:
@@ -105,7 +105,7 @@ class CommandCheck(Kind):
 
     @property
     def _program_name(self) -> str:
-        program = next(itertools.dropwhile(_ASSIGNMENT.match, self._words), "")
+        program = next(itertools.dropwhile(ASSIGNMENT.match, self._words), "")
         name = PurePath(program).name
         return name if re.fullmatch(r"[A-Za-z0-9._-]{1,64}", name) else "command"
 

@@ -4,11 +4,11 @@ import re
 from collections.abc import Sequence
 from typing import Annotated, Self
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
+from pydantic import AfterValidator, Field, model_validator
 
 from canary.config.checks import Pattern
 from canary.patterns.match import Search
-from fivenines_core.model.settings import Holds, Unset
+from fivenines_core.model.settings import Frozen, Holds, Unset
 
 _PLACEHOLDER = re.compile(rb"\{\{\s*(\w+)\s*\}\}")
 
@@ -36,10 +36,8 @@ def _validate_hex(text: str) -> str:
 BytesPattern = Annotated[Pattern, AfterValidator(_validate_bytes_pattern)]
 
 
-class TalkStep(BaseModel):
+class TalkStep(Frozen):
     """One step of a dialogue. It sends, then waits for what it expects, then starts TLS; each part is optional."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     send: Annotated[str | None, Holds.BODY, Unset.STAYS] = Field(
         None,

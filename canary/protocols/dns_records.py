@@ -6,12 +6,12 @@ import json
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Literal, Self
 
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from canary.config.checks import Pattern
 from canary.patterns.match import Search
 from fivenines_core.model.plain_text import shorten
-from fivenines_core.model.settings import Holds, Unset
+from fivenines_core.model.settings import Frozen, Holds, Unset
 
 if TYPE_CHECKING:
     from dns.message import Message
@@ -49,10 +49,8 @@ def _as_list(value: object) -> object:
 _Patterns = Annotated[tuple[Pattern, ...], BeforeValidator(_as_list, json_schema_input_type=str | list[str])]
 
 
-class RecordPatterns(BaseModel):
+class RecordPatterns(Frozen):
     """Regular expressions for the records of one section, each written as NAME, TTL, CLASS, TYPE and DATA with tabs."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     all: _Patterns = Field((), description="There must be a record, and every record must match each of these.")
     any: _Patterns = Field((), description="Each of these must match at least one record.")
@@ -84,10 +82,8 @@ def _type_and_data(record: str) -> str:
     return " ".join(record.split("\t")[3:])
 
 
-class DnsExpectations(BaseModel):
+class DnsExpectations(Frozen):
     """The type of a query, and what its response must be."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     type: Annotated[str, AfterValidator(_normalize_type)] = Field(
         "A", description="The record type, such as A, AAAA, CNAME, MX, NS, PTR, SOA, SRV, TXT, CAA or ANY."

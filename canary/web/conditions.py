@@ -16,6 +16,7 @@ from pydantic import AfterValidator, Field
 
 from canary.config.json_path import MISSING, equal, find, parse_path
 from canary.web.templates import PLACEHOLDER, Values, as_text, fill_value
+from fivenines_core.model.setting_rules import validate_pattern
 
 MAX_CHARS = 1000
 TYPOGRAPHIC_QUOTES = tuple("“”„‟‘’‚«»‹›「」＂＇″´`")
@@ -220,11 +221,7 @@ def _parse_pattern(text: str) -> str:
     if not is_quoted and re.search(r"\s", text):
         raise ValueError(f"put a pattern with spaces in quotes: '{text}'")
     pattern = text[1:-1] if is_quoted else text
-    try:
-        re.compile(pattern)
-    except re.error as error:
-        raise ValueError(f"not a regular expression: {error}") from error
-    return pattern
+    return validate_pattern(pattern)
 
 
 def _parse_value(text: str) -> object:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Annotated, Any, Self
 from urllib.parse import unquote
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import BeforeValidator, Field, model_validator
 
 from canary.config.checks import HeaderName, JsonPath, Pattern
 from canary.config.json_path import MISSING, find
@@ -14,16 +14,15 @@ from canary.patterns.match import Match, Search
 from canary.web.expectations import Mismatch, body_text, find_match, json_document
 from canary.web.templates import NO_VALUES
 from fivenines_core.model.input_kinds import Line
+from fivenines_core.model.settings import Frozen
 
 MAX_VALUE_CHARS = 16 * 1024
 
 _CHARACTER_REFERENCE = re.compile(r"&#?\w+;")
 
 
-class Source(BaseModel):
+class Source(Frozen):
     """The place of a value in a response."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     path: JsonPath | None = Field(None, description="A path in the JSON response, such as items[0].id.")
     header: HeaderName | None = Field(None, description="The name of a response header.")

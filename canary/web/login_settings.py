@@ -2,11 +2,11 @@
 
 from typing import Annotated, Any, Self
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import BeforeValidator, Field, model_validator
 
 from fivenines_core.model.input_kinds import Line
 from fivenines_core.model.oauth2_settings import OAuth2, SecretLine
-from fivenines_core.model.settings import Holds, TokenFile
+from fivenines_core.model.settings import Frozen, Holds, TokenFile
 
 LOGIN_SETTINGS = ("token", "token_file", "username", "password", "password_file", "oauth2")
 
@@ -17,10 +17,8 @@ def _normalize_token(value: Any) -> Any:
     return value.strip() if isinstance(value, str) else value
 
 
-class LoginSettings(BaseModel):
+class LoginSettings(Frozen):
     """The headers and the login of a request, or of all steps of a journey."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     headers: Annotated[dict[Line, Line], Holds.PARAMETERS] = Field({}, max_length=50)
     header_files: dict[Line, TokenFile] = Field(

@@ -5,12 +5,12 @@ from pathlib import Path
 from typing import Annotated, Any, Literal, Self
 from urllib.parse import urlsplit
 
-from pydantic import Field, SkipValidation, ValidationInfo, field_validator, model_validator
+from pydantic import BeforeValidator, Field, SkipValidation, ValidationInfo, field_validator, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from cfa.config.alerts import Alerts
 from cfa.config.burn_rates import Rule, parse
-from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, Pair, Route, SmtpConfig, check_names
+from cfa.config.destinations import Destination, Escalation, Heartbeat, Pair, Route, SmtpConfig, check_names
 from cfa.config.fire_drill import FireDrill
 from cfa.config.jobs import JobSettings
 from cfa.config.mail_rate import MailRate
@@ -23,12 +23,14 @@ from fivenines_core.model.contracts import Customer
 from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.listening import without_wildcard
+from fivenines_core.model.setting_rules import refuse_written_inventory, require_both_or_neither
 from fivenines_core.model.settings import (
     CaFile,
     CertificateFile,
     File,
     Folder,
     Form,
+    Frozen,
     Holds,
     Host,
     KeyFile,
@@ -132,8 +134,7 @@ class CollectorTlsConfig(Frozen):
 
     @model_validator(mode="after")
     def _check_key_pair(self) -> Self:
-        if (self.certificate_file is None) != (self.key_file is None):
-            raise ValueError("certificate_file and key_file belong together")
+        require_both_or_neither(self, "certificate_file", "key_file")
         return self
 
 
@@ -266,7 +267,9 @@ class CfaConfig(Frozen):
         description="Maps a service to the schedule and token of its job. It is filled in from each service's "
         "`heartbeat`.",
     )
-    inventory: SkipJsonSchema[SkipValidation[Inventory]] = Field(default_factory=Inventory, exclude=True)
+    inventory: Annotated[SkipJsonSchema[SkipValidation[Inventory]], BeforeValidator(refuse_written_inventory)] = Field(
+        default_factory=Inventory, exclude=True
+    )
     """The monitored services. It is derived from the whole configuration when that is loaded, and never written."""
     status_pages: SkipJsonSchema[tuple[StatusPage, ...]] = (StatusPage(),)
     status_url: SkipJsonSchema[str | None] = None
@@ -293,13 +296,6 @@ class CfaConfig(Frozen):
     @classmethod
     def _replace_wildcard(cls, url: str) -> str:
         return without_wildcard(url)
-
-    @field_validator("inventory", mode="before")
-    @classmethod
-    def _refuse_written_inventory(cls, value: object) -> object:
-        if not isinstance(value, Inventory):
-            raise ValueError("fivenines derives this from services; remove it")  # noqa: TRY004 -- pydantic needs a ValueError
-        return value
 
     @field_validator("fire_drill", "report")
     @classmethod

@@ -6,9 +6,8 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, Field
 
-from cfa.config.destinations import Frozen
 from fivenines_core.model.input_kinds import ListOf, Names
-from fivenines_core.model.settings import Holds, Public
+from fivenines_core.model.settings import Frozen, Holds, Public
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, WhenTrafficStops
 
 _CONTROLS = re.compile("[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")

@@ -8,12 +8,12 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
-from cfa.config.destinations import Frozen
 from fivenines_core.io.quantities import parse_duration
 from fivenines_core.io.schema_shape import shape_of
 from fivenines_core.io.validation_errors import explain_errors
 from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import values_of
+from fivenines_core.model.settings import Frozen
 
 LONGEST_SECONDS = 30 * 86_400
 

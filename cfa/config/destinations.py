@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Literal, NamedTuple, Self
 from urllib.parse import urlsplit
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from cfa.config.hours import Hours
 from fivenines_core.model.http_urls import parse_target
@@ -19,11 +19,13 @@ from fivenines_core.model.input_kinds import ListOf, Names, Recipients, Words
 from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.name_lists import with_bare_addresses
 from fivenines_core.model.oauth2_settings import OAuth2
+from fivenines_core.model.setting_rules import require_both_or_neither
 from fivenines_core.model.settings import (
     CaFile,
     CertificateFile,
     File,
     Form,
+    Frozen,
     Holds,
     Host,
     KeyFile,
@@ -142,12 +144,6 @@ else:
     DestinationKind = Literal[tuple(KINDS)]
 
 
-class Frozen(BaseModel):
-    """Base class of settings models: immutable, and rejecting unknown keys."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
-
-
 def checked_url(url: str) -> str:
     """Return the URL if it is http(s) without credentials. Otherwise raise ``ValueError``, without echoing them."""
     parts = urlsplit(url)
@@ -250,10 +246,8 @@ class Access(Frozen):
 
     @model_validator(mode="after")
     def _check_credentials(self) -> Self:
-        if (self.username is None) != (self.password_file is None):
-            raise ValueError("username and password_file belong together")
-        if (self.certificate_file is None) != (self.key_file is None):
-            raise ValueError("certificate_file and key_file belong together")
+        require_both_or_neither(self, "username", "password_file")
+        require_both_or_neither(self, "certificate_file", "key_file")
         if self.username is not None and self.token_file is not None:
             raise ValueError("either token_file or username and password_file")
         return self

@@ -4,10 +4,9 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field, model_validator
 
-from cfa.config.destinations import Frozen
 from fivenines_core.model.clock_times import parse_time_of_day, parse_weekdays, plain_spelling, refuse_zone_and_cron
 from fivenines_core.model.input_kinds import Calendar, Words
-from fivenines_core.model.settings import Holds
+from fivenines_core.model.settings import Frozen, Holds
 from fivenines_core.model.time_zones import TimeZone
 
 DAYS = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")

@@ -4,9 +4,8 @@ from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
-from cfa.config.destinations import Frozen
 from fivenines_core.model.job_schedule import JobSchedule, validate_cron
-from fivenines_core.model.settings import Holds, TokenFile
+from fivenines_core.model.settings import Frozen, Holds, TokenFile
 from fivenines_core.model.time_zones import TimeZone
 
 DEFAULT_GRACE_SECONDS = 3_600.0

@@ -3,22 +3,20 @@
 from pathlib import Path
 from typing import Annotated, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import Field, model_validator
 
-from fivenines_core.model.settings import File, Holds, Public, TokenFile, Url
+from fivenines_core.model.settings import File, Frozen, Holds, Public, TokenFile, Url
 
 ScopeKind = Literal["zone", "router", "version", "endpoint", "zone_endpoint", "node", "table", "partition"]
 
 
-class Hook(BaseModel):
+class Hook(Frozen):
     """A mitigation action, either a command or a URL, for incidents with one kind of scope.
 
     A command is a list of arguments and is never run through a shell. Both receive one JSON object, on standard input
     or as the request body: ``verb`` (``do``, ``check``, ``undo``), ``key`` (the same on every retry), ``scope`` and
     ``incident``.
     """
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: Public = Field(pattern=r"^[a-z0-9][a-z0-9-]{0,63}$")
     on: ScopeKind
@@ -44,10 +42,8 @@ class Hook(BaseModel):
         return self
 
 
-class MitigationConfig(BaseModel):
+class MitigationConfig(Frozen):
     """The mitigation hooks and their limits. In ``dry_run`` mode decisions are reported but no hook is called."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     mode: Literal["off", "dry_run", "act"] = "dry_run"
     hooks: tuple[Hook, ...] = Field((), max_length=32)

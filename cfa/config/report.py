@@ -8,10 +8,10 @@ from typing import Annotated, Literal, Self, get_args
 
 from pydantic import Field, field_validator, model_validator
 
-from cfa.config.destinations import Frozen, SmtpConfig, check_mail_address, checked_url
+from cfa.config.destinations import SmtpConfig, check_mail_address, checked_url
 from cfa.config.report_schedule import ScheduleUnit, parse_every
 from fivenines_core.model.input_kinds import MAY_BE_EMPTY, Calendar, ListOf, Names, Recipients
-from fivenines_core.model.settings import Folder, Holds, Public, Url
+from fivenines_core.model.settings import Folder, Frozen, Holds, Public, Url
 from fivenines_core.model.time_zones import TimeZone
 
 Format = Literal["html", "csv", "json", "pdf", "xlsx", "parquet"]

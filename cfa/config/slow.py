@@ -7,7 +7,7 @@ from bisect import bisect
 
 from pydantic import Field
 
-from cfa.config.destinations import Frozen
+from fivenines_core.model.settings import Frozen
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 
 

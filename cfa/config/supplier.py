@@ -6,10 +6,10 @@ from typing import Annotated
 
 from pydantic import Field, field_validator
 
-from cfa.config.destinations import Frozen, check_mail_address
+from cfa.config.destinations import check_mail_address
 from fivenines_core.model.name_lists import with_bare_addresses
 from fivenines_core.model.plain_text import one_line
-from fivenines_core.model.settings import File, Public
+from fivenines_core.model.settings import File, Frozen, Public
 
 _PLAIN_ADDRESS = re.compile(r"([\w+'&-]+(\.[\w+'&-]+)*@[\w-]+(\.[\w-]+)*)?", re.ASCII)
 

@@ -13,7 +13,7 @@ The settings use these terms:
 from pathlib import Path
 from typing import Annotated, Self
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import Field, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from collector.config.customers import CustomersConfig
@@ -22,11 +22,13 @@ from collector.config.logs import LoggedRequests
 from collector.config.remote_write import RemoteWriteConfig
 from collector.config.scrape import ScrapeShare, ScrapeTarget, ServiceCounters
 from fivenines_core.model.input_kinds import Duration
+from fivenines_core.model.setting_rules import require_both_or_neither
 from fivenines_core.model.settings import (
     CaFile,
     CertificateFile,
     Folder,
     Form,
+    Frozen,
     Host,
     KeyFile,
     NeededBy,
@@ -38,10 +40,8 @@ from fivenines_core.model.settings import (
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 
 
-class HistoryConfig(BaseModel):
+class HistoryConfig(Frozen):
     """Storage of the ledger's sealed hours as Parquet files (docs/internals/ledger.md)."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     enabled: bool = Field(
         True,
@@ -65,19 +65,15 @@ class HistoryConfig(BaseModel):
     )
 
 
-class VerdictRule(BaseModel):
+class VerdictRule(Frozen):
     """A service's objective, and the time zone of its weeks and months."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     objective: float = 1.0
     time_zone: Public = "UTC"
 
 
-class CollectorConfig(BaseModel):
+class CollectorConfig(Frozen):
     """Settings of the collector: its listening address, the servers that it scrapes, and its storage."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     host: Host = Field("127.0.0.1", description="The address to listen on.")
     port: int = Field(8081, ge=1, le=65535, description="The TCP port to listen on.")
@@ -85,13 +81,13 @@ class CollectorConfig(BaseModel):
         Path(".fivenines/collector"),
         description="The folder that holds the ledger, the collector's database of request counts.",
     )
-    renamed: SkipJsonSchema[dict[str, str]] = {}
+    renamed: SkipJsonSchema[dict[str, str]] = Field(default={})
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     published_parts: SkipJsonSchema[tuple[str, ...]] = ()
     """The parts that a status page or a report names, such as ``api/acme``. No limit moves them to ``other``."""
     kept_share: SkipJsonSchema[float] = BAD_MINUTE_SHARE
     """The ledger keeps an interval's slots if this share failed in one of its minutes. It is derived from ``slas``."""
-    verdicts: SkipJsonSchema[dict[str, VerdictRule]] = {}
+    verdicts: SkipJsonSchema[dict[str, VerdictRule]] = Field(default={})
     """The objective and time zone of each service with the setting ``past``. It is derived from other sections.
 
     They show which finished weeks and months already have a verdict, which reading the past must not change.
@@ -256,8 +252,7 @@ class CollectorConfig(BaseModel):
 
     @model_validator(mode="after")
     def _check_access_and_receivers(self) -> Self:
-        if (self.tls_certificate_file is None) != (self.tls_key_file is None):
-            raise ValueError("tls_certificate_file and tls_key_file belong together")
+        require_both_or_neither(self, "tls_certificate_file", "tls_key_file")
         if self.client_ca_file is not None and self.tls_certificate_file is None:
             raise ValueError("client_ca_file needs tls_certificate_file and tls_key_file")
         if self.read_token_file is not None and self.token_file is None:

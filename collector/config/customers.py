@@ -5,11 +5,11 @@ from functools import cached_property
 from typing import Annotated, Literal
 from urllib.parse import urlsplit
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+from pydantic import AfterValidator, Field
 
 from collector.config.scrape import PushedRequests
 from fivenines_core.model.input_kinds import ListOf, Names, Words
-from fivenines_core.model.settings import Holds, Host, Public
+from fivenines_core.model.settings import Frozen, Holds, Host, Public
 from fivenines_core.wire.categories import Outcome
 
 _HOST_AND_PORT = re.compile(r"([\w.-]+|\[[0-9a-f:.]+\])(:[1-9]\d*)?")
@@ -26,10 +26,8 @@ def _called_host(text: str) -> str:
 CalledHost = Annotated[str, AfterValidator(_called_host), Holds.PUBLIC]
 
 
-class CustomerConfig(BaseModel):
+class CustomerConfig(Frozen):
     """One customer: its name, and the ids by which its applications identify themselves."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: Public = Field(min_length=1, max_length=255, description="The customer's name in statistics and reports.")
     ids: Names = Field(
@@ -41,10 +39,8 @@ class CustomerConfig(BaseModel):
     zone: Public = Field("", max_length=255, description="The zone to assume when an application reports none.")
 
 
-class CounterRule(BaseModel):
+class CounterRule(Frozen):
     """A Prometheus counter to ingest from remote write, and the meaning of its labels; a missing one is unknown."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     metric: str = Field(min_length=1)
     level: Literal["attempt", "call"] = "attempt"
@@ -71,10 +67,8 @@ DEFAULT_RULES = (
 )
 
 
-class CustomersConfig(BaseModel):
+class CustomersConfig(Frozen):
     """The known customers, and the receivers and limits for the metrics that they report."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     known: tuple[CustomerConfig, ...] = Field(
         (),

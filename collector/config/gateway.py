@@ -5,18 +5,17 @@ from pathlib import Path
 from typing import Annotated, Self
 from urllib.parse import urlsplit
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from fivenines_core.model.listening import ListenAddress
-from fivenines_core.model.settings import CertificateFile, File, Folder, KeyFile, NeededBy, Reload, Url
+from fivenines_core.model.setting_rules import require_both_or_neither
+from fivenines_core.model.settings import CertificateFile, File, Folder, Frozen, KeyFile, NeededBy, Reload, Url
 
 DEFAULT_PORT = 8443
 
 
-class GatewayConfig(BaseModel):
+class GatewayConfig(Frozen):
     """The centre's TLS port, from which joined canaries get their checks and to which they send their results."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     listen: str | None = Field(
         None,
@@ -83,8 +82,7 @@ class GatewayConfig(BaseModel):
 
     @model_validator(mode="after")
     def _check_tls(self) -> Self:
-        if (self.certificate_file is None) != (self.key_file is None):
-            raise ValueError("certificate_file and key_file belong together")
+        require_both_or_neither(self, "certificate_file", "key_file")
         if not self.tls and self.url is None:
             raise ValueError("tls: false needs url, the https address of the proxy in front of the gateway")
         if not self.tls and self.certificate_file is not None:

@@ -3,9 +3,10 @@
 import re
 from typing import Annotated, Self
 
-from pydantic import BaseModel, ConfigDict, Field, HttpUrl, TypeAdapter, field_validator, model_validator
+from pydantic import Field, HttpUrl, TypeAdapter, field_validator, model_validator
 
-from fivenines_core.model.settings import CaFile, CertificateFile, Holds, KeyFile, Public, TokenFile, Url
+from fivenines_core.model.setting_rules import require_both_or_neither
+from fivenines_core.model.settings import CaFile, CertificateFile, Frozen, Holds, KeyFile, Public, TokenFile, Url
 
 _URL = TypeAdapter(HttpUrl)
 RESERVED = frozenset(
@@ -23,10 +24,8 @@ RESERVED = frozenset(
 """The headers that the protocol sets and users may not override, in lower case."""
 
 
-class RemoteWriteConfig(BaseModel):
+class RemoteWriteConfig(Frozen):
     """One receiver of Prometheus remote write 1.0: Prometheus, VictoriaMetrics, Mimir, Thanos and others."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: Public = Field(
         pattern=r"^[a-z0-9][a-z0-9_-]{0,39}$",
@@ -101,10 +100,8 @@ class RemoteWriteConfig(BaseModel):
 
     @model_validator(mode="after")
     def _check_credentials(self) -> Self:
-        if (self.username is None) != (self.password_file is None):
-            raise ValueError("username and password_file belong together")
+        require_both_or_neither(self, "username", "password_file")
         if self.username is not None and self.bearer_token_file is not None:
             raise ValueError("either bearer_token_file or username and password_file")
-        if (self.client_certificate_file is None) != (self.client_key_file is None):
-            raise ValueError("client_certificate_file and client_key_file belong together")
+        require_both_or_neither(self, "client_certificate_file", "client_key_file")
         return self

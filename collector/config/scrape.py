@@ -8,11 +8,11 @@ import re
 import zlib
 from typing import Annotated, Literal, Self
 
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from collector.config.scrape_access import ScrapeAccess
 from collector.config.selector import parse_alternatives, parse_selector, validate_pattern
-from fivenines_core.model.settings import Public, Url
+from fivenines_core.model.settings import Frozen, Public, Url
 from fivenines_core.wire.traffic import DEFAULT_PARTS_MAX, HIGHEST_PARTS_MAX, TrafficSource
 
 
@@ -65,10 +65,8 @@ Selector = Annotated[str, AfterValidator(_validate_selector)]
 Matching = Annotated[str | tuple[str, ...], BeforeValidator(_require_texts), AfterValidator(_validate_matchers)]
 
 
-class ScrapeTarget(BaseModel):
+class ScrapeTarget(Frozen):
     """One server's ``/metrics`` page; its series are labelled with ``name`` and ``zone``."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     name: Public
     zone: Public
@@ -80,10 +78,8 @@ class ScrapeTarget(BaseModel):
     access: ScrapeAccess | None = Field(None, description="The login, headers and TLS settings, if any are needed.")
 
 
-class ScrapeShare(BaseModel):
+class ScrapeShare(Frozen):
     """This collector's part of a scrape list that several collectors share; each server belongs to exactly one."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     of: int = Field(ge=1, le=1000, description="The number of collectors that share the list.")
     mine: int = Field(ge=0, description="This collector's number among them, counting from 0.")
@@ -99,10 +95,8 @@ class ScrapeShare(BaseModel):
         return zlib.crc32(name.encode()) % self.of == self.mine
 
 
-class SortedRequests(BaseModel):
+class SortedRequests(Frozen):
     """The requests to leave out, and how to divide the others into parts. This applies to every kind of source."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     excluded: Matching | None = Field(
         None,

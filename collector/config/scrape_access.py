@@ -3,9 +3,10 @@
 import re
 from typing import Annotated, Any, Self
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field, field_validator, model_validator
+from pydantic import AfterValidator, Field, field_validator, model_validator
 
-from fivenines_core.model.settings import CaFile, CertificateFile, Holds, KeyFile, TokenFile
+from fivenines_core.model.setting_rules import require_both_or_neither
+from fivenines_core.model.settings import CaFile, CertificateFile, Frozen, Holds, KeyFile, TokenFile
 
 _RESERVED_HEADERS = frozenset({"accept-encoding", "connection", "content-length", "transfer-encoding"})
 # The ``remote_write`` section has other names for these settings. They are accepted here too.
@@ -31,10 +32,8 @@ def _bearer_token(text: str) -> str:
 _HeaderValue = Annotated[str, AfterValidator(_header_value)]
 
 
-class ScrapeAccess(BaseModel):
+class ScrapeAccess(Frozen):
     """The login, headers and TLS settings for reading counters."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     token: Annotated[str, Field(min_length=1), AfterValidator(_bearer_token), Holds.SECRET] | None = Field(
         None, repr=False, description="A bearer token to send, usually as ${NAME}."
@@ -83,8 +82,7 @@ class ScrapeAccess(BaseModel):
     def _check_login(self) -> Self:
         if (self.username is None) != (self.password is None and self.password_file is None):
             raise ValueError("username and password_file belong together, or username and password: ${NAME}")
-        if (self.certificate_file is None) != (self.key_file is None):
-            raise ValueError("certificate_file and key_file belong together")
+        require_both_or_neither(self, "certificate_file", "key_file")
         headers = {name.lower() for name in self.headers}
         logins = [key for key in ("token", "token_file", "password", "password_file") if getattr(self, key) is not None]
         logins += ["the header Authorization"] if "authorization" in headers else []

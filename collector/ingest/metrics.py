@@ -8,7 +8,7 @@ from collector.ingest.submission import Stored, Submission
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.wire.codec import Batch
 
-_COMMIT_BUCKETS = (0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 5.0)
+COMMIT_BUCKETS = (0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 5.0)
 _GROUP_BUCKETS = (1, 2, 4, 8, 16, 32, 64, 128, 256)
 
 
@@ -30,7 +30,7 @@ class Metrics:
         self.batches = counter("batches", "Batches received, by result: accepted, duplicate, refused.", "result")
         self.refused = counter("refused", "Batches rejected, by reason.", "reason")
         self.readings = counter("readings", "Readings accepted.")
-        self.commit_seconds = histogram("commit_seconds", "Duration of a durable commit.", _COMMIT_BUCKETS)
+        self.commit_seconds = histogram("commit_seconds", "Duration of a durable commit.", COMMIT_BUCKETS)
         self.commit_batches = histogram("commit_batches", "Number of submissions per commit.", _GROUP_BUCKETS)
         self.feed_newest = gauge("feed_newest_cursor", "Cursor of the newest durable feed entry.")
         self.feed_lag = gauge(

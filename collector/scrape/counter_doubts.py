@@ -15,11 +15,11 @@ from fivenines_core.model.part_name import cut_out
 from fivenines_core.wire.categories import Outcome
 
 _NOT_REQUESTS = ("_sum", "_bucket", "_created", "_bytes_total", "_seconds_total", "_active_seconds_count")
-_CADDY_ERRORS = "caddy_http_request_errors_total"
+CADDY_ERRORS = "caddy_http_request_errors_total"
 _INCOMPLETE = {
     "traefik_service_requests_total": "lacks the 503s while no server is healthy; use traefik_entrypoint_requests_total",
     "haproxy_server_http_responses_total": "lacks HAProxy's own 503s; use haproxy_frontend_http_responses_total",
-    _CADDY_ERRORS: "lacks the 5xx responses of upstreams, so use caddy_http_request_duration_seconds_count with bad",
+    CADDY_ERRORS: "lacks the 5xx responses of upstreams, so use caddy_http_request_duration_seconds_count with bad",
 }
 _REPEATED_BY = {"istio_": "reporter", "caddy_": "handler"}
 """For the metrics with each prefix, the label under whose values one request may be counted several times."""
@@ -94,7 +94,7 @@ def _doubts_about_errors(
     errors = sum(series.requests for series in summed if series.labels.get(ERRORS_LABEL))
     requests = sum(series.requests for series in summed) - errors
     name, _ = parse_selector(settings.errors or "")
-    if not of_errors and name != _CADDY_ERRORS:  # Caddy shows its counter only from the first error on
+    if not of_errors and name != CADDY_ERRORS:  # Caddy shows its counter only from the first error on
         yield f"there is no {settings.errors}; check its spelling, unless it appears only with the first error"
     if of_errors and settings.part and not values_of(settings.part, of_errors):
         yield f"the counter in errors has no label {settings.part}, so all requests count as other; add it, or remove part"

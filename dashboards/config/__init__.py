@@ -5,13 +5,13 @@ from ipaddress import ip_interface
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, IPvAnyNetwork
+from pydantic import BeforeValidator, Field, IPvAnyNetwork
 from pydantic.json_schema import SkipJsonSchema
 
 from fivenines_core.model.input_kinds import MAY_BE_EMPTY, ListOf, Names
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.settings import File, Host, Public, TokenFile, Url
+from fivenines_core.model.settings import File, Frozen, Host, Public, TokenFile, Url
 from fivenines_core.model.status_page import StatusPage, main_page
 
 INTERNAL_STATUS_PATH = "/internal/status"
@@ -19,12 +19,6 @@ INTERNAL_STATUS_PATH = "/internal/status"
 
 The proxy may let anybody reach ``/status`` without its login, so the console ignores the user's header at that path.
 """
-
-
-class Frozen(BaseModel):
-    """Base class for settings: immutable, and unknown keys are rejected."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
 
 def _networks(entries: Any) -> Any:
@@ -111,7 +105,7 @@ class ConsoleConfig(Frozen):
     )
     proxy_url: SkipJsonSchema[Url | None] = None
     """The address at which browsers reach the console, if not its own. It is derived from ``cfa.console_url``."""
-    renamed: SkipJsonSchema[dict[str, str]] = {}
+    renamed: SkipJsonSchema[dict[str, str]] = Field(default={})
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     customer_pages: SkipJsonSchema[tuple[StatusPage, ...]] = ()
     """The status pages other than the main one. They are derived from the top-level setting ``status_pages``."""

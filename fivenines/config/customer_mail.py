@@ -4,12 +4,12 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import ConfigDict, Field, field_validator, model_validator
 
-from cfa.config.destinations import Frozen, SmtpConfig, check_mail_address, is_mail_address
+from cfa.config.destinations import SmtpConfig, check_mail_address, is_mail_address
 from cfa.config.mail_rate import parse_mail_rate
 from fivenines.config.notify import SERVER_KEYS, parse_mail_server
 from fivenines_core.model.name_lists import with_bare_addresses
 from fivenines_core.model.oauth2_settings import OAuth2
-from fivenines_core.model.settings import CaFile, Holds, Public, TokenFile
+from fivenines_core.model.settings import CaFile, Frozen, Holds, Public, TokenFile
 
 FALLBACK_SENDER = "fivenines@localhost"
 

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationInfo, field_validator
 
-from cfa.config.destinations import Frozen, check_mail_address
+from cfa.config.destinations import check_mail_address
 from cfa.config.supplier import Supplier
 from fivenines.config.dates import check_year, parse_date
 from fivenines.config.slas import SlaSettings
@@ -15,7 +15,7 @@ from fivenines_core.model.contracts import Customer
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.settings import NeededBy, Public
+from fivenines_core.model.settings import Frozen, NeededBy, Public
 from fivenines_core.wire.part import parse_name, parts_among
 from fivenines_core.wire.service_points import MAX_SERVICES
 

@@ -2,14 +2,14 @@
 
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from cfa.config.jobs import DEFAULT_GRACE_SECONDS, Cron
 from fivenines_core.io.quantities import parse_seconds
 from fivenines_core.model.input_kinds import Duration
 from fivenines_core.model.ping_token import validate_ping_token
 from fivenines_core.model.secret_digest import secret_digest
-from fivenines_core.model.settings import Holds, NeededBy, TokenFile
+from fivenines_core.model.settings import Frozen, Holds, NeededBy, TokenFile
 from fivenines_core.model.time_zones import TimeZone
 
 _EXAMPLE = "{every: 24h, grace: 1h, token_file: backup_token}"
@@ -30,10 +30,8 @@ def _refuse_other_methods(value: object) -> object:
 _Duration = Annotated[float, BeforeValidator(_parse_duration, json_schema_input_type=str | float), Duration.MINUTES]
 
 
-class JobHeartbeat(BaseModel):
+class JobHeartbeat(Frozen):
     """A job, such as a nightly backup, that reports each run to /ping/TOKEN. One missed or failed run pages."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     every: Annotated[_Duration | None, Holds.PUBLIC] = Field(
         None, description="The time from one successful ping to the next, such as 24h."

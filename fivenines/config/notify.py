@@ -15,7 +15,7 @@ from cfa.config.destinations import KINDS, Destination, SmtpConfig, is_mail_addr
 from fivenines_core.model.input_kinds import ListOf, Recipients
 from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.masking import without_login_and_query
-from fivenines_core.model.settings import Holds, NeededBy, Public
+from fivenines_core.model.settings import Frozen, Holds, NeededBy, Public
 
 SMTPS_PORT = 465
 MAX_PORT = 65535
@@ -110,10 +110,8 @@ Mail = Annotated[
 ]
 
 
-class _Notice(BaseModel):
+class _Notice(Frozen):
     """One notification destination: its kind as the key, with its address or settings (docs/guide/delivery.md)."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     mail: Mail | None = Field(None, description=KINDS["smtp"].shorthand)
 

@@ -2,16 +2,14 @@
 
 from typing import Annotated
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import Field
 
 from fivenines_core.model.input_kinds import ListOf, Words
-from fivenines_core.model.settings import Host, TokenFile, Url
+from fivenines_core.model.settings import Frozen, Host, TokenFile, Url
 
 
-class TrafficConfig(BaseModel):
+class TrafficConfig(Frozen):
     """Light traffic from two sample applications, so that the bundled store has customers."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     tables: Words = ("orders", "sessions")
     requests_per_second: float = Field(

@@ -13,6 +13,7 @@ from collector.gateway.declared import read_declarations
 from fivenines_core.io.certificates import load_ca_file, load_certificate
 from fivenines_core.io.logo import read_logo
 from fivenines_core.io.secret_file import read_secret, read_token
+from fivenines_core.model.setting_rules import validate_pattern
 from fivenines_core.model.settings import File, Form, Setting, fields_with
 
 
@@ -25,10 +26,7 @@ def check_form(setting: Setting, text: str) -> None:
     if Form.HOST in marks and re.search(r"[/@,\s]|^[^:]+:\d+$", text):  # a URL, a login, several hosts, or HOST:PORT
         raise ValueError(_host_remedy(setting, text))
     if Form.PATTERN in marks:
-        try:
-            re.compile(text)
-        except re.error as error:
-            raise ValueError(f"not a regular expression: {error}") from error
+        validate_pattern(text)
 
 
 def check_file(setting: Setting) -> None:

@@ -9,7 +9,7 @@ import json
 from collections.abc import Iterator
 from typing import Annotated, Any
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import Field, ValidationError
 
 from canary.config import CanaryConfig
 from cfa.config.destinations import Destination, destinations_by_name
@@ -21,14 +21,12 @@ from fivenines.config.services import Services, expand_services
 from fivenines.config.teams import Teams, routes_to
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.name_lists import split_names
-from fivenines_core.model.settings import Holds, NeededBy
+from fivenines_core.model.settings import Frozen, Holds, NeededBy
 from fivenines_core.model.time_zones import TimeZone
 
 
-class Watched(BaseModel):
+class Watched(Frozen):
     """The services to monitor and the people to notify (docs/guide/services.md)."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     services: Annotated[Services, NeededBy.INVENTORY] = Field(
         {},

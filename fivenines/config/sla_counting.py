@@ -7,7 +7,6 @@ from typing import Annotated, Literal
 
 from pydantic import AfterValidator, BeforeValidator, Field
 
-from cfa.config.destinations import Frozen
 from cfa.config.hours import Hours, edge_between_steps
 from fivenines.config.sla_values import (
     MinOutage,
@@ -20,6 +19,7 @@ from fivenines.config.sla_values import (
 )
 from fivenines_core.model.contracts import Counting, Interval
 from fivenines_core.model.input_kinds import ListOf
+from fivenines_core.model.settings import Frozen
 from fivenines_core.wire.interval import MINUTES_PER_INTERVAL
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 

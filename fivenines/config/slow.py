@@ -3,11 +3,11 @@
 import re
 from typing import Annotated, Any
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import BeforeValidator, Field
 
 from fivenines.config.ratios import parse_objective
 from fivenines_core.io.quantities import parse_duration
-from fivenines_core.model.settings import Holds
+from fivenines_core.model.settings import Frozen, Holds
 
 
 def _parse_limit_ms(value: Any) -> float:
@@ -19,10 +19,8 @@ def _parse_limit_ms(value: Any) -> float:
     return limit
 
 
-class _Slow(BaseModel):
+class _Slow(Frozen):
     """A latency objective: a response that takes longer than the limit counts as slow."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     limit: Annotated[float, BeforeValidator(_parse_limit_ms, json_schema_input_type=str), Holds.PUBLIC] = Field(
         description="The latency limit, such as 800 ms."

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Annotated, Any, NamedTuple
 
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Discriminator, Field, Tag
+from pydantic import AfterValidator, BeforeValidator, Discriminator, Field, Tag
 
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines.config.misfits import unknown_service
@@ -16,7 +16,7 @@ from fivenines_core.model.name_lists import unknown_name_remedy
 from fivenines_core.model.part_name import counted_form, typed_name
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.resources import owner_of
-from fivenines_core.model.settings import File, Holds, NeededBy, Public
+from fivenines_core.model.settings import File, Frozen, Holds, NeededBy, Public
 from fivenines_core.model.status_page import ServiceGroup, StatusPage
 from fivenines_core.wire.part import WholeService, parse_part
 from fivenines_core.wire.service_points import MAX_SERVICES
@@ -65,10 +65,8 @@ class WrittenName(NamedTuple):
     place: KeyPath
 
 
-class PageSettings(BaseModel):
+class PageSettings(Frozen):
     """A status page for one customer (docs/guide/status-page.md)."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     title: Annotated[Public, AfterValidator(_on_one_line), NeededBy.STATUS_PAGES] = Field(
         "Service status", description="The heading of the page."

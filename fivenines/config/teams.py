@@ -7,12 +7,12 @@ from typing import Annotated, Any
 from pydantic import AfterValidator, BeforeValidator, Field
 
 from cfa.config.alerts import Line
-from cfa.config.destinations import Destination, Frozen
+from cfa.config.destinations import Destination
 from cfa.config.hours import Hours
 from fivenines.config.defaults import PositiveSeconds
 from fivenines.config.notify import Notices, as_list
 from fivenines_core.model.input_kinds import Duration, Words
-from fivenines_core.model.settings import Holds
+from fivenines_core.model.settings import Frozen, Holds
 
 
 def _validate_name(name: str) -> str:

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any, Self
 
 import msgspec
-from pydantic import BaseModel, ConfigDict
+from pydantic import Field
 
 from canary.config import CanaryConfig
 from canary.config.share import SETTING_GROUPS, ShareEntry, Written
@@ -19,6 +19,7 @@ from fivenines.config.check_locations import check_locations, child, endpoint_lo
 from fivenines.config.defaults import SHARED_OPTIONS
 from fivenines.config.services import ENDPOINT_KEYS, own_check_keys
 from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.settings import Frozen
 
 _DEPENDS_ON_MACHINE = re.compile(r"\$\{|^~[\w.-]*(/|$)")
 """A variable anywhere in a value, or a home folder (``~/`` or ``~ann/``) at its start."""
@@ -34,13 +35,11 @@ _SHARED_KEYS = {
 }
 
 
-class Unfilled(BaseModel):
+class Unfilled(Frozen):
     """A :class:`~canary.config.share.ShareEntry` for each such check or endpoint, by name, and for each such group."""
 
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
-
-    targets: dict[str, dict[str, Any]] = {}
-    groups: dict[str, dict[str, Any]] = {}
+    targets: dict[str, dict[str, Any]] = Field(default={})
+    groups: dict[str, dict[str, Any]] = Field(default={})
 
     def renamed(self, names: Mapping[str, str]) -> Self:
         """Return a copy in which checks have the new ``names``."""

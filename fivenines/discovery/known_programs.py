@@ -6,12 +6,12 @@ the fields of a row.
 
 from dataclasses import replace
 
+from collector.scrape.counter_doubts import CADDY_ERRORS
 from collector.scrape.websockets import RESETS
 from fivenines.discovery.program import Failures, Metrics, Program, grpc_codes, http_codes, requests_in
 
 _CADDY_RESPONSES = "caddy_http_request_duration_seconds_count"
 _CADDY_REQUESTS = "caddy_http_requests_total"
-_CADDY_ERRORS = "caddy_http_request_errors_total"
 _CADDY_SINCE_2_9 = "caddy_config_last_reload_successful"
 
 # Pieces of ``cannot_see``, the text that tells the user what a program's counter misses.
@@ -24,7 +24,7 @@ _GRPC_ERRORS = "errors of gRPC, which come with the status 200"
 
 def _is_caddy_before_2_8(metrics: Metrics) -> bool:
     """Return whether Caddy's own errors are missing from its responses. Its page does not give its version."""
-    if errors := requests_in(metrics.get(_CADDY_ERRORS, ())):
+    if errors := requests_in(metrics.get(CADDY_ERRORS, ())):
         # Before 2.8, an error is a request without a response. From 2.8 on, it has one. The majority decides.
         without_response = requests_in(metrics.get(_CADDY_REQUESTS, ())) - requests_in(metrics[_CADDY_RESPONSES])
         return without_response > errors / 2
@@ -149,7 +149,7 @@ PROGRAMS = (
     replace(
         _CADDY,
         name="Caddy before 2.8",
-        errors=_CADDY_ERRORS,
+        errors=CADDY_ERRORS,
         applies=_is_caddy_before_2_8,
         prefix="",
         set_up="Set `metrics` in the global option `servers`. From 2.8 on, remove `errors`, or a 502 counts twice.",

@@ -5,21 +5,20 @@ import random
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Annotated, Any, Self
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import Field, model_validator
 
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.input_kinds import ListOf
-from fivenines_core.model.settings import CaFile, CertificateFile, KeyFile, SecretFile, TokenFile
+from fivenines_core.model.setting_rules import require_both_or_neither
+from fivenines_core.model.settings import CaFile, CertificateFile, Frozen, KeyFile, SecretFile, TokenFile
 
 if TYPE_CHECKING:
     from nats.aio.client import Client
 
 
-class NatsAccess(BaseModel):
+class NatsAccess(Frozen):
     """Addresses and credentials for connecting to NATS. Requires the ``nats`` extra."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     servers: Annotated[tuple[str, ...], ListOf.WORDS] = Field(
         min_length=1, description="One or more servers of a NATS cluster, as nats://host:4222 or tls://host:4222."
@@ -43,8 +42,7 @@ class NatsAccess(BaseModel):
     def _check_credentials(self) -> Self:
         if sum(file is not None for file in (self.token_file, self.credentials_file, self.nkey_file)) > 1:
             raise ValueError("one of token_file, credentials_file and nkey_file")
-        if (self.certificate_file is None) != (self.key_file is None):
-            raise ValueError("certificate_file and key_file belong together")
+        require_both_or_neither(self, "certificate_file", "key_file")
         return self
 
 

@@ -2,11 +2,11 @@
 
 from typing import Annotated, Any, Self
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import BeforeValidator, Field, model_validator
 
 from fivenines_core.model.http_urls import HttpUrl
 from fivenines_core.model.input_kinds import Line
-from fivenines_core.model.settings import Holds, TokenFile
+from fivenines_core.model.settings import Frozen, Holds, TokenFile
 
 
 def _split_words(value: Any) -> Any:
@@ -16,10 +16,8 @@ def _split_words(value: Any) -> Any:
 SecretLine = Annotated[Line, Field(min_length=1)]
 
 
-class OAuth2(BaseModel):
+class OAuth2(Frozen):
     """The client credentials with which a check or a mail account gets its access token (RFC 6749, section 4.4)."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     token_url: HttpUrl = Field(description="The URL of the token endpoint.")
     client_id: Line = Field(min_length=1)

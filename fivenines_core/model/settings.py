@@ -12,12 +12,18 @@ from functools import cache
 from pathlib import Path
 from typing import Annotated, Any, NamedTuple, get_args
 
-from pydantic import BaseModel
+from pydantic import BaseModel, ConfigDict
 from pydantic.json_schema import GenerateJsonSchema
 
 MARKS_KEY = "x-marks"
 COMMANDS = "commands"
 """The name in :class:`NeededBy` for ``status`` and the other commands that neither probe nor notify."""
+
+
+class Frozen(BaseModel):
+    """The base of settings. They are read once and never changed, and an unknown key is an error."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
 
 class MarkedSchema(GenerateJsonSchema):

@@ -5,11 +5,10 @@ from typing import TYPE_CHECKING
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
 from collector.dynamodb.bulk.rejections import BulkRejectionReason
+from collector.ingest.metrics import COMMIT_BUCKETS
 
 if TYPE_CHECKING:
     from collector.dynamodb.bulk.writer import CounterWriter
-
-_COMMIT_BUCKETS = (0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 5.0)
 
 
 class BulkMetrics:
@@ -29,7 +28,7 @@ class BulkMetrics:
         self.commit_seconds = Histogram(
             "collector_counters_commit_seconds",
             "Time to validate, log, sync and count one group of frames.",
-            buckets=_COMMIT_BUCKETS,
+            buckets=COMMIT_BUCKETS,
             registry=registry,
         )
         self.series = gauge("series", "Number of registered series.")

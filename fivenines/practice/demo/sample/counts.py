@@ -8,19 +8,18 @@ from itertools import product
 
 import numpy as np
 from msgspec import structs
-from numpy.typing import NDArray
 
 from fivenines.config import Config
 from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, SampleOutage, sample_outages
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN
 from fivenines.practice.demo.shop.names import SERVICE, TENANTS
 from fivenines_core.model.resources import owner_of
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS, MINUTES_PER_INTERVAL, intervals_between
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.series import Reading, Series
 
-Counts = NDArray[np.int64]
 HOST = "sample"
 STORE_OPERATIONS = (OperationClass.STRONG_READ, OperationClass.WRITE)
 COUNTING_SOURCES = (Source.SERVER, Source.CUSTOMER)
@@ -42,11 +41,11 @@ class SampleCounts:
         self.series = list(rates)
         self.starts = range(until - SAMPLE_SECONDS, until, INTERVAL_SECONDS)
         self.outages = sample_outages(config, until)
-        self.attempts: Counts = np.array([round(rate * INTERVAL_SECONDS) for rate in rates.values()])
+        self.attempts: Ints = np.array([round(rate * INTERVAL_SECONDS) for rate in rates.values()])
         failed = self._background_errors() + sum(map(self.failed_in, self.outages))
-        self.failed: Counts = np.minimum(failed, self.attempts)
+        self.failed: Ints = np.minimum(failed, self.attempts)
 
-    def failed_in(self, outage: SampleOutage) -> Counts:
+    def failed_in(self, outage: SampleOutage) -> Ints:
         """Return the part of ``failed`` that is due to one outage."""
         starts = np.array(self.starts)
         overlap_seconds = np.minimum(starts + INTERVAL_SECONDS, outage.end) - np.maximum(starts, outage.start)
@@ -64,7 +63,7 @@ class SampleCounts:
                     counts = {Outcome.SUCCESS: attempts // MINUTES_PER_INTERVAL - failed, Outcome.SERVER_FAULT: failed}
                     yield Reading(series=series, at=minute + 59, counts=counts, covered_seconds=60)
 
-    def _background_errors(self) -> Counts:
+    def _background_errors(self) -> Ints:
         is_affected = np.array([_has_background_errors(series) for series in self.series])
         expected = np.where(is_affected, BACKGROUND_SHARE * self.attempts, 0)
         return np.random.default_rng(0).poisson(expected, (len(self.starts), len(self.series)))

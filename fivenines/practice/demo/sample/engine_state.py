@@ -15,11 +15,12 @@ from cfa.statistics.windows import BAD, GOOD, KINDS
 from cfa.uptime.record import WatchedTime
 from cfa.uptime.terms import TermsHistory
 from fivenines.config import Config
-from fivenines.practice.demo.sample.counts import Counts, SampleCounts
+from fivenines.practice.demo.sample.counts import SampleCounts
 from fivenines.practice.demo.sample.records import SampleRecords
 from fivenines.practice.demo.shop.names import SERVICE
 from fivenines_core.model.spans import Span
 from fivenines_core.model.time_units import HOUR_SECONDS
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
@@ -61,7 +62,7 @@ def _evaluator(config: Config, counts: SampleCounts) -> Evaluator:
     return evaluator
 
 
-def _by_hour(counts: SampleCounts) -> tuple[range, Counts]:
+def _by_hour(counts: SampleCounts) -> tuple[range, Ints]:
     """Return the start of each hour, and the counts by ``[hour, series, kind]``."""
     hours = counts.starts[::INTERVALS_PER_HOUR]
     by_kind = np.zeros((len(hours), len(counts.series), KINDS), np.int64)
