@@ -1,6 +1,6 @@
 """Merge a canary host's consecutive identical health reports into time spans, stored as one row each (pure)."""
 
-from dataclasses import dataclass, replace
+import msgspec
 
 from fivenines_core.wire.series import Health
 
@@ -8,8 +8,7 @@ GAP_SECONDS = 60.0
 """A longer gap between two reports ends a span, because the host's health in between is unknown."""
 
 
-@dataclass(frozen=True, slots=True)
-class HealthSpanRow:
+class HealthSpanRow(msgspec.Struct, frozen=True):
     """A period in which a host reported the same health.
 
     ``untrusted`` means that the host declared its own results untrusted.
@@ -17,7 +16,7 @@ class HealthSpanRow:
 
     since: float
     until: float
-    untrusted: bool
+    untrusted: bool = msgspec.field(name="recused")
     reasons: tuple[str, ...]
 
 
@@ -33,5 +32,5 @@ def merge_report(newest: HealthSpanRow | None, report: Health) -> HealthSpanRow 
     if newest.since <= report.at <= newest.until:
         return None
     if newest.until < report.at <= newest.until + GAP_SECONDS:
-        return replace(newest, until=report.at)
+        return msgspec.structs.replace(newest, until=report.at)
     return new_span

@@ -1,6 +1,6 @@
 """A story whose failures have the longest leads possible, full of markup."""
 
-from dataclasses import replace
+from msgspec import structs
 
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.leads import FieldTally, TallyRow
@@ -37,7 +37,7 @@ class AwkwardStory(CountedStory):
             rows.append(TallyRow(stream.part, "", ("GET", route, "10.0.0.1:80"), 0, 2 * ninth, request_id))
             rows.append(TallyRow(stream.part, "", ("GET", "/", upstream), 0, ninth))
         tally = FieldTally(fields=("method", "route", "upstream"), rows=tuple(rows if ninth else rows[:1]))
-        source = PartReadings(series=replace(reading.series, resource=stream.service), at=reading.at, counts={})
+        source = PartReadings(series=structs.replace(reading.series, resource=stream.service), at=reading.at, counts={})
         at = START + self.second
         entry = FeedEntry(
             cursor=0, received_at=at, host="", zone="", source=counted_by, by_part=(source,), tallies=(tally,)

@@ -350,7 +350,7 @@ def canaries_down(world: World, start: float, seconds: float) -> None:
     world.silent += [(start, start + seconds, zone) for zone in ZONES]
 
 
-def canaries_untrusted(world: World, start: float, seconds: float) -> None:
+def canaries_recused(world: World, start: float, seconds: float) -> None:
     """Every canary host fails its self-check, and reports that."""
     hosts = [f"{zone}-canary-{k}" for zone in ZONES for k in (1, 2)]
     world.recusals += [(start + i / 10, start + seconds + i / 10, host) for i, host in enumerate(hosts)]
@@ -377,6 +377,6 @@ FAULTS = {
         only_servers_see,
         collector_down,
         canaries_down,
-        canaries_untrusted,
+        canaries_recused,
     )
 }

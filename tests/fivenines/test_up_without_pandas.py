@@ -40,7 +40,7 @@ async def keep_a_day(folder):
     await world.seal(DAY + 30 * 86400)
     for kind in KINDS:
         assert (await world.reader.totals(kind, DAY, DAY + 86400)).key.size or kind in TRAFFIC_KINDS  # it has only probes
-    assert await world.reader.availability(DAY + 600, DAY + 86400, where={"table": SERIES[0].table})
+    assert await world.reader.availability(DAY + 600, DAY + 86400, where={"table": SERIES[0].resource})
     assert await world.rows()
     await world.close()
 

@@ -60,7 +60,7 @@ async def test_lost_statistics_are_rebuilt_and_equal_the_ledger(tmp_path, monkey
     ]
     rows += [
         IntervalRow(series=shop.series, start=starts[0], version=1, counts=counts, **{flag: True})
-        for flag in ("excluded", "recused")
+        for flag in ("excluded", "untrusted")
     ]
     rows += [
         IntervalRow(series=shop.series, start=at, version=1, counts=shop.counts)

@@ -147,7 +147,9 @@ class StoreStory(Story):
 
 def _probe_result(request: Request, zone: str, second: int, fails: bool) -> Reading:
     columns = {
-        **request._asdict(),
+        "resource": request.table,
+        "address": request.router,
+        "operation": request.operation,
         "check": "standard",
         "connection": Connection.FRESH,
         "address_zone": request.router.partition("-")[0],

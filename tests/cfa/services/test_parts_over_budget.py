@@ -19,7 +19,7 @@ def reader_of(story):
         uptime = SimpleNamespace(
             refresh=AsyncMock(),
             read_ledger=AsyncMock(return_value=story._ledger),
-            book=story.calculator,
+            calculator=story.calculator,
             known_corrections=(),
         )
         return LiveParts(uptime, service)

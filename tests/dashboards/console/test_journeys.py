@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+from msgspec import structs
 
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import MessageContext
@@ -37,7 +38,7 @@ async def test_the_page_names_the_failed_step_and_the_console_times_each():
     story = Story({"shop": {"checks": [{"name": "buy", "steps": steps}]}})
 
     (reading,) = story.readings(0, "az1", down())
-    story.deliver("az1", [replace(reading, failures=(replace(success, at=START),))])
+    story.deliver("az1", [replace(reading, failures=(structs.replace(success, at=START),))])
     story.run(5)
     (service,) = await pages(answers_of(story.evaluator), "/services/shop")
     assert (success.outcome, story.sent) == (Outcome.SUCCESS, [])

@@ -194,7 +194,7 @@ def counts(frame: pd.DataFrame, name: str) -> dict:
 @pytest.mark.slow
 def test_the_frames_have_the_totals_of_the_report(live) -> None:
     report, found, _ = live
-    assert report.provenance.untrusted_rows
+    assert report.provenance.recused_rows
     assert report.provenance.excluded_attempts
     assert any(line.unobserved for line in report.coverage)
     totals = {

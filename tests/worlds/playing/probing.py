@@ -5,10 +5,10 @@ import math
 import shutil
 import time
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
 
+from msgspec import structs
 from prometheus_client import CollectorRegistry
 
 from canary.reporting.http import POST_TIMEOUT_SECONDS
@@ -78,7 +78,7 @@ class Collector(Process):
         admitted = []
         self._intake.admit(submission, time.time(), admitted, in_order=False)
         tallies = submission.tallies if isinstance(submission, ScrapeSubmission) else ()
-        self.entries += [replace(entry, tallies=tallies) for _, entry in admitted]
+        self.entries += [structs.replace(entry, tallies=tallies) for _, entry in admitted]
         self._grew.set()
 
     async def probe(self) -> bool:

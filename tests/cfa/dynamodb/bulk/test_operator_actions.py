@@ -51,7 +51,7 @@ class Operators(Collector):
         for number, (due, kind, more) in enumerate(self.script, 1):
             if after < due or pipeline.counter_triage.triage.applied >= number:
                 continue
-            subject = more.get("subject") or next((one.id for one in pipeline.open_incidents()), "nobody")
+            subject = more.get("object_id") or next((one.id for one in pipeline.open_incidents()), "nobody")
             action = OperatorAction(kind=kind, by="ann", **{**more, "object_id": subject})  # type: ignore[arg-type]
             recorded = RecordedAction(number=number, after=0, at=BEGIN + 5.0 * after, action=action)
             with EngineDatabase(self.folder / "cfa.sqlite") as journal:

@@ -32,7 +32,7 @@ def incidents(chosen, fails):
 @pytest.mark.parametrize("down", [ENDPOINTS[:1], ENDPOINTS[:2]])
 def test_an_outage_of_all_that_one_location_probes_alone_pages(down):
     chosen = {name: ("az1", "never-joined") if name in down else ("az2", "az3") for name in ENDPOINTS}
-    opened = incidents(chosen, lambda attempt: attempt.check in down)
+    opened = incidents(chosen, lambda attempt: attempt.endpoint in down)
     assert {incident.scope.get("endpoint") for incident in opened if incident.severity == "page"} == set(down)
 
 

@@ -23,7 +23,7 @@ FAULTS = {
         None,
         lambda p: p.check == "fips" and "az3" in (p.address_zone, p.node_zone),
     ),
-    "router": ({"router": "az1-router-2"}, None, None, lambda p: p.router == "az1-router-2"),
+    "router": ({"router": "az1-router-2"}, None, None, lambda p: p.address == "az1-router-2"),
     "version": ({"version": "2.1.0"}, None, None, lambda p: p.version == "2.1.0"),
     "node": ({"node": "az1-node-2"}, None, None, lambda p: p.node == "az1-node-2"),
     "partition": ({"table": "canary", "partition": "p5"}, None, None, lambda p: p.partition == "p5"),

@@ -101,9 +101,9 @@ def of_table(reading):
 
 def as_table(reading, service):
     """Return a check's reading as that of a service's DynamoDB table."""
-    labels = {"table": f"{service}/canary", "operation": OperationClass.STRONG_READ}
-    failures = tuple(replace(failure, **labels) for failure in reading.failures)
-    return replace(reading, series=replace(reading.series, **labels), failures=failures)
+    labels = {"resource": f"{service}/canary", "operation": OperationClass.STRONG_READ}
+    failures = tuple(structs.replace(failure, **labels) for failure in reading.failures)
+    return replace(reading, series=structs.replace(reading.series, **labels), failures=failures)
 
 
 @pytest.mark.slow
