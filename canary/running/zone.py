@@ -2,17 +2,13 @@
 
 import asyncio
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from canary.client.clock import Clock
 from canary.client.path import PathMap
 from canary.config import CanaryConfig
-from canary.running.dynamodb_wiring import zone_tables_class
+from canary.running import dynamodb_wiring
 from canary.running.host import CanaryHost, Surroundings
 from canary.self_check.selfcheck import LagTicker
-
-if TYPE_CHECKING:
-    from canary.running.dynamodb_wiring import ZoneTables
 
 
 class Zone:
@@ -81,13 +77,13 @@ class Zone:
         for host in self.hosts:
             host.close()
 
-    def _build_tables(self, config: CanaryConfig) -> "ZoneTables | None":
+    def _build_tables(self, config: CanaryConfig) -> "dynamodb_wiring.ZoneTables | None":
         if not config.endpoints:
             return None
         clock = Clock(utc_now=self._surroundings.utc_now)
-        return zone_tables_class()(config, self._surroundings.all_hosts, self._metrics, clock)
+        return dynamodb_wiring.zone_tables_class()(config, self._surroundings.all_hosts, self._metrics, clock)
 
-    async def _probe_tables(self, tables: "ZoneTables | None") -> None:
+    async def _probe_tables(self, tables: "dynamodb_wiring.ZoneTables | None") -> None:
         if tables:
             await tables.run(self.hosts, on_probing=self._report_absence)
         else:
