@@ -17,7 +17,7 @@ class _Field:
         return scope.get(self.stored_name, "")
 
 
-_MANY_TABLES = "tables"
+_MANY_FAIL = "tables"
 """The key of an entry that names nothing. It only says that many database tables fail."""
 
 
@@ -62,7 +62,7 @@ class Scope(dict[str, str]):
 
     def only_names(self) -> "Scope":
         """Return the entries that name something, and can therefore be matched by a pattern."""
-        return Scope((key, name) for key, name in self.items() if key != _MANY_TABLES)
+        return Scope((key, name) for key, name in self.items() if key != _MANY_FAIL)
 
     def within(self, **fields: str) -> "Scope":
         """Return this scope with those of the enclosing ``fields`` that it lacks. They come first."""
