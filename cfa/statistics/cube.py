@@ -72,20 +72,20 @@ class AttemptPath(NamedTuple):
 
 def path_of(series: Series, failure: Observation | None = None) -> AttemptPath:
     """Return the path of a series, or of one of its individually reported failures, which may have more detail."""
-    source = failure if failure is not None else series
-    version = source.software_version or series.software_version
+    detailed = failure if failure is not None else series
+    version = detailed.software_version or series.software_version
     return AttemptPath(
         series.host,
         series.zone,
-        source.check,
-        str(source.connection or Connection.FRESH),
-        str(source.operation),
-        source.resource,
-        source.partition or series.partition,
-        source.address or series.address,
-        source.address_zone or series.address_zone,
-        source.node or series.node,
-        source.node_zone or series.node_zone,
+        detailed.check,
+        str(detailed.connection or Connection.FRESH),
+        str(detailed.operation),
+        detailed.redetailed,
+        detailed.partition or series.partition,
+        detailed.address or series.address,
+        detailed.address_zone or series.address_zone,
+        detailed.node or series.node,
+        detailed.node_zone or series.node_zone,
         # A version from a check's response header gets no scope, because two services may have the same number.
         None if version and is_from_header(version) else version,
     )

@@ -108,7 +108,10 @@ class Sla:
     """True if all of a customer's services have one uptime, one verdict and one credit together."""
 
     def credit(self, downtime_seconds: float, period_seconds: float) -> float:
-        """Return the credit for some downtime. Exactly the time that a tier allows does not earn its credit."""
+        """Return the credit for some downtime. Exactly the time that a tier allows does not earn its credit.
+
+        :mod:`cfa.reports.rendering.workbook_summary` has the same rule as a formula.
+        """
         earned = [tier for tier in self.credits if downtime_seconds > allowed_seconds(tier.below, period_seconds)]
         credit = max((tier.credit(downtime_seconds / period_seconds) for tier in earned), default=0.0)
         return credit if self.max_credit is None else min(credit, self.max_credit)

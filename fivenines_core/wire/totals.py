@@ -201,7 +201,7 @@ def sum_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
 def merge_totals(inputs: Sequence[Totals]) -> Totals:
     """Sum totals by key and interval, and sort them that way. The order and grouping of the inputs do not matter.
 
-    Each row gets the highest version of its inputs, or 0 (not sealed) if any of them is 0.
+    Each row gets the highest version of its inputs, or is ``UNSEALED`` if any of them is.
     """
     if len({totals.kind for totals in inputs}) > 1:
         raise ValueError("totals of different kinds are never added up")
@@ -221,7 +221,7 @@ def merge_totals(inputs: Sequence[Totals]) -> Totals:
     sums = sum_groups(joined.counts, order, group_starts)
     lowest = np.minimum.reduceat(joined.version[order], group_starts)
     highest = np.maximum.reduceat(joined.version[order], group_starts)
-    versions = np.where(lowest == 0, 0, highest)
+    versions = np.where(lowest == UNSEALED, UNSEALED, highest)
     first_rows = order[group_starts]
     return Totals(joined.kind, joined.keys, key[first_rows], start[first_rows], versions, sums)
 
