@@ -80,7 +80,7 @@ def path_of(series: Series, failure: Observation | None = None) -> AttemptPath:
         detailed.check,
         str(detailed.connection or Connection.FRESH),
         str(detailed.operation),
-        detailed.redetailed,
+        detailed.resource,
         detailed.partition or series.partition,
         detailed.address or series.address,
         detailed.address_zone or series.address_zone,

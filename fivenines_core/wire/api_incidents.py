@@ -6,7 +6,7 @@ import msgspec
 
 from fivenines_core.wire.incident import FailureExample, IncidentRecord, Severity, Side
 from fivenines_core.wire.incident_id import Suppressors, parse_muted_by
-from fivenines_core.wire.scope import Scope, StoredScope
+from fivenines_core.wire.scope import StoredScope
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,7 +35,7 @@ class Incident(IncidentRecord):
 
     # The engine must set these, but a reader shows an incident of which it understands only the id.
     severity: Severity = "watch"
-    scope: StoredScope = field(default_factory=Scope)
+    scope: StoredScope = field(default_factory=dict)  # type: ignore[assignment]  # the API's schema shows this default
     operations: tuple[str, ...] = ()
     side: Side = "client"
     opened_at: float = 0.0
