@@ -128,7 +128,15 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
     async with reopen_tenants(folder, release) as (stack, before):
         upgrade = Upgrade(stack.folder, before)
         await asyncio.gather(observe_tenants(stack, observations, before["ids"]), asyncio.sleep(SETTLE_SECONDS))
-        upgrade.during = await read_tenants_facts(stack, before["counted_until"])
+
+        async def facts_with_new_failures() -> dict[str, Any] | None:
+            facts = await read_tenants_facts(stack, before["counted_until"])
+            now, then = facts["tenants"], before["tenants"]
+            has_new = all(now[name]["failed_requests"] > then[name]["failed_requests"] for name in FAILING_TENANTS)
+            return facts if has_new else None
+
+        # Tenants' figures are read in the background, which takes longer on a busy machine.
+        upgrade.during = await stack.wait_for("new failures of the failing tenants", facts_with_new_failures)
         upgrade.sent_during = await sent(stack)
         upgrade.mails_during = subscribers_mails(stack)
         await recover(stack, upgrade)
