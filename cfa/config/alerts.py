@@ -83,6 +83,7 @@ class ServiceAlertSettings(AlertSettings):
 
     title: Annotated[Line | None, Holds.PUBLIC] = Field(None, description="The name that people read, in any language.")
     team: Public = Field("", description="The team under which the service is listed. It does not affect routing.")
+    group: Annotated[Line | None, Holds.PUBLIC] = Field(None, description="The title of the service's group.")
     needs: Names = Field((), description="The services that this service depends on.")
     uptime_from: UptimeSources = Field(ALL_SOURCES, description="The sources whose failures count as downtime.")
     when_traffic_stops: WhenTrafficStops = Field("page", description="What to send when its good requests go missing.")

@@ -37,6 +37,7 @@ def service_row(
         runbook=(settings and settings.runbook) or None,
         owner=(settings and settings.owner) or None,
         team=(settings and settings.team) or None,
+        group=inventory.group_of(service.name) or msgspec.UNSET,
         needs=sorted(inventory.dependencies_of(service.name)),
         kind="store" if service.is_store else "service",
         state=state.name,

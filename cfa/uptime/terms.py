@@ -5,7 +5,7 @@ A period is judged by the *terms* that held at its end. For the time before the 
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from math import inf
+from math import inf, nextafter
 from typing import TypeVar
 
 import msgspec
@@ -25,11 +25,12 @@ class GeneralTerms(msgspec.Struct, frozen=True, tag="general"):
 
 
 class ServiceTerms(msgspec.Struct, frozen=True, tag="service"):
-    """A service's objective."""
+    """A service's objective, and the title of its group."""
 
     since: float
     name: str
     objective: float
+    group: str = ""
 
 
 class CustomerTerms(msgspec.Struct, frozen=True, tag="customer"):
@@ -70,7 +71,7 @@ class TermsHistory:
         if _is_new(general, self._general):
             yield general
         for name, service in services.items():
-            of_service = ServiceTerms(now, name, service.objective)
+            of_service = ServiceTerms(now, name, service.objective, service.group)
             if _is_new(of_service, self._services.get(name, [])):
                 yield of_service
         for customer in config.customers:
@@ -91,7 +92,10 @@ class TermsHistory:
         return general.resources.get(service, general.default)
 
     def config_at(self, config: CfaConfig, end: float) -> CfaConfig:
-        """Return a configuration with the objectives for a period with this end, also of services since removed."""
+        """Return a configuration with the objectives and groups for a period with this end.
+
+        It also has the objectives of services that have since been removed.
+        """
         if not self._general:
             return config
         general = _in_force(self._general, end)
@@ -100,11 +104,21 @@ class TermsHistory:
         objectives = config.objectives.model_copy(
             update={"default": general.default, "tables": of_services | general.resources}
         )
+        groups = self._groups_at(end)
         services = {
-            name: replace(service, objective=of_services[name]) for name, service in config.inventory.services.items()
+            name: replace(service, objective=of_services[name], group=groups.get(name, service.group))
+            for name, service in config.inventory.services.items()
         }
         inventory = replace(config.inventory, services=services)
         return config.model_copy(update={"objectives": objectives, "inventory": inventory})
+
+    def _groups_at(self, end: float) -> dict[str, str]:
+        """Return the group of each service on record. The first groups of a set-up also apply to the time before."""
+        grouped_at = [terms.since for history in self._services.values() for terms in history if terms.group]
+        if not grouped_at:
+            return {}
+        end = max(end, nextafter(min(grouped_at), inf))
+        return {name: _in_force(history, end).group for name, history in self._services.items()}
 
     def customer_at(self, customer: Customer, end: float) -> Customer:
         """Return a customer with the contract and the services for a period with this end."""

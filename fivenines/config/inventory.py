@@ -285,6 +285,7 @@ def _with_settings(service: MonitoredService, cfa: CfaConfig) -> MonitoredServic
         runbook=own.runbook or "",
         owner=own.owner or "",
         team=own.team,
+        group=own.group or "",
         job=cfa.jobs[name].schedule(cfa.time_zone) if name in cfa.jobs else None,
     )
 

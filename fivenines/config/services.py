@@ -125,6 +125,11 @@ class Service(Defaults):
         description="The name that people read in pages, the console, the status page and reports, in any "
         "language. Defaults to the service's name.",
     )
+    group: Annotated[Line | None, Holds.PUBLIC] = Field(
+        None,
+        description="The title of the group under which the service is listed, such as Storefront. See "
+        "docs/guide/groups.md.",
+    )
     was: Annotated[
         tuple[Annotated[str, AfterValidator(_validate_service_name)], ...],
         ListOf.NAMES,
@@ -243,6 +248,7 @@ class Service(Defaults):
         """The alert settings that are set, including those that ``defaults`` cannot have."""
         own = {
             "title": self.title,
+            "group": self.group,
             "needs": self.needs,
             "uptime_from": self.uptime_from,
             "when_traffic_stops": self.when_traffic_stops,

@@ -7,8 +7,10 @@ from traffic what is monitored, or how often.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from fivenines_core.model.formatting import list_first
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource, WhenTrafficStops
 
 BUDGET_SECONDS = 30 * 86_400.0
@@ -60,6 +62,8 @@ class MonitoredService:
     runbook: str = ""
     owner: str = ""
     team: str = ""
+    group: str = ""
+    """The title under which people see it listed, or "" for none. Detectors and alerts never use it."""
     job: JobSchedule | None = None
     slow_ms: float | None = None
     is_measured: bool = True
@@ -137,6 +141,27 @@ class Inventory:
     def services_of(self, team: str) -> list[str]:
         """Return the services that a team owns."""
         return [name for name, service in self.services.items() if service.team == team]
+
+    def groups(self) -> dict[str, list[str]]:
+        """Return the members of each group by its title. Both are in the order of the file."""
+        members: dict[str, list[str]] = {}
+        for name, service in self.services.items():
+            if service.group:
+                members.setdefault(service.group, []).append(name)
+        return members
+
+    def group_of(self, name: str) -> str:
+        """Return the title of a service's group, or "" if it has none."""
+        return self.services[name].group if name in self.services else ""
+
+    def unknown_group(self, title: str) -> str:
+        """Say that there is no such group, and which one may be meant."""
+        titles = list(self.groups())
+        if not titles:
+            return f"there is no group '{title}'; give its services the setting group"
+        close = similar_names(title, titles)
+        remedy = f"did you mean '{close[0]}'?" if close else f"the groups are {list_first(titles, 10)}"
+        return f"there is no group '{title}'; {remedy}"
 
     def destination_title(self, name: str) -> str:
         """Return a destination as people read it, such as ``Platform team (Slack)``."""

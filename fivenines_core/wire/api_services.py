@@ -125,6 +125,7 @@ class Blip(msgspec.Struct, frozen=True, kw_only=True):
 class Service(msgspec.Struct, frozen=True, kw_only=True):
     """A row of ``GET /v1/services``. Its figures cover 30 days.
 
+    * ``group``: the title of its group. It is absent if the service has none.
     * ``recovered_at``: since when an ``ok`` service has worked again while its incident stays open.
     * ``is_unprobed``: an open incident keeps it failing or degraded while its checks have no recent result.
     * ``incidents``: the open ones, beginning with those in which it fails.
@@ -156,6 +157,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     runbook: str | None = None
     owner: str | None = None
     team: str | None = None
+    group: str | msgspec.UnsetType = msgspec.UNSET
     needs: list[str] = []
     kind: str = "service"
     state: str = "unknown"
