@@ -25,6 +25,7 @@ from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
+from fivenines_core.model.groups import titles_in, unknown_group, with_members
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.part_scopes import stored_scope, with_services_of_parts
 from fivenines_core.model.time_zones import canonical_time_zone
@@ -127,7 +128,8 @@ class OperatorApi:
         if kind == "silence" and not body.scope:
             raise RequestRejected(422, "bad_value", "give a scope to mute; for the whole region, use region=NAME")
         try:
-            scope = stored_scope({key: value for key, value in body.scope.items() if key != "team"})
+            typed = self._with_members_of_group(body.scope)
+            scope = stored_scope({key: value for key, value in typed.items() if key != "team"})
             zone = (
                 canonical_time_zone(body.time_zone or self._engine.config.inventory.time_zone) if body.repeat else None
             )
@@ -150,6 +152,16 @@ class OperatorApi:
             time_zone=zone,
             public_message=body.public_message.strip(),
         )
+
+    def _with_members_of_group(self, typed: dict[str, str]) -> dict[str, str]:
+        """Return a new mute's scope with its group's present services. Raises ``ValueError`` for an unknown group."""
+        config = self._engine.config
+        groups = config.inventory.groups()
+        scope = with_members(typed, groups)
+        if "group" in scope and not config.table_groups:  # those groups need not exist yet
+            unknown = next(title for title in titles_in(scope["group"], groups) if title not in groups)
+            raise ValueError(unknown_group(unknown, groups))
+        return scope
 
     def _teams_in(self, scope: dict[str, str]) -> list[str]:
         """Return the teams that a new mute's scope names, or raise :class:`RequestRejected`."""

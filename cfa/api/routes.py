@@ -42,6 +42,7 @@ from cfa.state.database import EngineDatabase
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.wire.api_groups import ServiceGroup, ServiceGroups
 from fivenines_core.wire.api_monitoring import Delivery, FailedTask, Health
 from fivenines_core.wire.api_requests import WARNING_HEADER
 from fivenines_core.wire.api_status import Status
@@ -113,6 +114,7 @@ class Api:
         app.router.add_get("/v1/incidents/{id}", self.incident)
         app.router.add_get("/v1/pages", self.pages)
         app.router.add_get("/v1/locations", self.locations)
+        app.router.add_get("/v1/groups", self.groups)
         app.router.add_get("/v1/openapi.json", _openapi)
         self.services.add_routes(app.router)
         self.parts.add_routes(app)
@@ -216,6 +218,13 @@ class Api:
             tasks=self._failed_tasks(),
             is_overloaded=self._overload.is_overloaded,
             sample_until=self._engine.config.inventory.sample_until,
+        )
+
+    async def groups(self, _request: web.Request) -> web.Response:
+        """Serve ``GET /v1/groups``."""
+        groups = self._engine.config.inventory.groups()
+        return json_response(
+            ServiceGroups(groups=[ServiceGroup(title=title, services=members) for title, members in groups.items()])
         )
 
     async def locations(self, _: web.Request) -> web.Response:

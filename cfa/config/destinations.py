@@ -418,6 +418,7 @@ class Route(Frozen):
         description="The route matches if one of these tables is in the incident's scope or among the tables that "
         "the incident affects (its blast radius).",
     )
+    groups: Names = Field((), description="The titles of groups whose services match, besides those in tables.")
     categories: Words = Field(
         (), description="The categories of incident that match: availability, latency, durability or monitoring."
     )
@@ -435,6 +436,7 @@ class Escalation(Frozen):
     )
     to: Names = Field(min_length=1)
     services: Names = Field((), description="The services whose pages are escalated. By default, all are.")
+    groups: Names = Field((), description="The titles of groups whose pages are escalated, besides those of services.")
 
 
 class Heartbeat(Access):

@@ -8,6 +8,7 @@ import msgspec
 import numpy as np
 
 from collector.ledger.exclusion import Exclusion
+from fivenines_core.model.part_scopes import listed_services
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.resources import service_of_key
 from fivenines_core.wire.totals import Totals, merge_totals
@@ -20,12 +21,21 @@ def stored_filters(where: Mapping[str, str], renames: Renames) -> list[dict[str,
 
 
 def under_all_names(exclusions: Iterable[Exclusion], renames: Renames) -> list[Exclusion]:
-    """Return a copy of each exclusion for every name of its service."""
+    """Return a copy of each exclusion for every name of each of its services."""
     return [
         replace(exclusion, where=tuple(where.items()))
         for exclusion in exclusions
-        for where in stored_filters(dict(exclusion.where), renames)
+        for of_service in _by_service(dict(exclusion.where))
+        for where in stored_filters(of_service, renames)
     ]
+
+
+def _by_service(where: dict[str, str]) -> list[dict[str, str]]:
+    """Return one filter for each service that an exclusion's filter lists."""
+    if "," not in where.get("service", ""):
+        return [where]
+    # The whole text is kept too, because a service that is known only from its clients may have a comma in its name.
+    return [where, *(where | {"service": name} for name in listed_services(where["service"]))]
 
 
 def under_current_names(parts: Sequence[Totals], renames: Renames) -> Totals:

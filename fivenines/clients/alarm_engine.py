@@ -27,6 +27,7 @@ from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import listener_url
 from fivenines_core.wire.api_customers import CancelResult, CustomerList, SendBody, SendResult
 from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
+from fivenines_core.wire.api_groups import ServiceGroups
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_parts import Parts
@@ -132,13 +133,20 @@ class AlarmEngineClient:
         """Return the ``incidents`` that match the filters in ``query``, and their ``total``."""
         return self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")
 
-    def services(self, team: str = "") -> Services:
-        """Return the overview of all services, or of one team's."""
-        return read(self.services_json(team), Services)
+    def services(self, **filters: str) -> Services:
+        """Return the overview of all services, or of those of a ``team`` or a ``group``."""
+        return read(self.services_json(**filters), Services)
 
-    def services_json(self, team: str = "") -> dict[str, Any]:
+    def services_json(self, **filters: str) -> dict[str, Any]:
         """Return ``GET /v1/services``: an overview that lists the services in the worst state."""
-        return self._get("/v1/services" + (f"?team={urllib.parse.quote(team, errors='replace')}" if team else ""))
+        query = urllib.parse.urlencode(filters, errors="replace")
+        return self._get(f"/v1/services?{query}" if query else "/v1/services")
+
+    def groups(self) -> dict[str, list[str]]:
+        """Return the services of each group, by its title. An older alarm engine has none."""
+        with contextlib.suppress(RequestRejected):
+            return read(self._get("/v1/groups"), ServiceGroups).by_title()
+        return {}
 
     def service(self, name: str) -> ServiceDetail:
         """Return a service with its worst components; raise :class:`RequestRejected` if there is none of that name."""
@@ -279,6 +287,10 @@ class AlarmEngineClient:
         with contextlib.suppress(RequestRejected):
             return msgspec.convert(self._get(f"/v1/recorded-times/choices?{body.query()}"), RecordingChoices).silent_too
         return ()
+
+    def services_with_uptime(self) -> tuple[str, ...]:
+        """Return the services for which a time can be recorded."""
+        return msgspec.convert(self._get("/v1/recorded-times/choices"), RecordingChoices).services
 
     def record_time(self, body: RecordBody) -> dict[str, Any]:
         """Record a time as downtime or as idle, and return all that is ``recorded`` under its id."""

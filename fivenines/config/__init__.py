@@ -41,6 +41,7 @@ from fivenines.config.customer_mail import CustomerMail
 from fivenines.config.customers import Customers, ShortSupplier, build_customers, names_of
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
+from fivenines.config.groups import group_problems, group_warnings, with_members_of_groups
 from fivenines.config.includes import EXTENSION_PREFIX
 from fivenines.config.inventory import alert_problems, build_inventory, uptime_problems
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
@@ -291,6 +292,7 @@ def _with_derived_values(config: Config, source: MergedFiles) -> Config:
         config = config.model_copy(update={"unfilled": find_unfilled(source.written, config.canary)})
     if (names := _registered_locations(config)) is not None:
         config = config.model_copy(update={"joined_locations": names})
+    config = config.model_copy(update={"cfa": with_members_of_groups(config.cfa)})
     return with_renames(config).with_inventory()
 
 
@@ -360,6 +362,7 @@ def _publishing_warnings(config: Config, tree: Node) -> Iterator[str]:
         *customer_warnings(config.cfa, config.slas),
         *sample_warnings(config.cfa, config.collector),
         *objectives_of_parts(config.cfa),
+        *group_warnings(config.cfa),
     )
     for place, message in warnings:
         path, node, _ = locate(place, tree)
@@ -429,6 +432,7 @@ def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
     for place, message in customer_problems(config.customers, config.slas, config.status_pages, config.cfa.inventory):
         yield _error(place, message)
     yield from (_error(*problem) for problem in source_problems(config.cfa))
+    yield from (_error(*problem) for problem in group_problems(config.cfa))
     for service, message in was_problems(config.services):
         yield _error(("services", service, "was"), message)
     for service, message in shared_host_problems(config.collector.customers):

@@ -7,10 +7,9 @@ from traffic what is monitored, or how often.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from fivenines_core.model.formatting import list_first
+from fivenines_core.model.groups import unknown_group
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource, WhenTrafficStops
 
 BUDGET_SECONDS = 30 * 86_400.0
@@ -156,12 +155,7 @@ class Inventory:
 
     def unknown_group(self, title: str) -> str:
         """Say that there is no such group, and which one may be meant."""
-        titles = list(self.groups())
-        if not titles:
-            return f"there is no group '{title}'; give its services the setting group"
-        close = similar_names(title, titles)
-        remedy = f"did you mean '{close[0]}'?" if close else f"the groups are {list_first(titles, 10)}"
-        return f"there is no group '{title}'; {remedy}"
+        return unknown_group(title, self.groups())
 
     def destination_title(self, name: str) -> str:
         """Return a destination as people read it, such as ``Platform team (Slack)``."""

@@ -1,7 +1,7 @@
 """Convert between how people name a part, ``service=api/acme``, and how it is stored, ``table=api/acme`` (pure).
 
 People may write the stored form too. The scope of a silence or maintenance window holds shell patterns, and may list
-several parts. The filter of an exclusion holds one exact name.
+several parts. The filter of an exclusion holds one exact name, or lists several whole services.
 """
 
 import glob
@@ -21,6 +21,11 @@ def exact_services(names: Iterable[str]) -> str:
     """Return the list of patterns that matches exactly these services, or these parts."""
     # A comma within a name is put in brackets, so that ``split_patterns`` does not split the name there.
     return ",".join(glob.escape(name).replace(",", "[,]") for name in names)
+
+
+def listed_services(value: str) -> list[str]:
+    """Return the exact names in the ``service`` of an exclusion's filter."""
+    return [name.strip() for name in value.split(",")]
 
 
 def parts_in(resource: str) -> list[str]:

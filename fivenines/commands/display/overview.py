@@ -127,6 +127,7 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
     """Yield who owns a service, its job, its paging rule and its latest blips."""
     about = {
         "Title": service.title != service.name and service.title,
+        "Group": service.group,
         "Owner": service.owner,
         "Runbook": service.runbook,
     }

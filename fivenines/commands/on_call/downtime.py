@@ -7,6 +7,7 @@ from zoneinfo import ZoneInfo
 
 import typer
 
+from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.recorded_lines import recorded_in_full
 from fivenines.commands.on_call.recording import record_downtime, record_idle, undo_recording
 from fivenines.commands.shared.config_options import ConfigOption
@@ -20,6 +21,7 @@ from fivenines.commands.shared.connecting import (
 )
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.flag_kinds import Time, names_argument, names_option, time_option
+from fivenines.commands.shared.group_option import GroupOption, members_among
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines.commands.shared.times import read_past_range
@@ -59,9 +61,12 @@ def downtime(
 
 @app.command()
 def record(
-    names: Annotated[list[str], names_argument("NAME...", "Services, or some of their tenants, such as api/acme.")],
     start: FromOption,
     end: ToOption,
+    names: Annotated[
+        list[str] | None, names_argument("[NAME]...", "Services, or some of their tenants, such as api/acme.")
+    ] = None,
+    group: GroupOption = None,
     reason: ReasonOption = "",
     public_reason: Annotated[str, typer.Option("--public-reason", help="A reason for customers.")] = "",
     own_times: OwnTimeOption = None,
@@ -77,29 +82,32 @@ def record(
 
     Example: fivenines downtime record api shop --from '2026-12-22 10:15' --to 11:40 --reason "nginx was down"
 
+    Example: fivenines downtime record --group Storefront --from 'yesterday 2pm' --to 3pm --reason "the CDN was down"
+
     Example: fivenines downtime record api/acme api/elm --from 'yesterday 2pm' --to 3pm --reason "expired certificate" --public-reason "Connections were refused."
     """
     instance = find_instance(config)
     first, last = read_past_range(start, end, ZoneInfo(instance.time_zone))
+    client = operator_client(instance, cfa, COMPUTING_TIMEOUT_SECONDS)
     body = RecordBody(
         by=operator_name(by),
         reason=escape_invalid_utf8(reason),
         public_reason=escape_invalid_utf8(public_reason),
-        services=tuple(map(escape_invalid_utf8, names)),
+        services=_chosen(names, group, client),
         start=first,
         end=last,
         own_times=tuple(_read_own_time(text, instance.time_zone) for text in own_times or ()),
     )
-    client = operator_client(instance, cfa, COMPUTING_TIMEOUT_SECONDS)
     with exit_on_error("downtime record"):
         record_downtime(client, body, instance.time_zone, yes=yes, as_json=as_json)
 
 
 @app.command()
 def idle(
-    services: Annotated[list[str], names_argument("SERVICE...", "The services.")],
     start: FromOption,
     end: ToOption,
+    services: Annotated[list[str] | None, names_argument("[SERVICE]...", "The services.")] = None,
+    group: GroupOption = None,
     reason: ReasonOption = "",
     own_times: OwnTimeOption = None,
     yes: YesOption = False,
@@ -116,17 +124,29 @@ def idle(
     """
     instance = find_instance(config)
     first, last = read_past_range(start, end, ZoneInfo(instance.time_zone))
+    client = operator_client(instance, cfa)
     body = RecordBody(
         kind="idle",
         by=operator_name(by),
         reason=escape_invalid_utf8(reason),
-        services=tuple(map(escape_invalid_utf8, services)),
+        services=_chosen(services, group, client),
         start=first,
         end=last,
         own_times=tuple(_read_own_time(text, instance.time_zone) for text in own_times or ()),
     )
     with exit_on_error("downtime idle"):
-        record_idle(operator_client(instance, cfa), body, instance.time_zone, yes=yes, as_json=as_json)
+        record_idle(client, body, instance.time_zone, yes=yes, as_json=as_json)
+
+
+def _chosen(names: list[str] | None, groups: list[str] | None, client: AlarmEngineClient) -> tuple[str, ...]:
+    """Return the names, and those services of the groups that have an uptime. A DynamoDB table has none."""
+    chosen = [escape_invalid_utf8(name) for name in names or ()]
+    if groups:
+        with exit_on_error("downtime"):
+            chosen += members_among(client.services_with_uptime(), groups, client.groups(), "has an uptime")
+    if not chosen:
+        fail("fivenines downtime: name the services, or give --group TITLE")
+    return tuple(dict.fromkeys(chosen))
 
 
 def _read_own_time(text: str, zone: str) -> OwnTime:

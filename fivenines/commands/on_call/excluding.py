@@ -15,6 +15,7 @@ from fivenines.commands.display.views import exclusion_lines, format_timestamp
 from fivenines.commands.on_call.correcting import computed, print_outcome, print_public_text
 from fivenines.commands.shared.confirming import confirm_or_exit
 from fivenines.commands.shared.gap_commands import events_with_commands
+from fivenines.commands.shared.group_option import members_among
 from fivenines.commands.shared.output import fail, print_json
 from fivenines_core.model.outage_id import parse_outage_id
 from fivenines_core.model.part_name import counted_form
@@ -81,14 +82,25 @@ def undo_exclusion(client: AlarmEngineClient, incident: str, body: ExcludeBody, 
     print_outcome(response, preview, done, as_json=as_json)
 
 
+def members_in_incident(client: AlarmEngineClient, incident: str, groups: Sequence[str], *, undo: bool) -> list[str]:
+    """Return the services of the groups whose figures an exclusion of the incident, or its undoing, would change."""
+    preview = computed(lambda: client.preview_exclusion(incident, (), undo=undo))
+    condition = f"has excluded downtime in {incident}" if undo else f"has downtime in {incident} that still counts"
+    return members_among(_changed_names(preview), groups, client.groups(), condition)
+
+
+def _changed_names(preview: Preview) -> set[str]:
+    changed = {name for change in preview.changes for name in change.members or (change.service,)}
+    # A change for a part such as api/acme also counts as one for its service.
+    return changed | {parse_name(name).service for name in changed}
+
+
 def _refuse_without_effect(incident: str, names: Sequence[str], preview: Preview) -> None:
     """Exit if the exclusion would change nothing at all, or nothing for one of the ``names``.
 
     Otherwise an operator who misspells a tenant would believe that its downtime is excluded.
     """
-    changed = {name for change in preview.changes for name in change.members or (change.service,)}
-    # A change for a part such as api/acme also counts as one for its service.
-    changed |= {parse_name(name).service for name in changed}
+    changed = _changed_names(preview)
     unchanged = [name for name in names if counted_form(name) not in changed]
     if unchanged or not changed:
         whom = _whom(incident, unchanged) if unchanged else "anybody"

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 import typer
 
 from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
-from fivenines.commands.on_call.excluding import exclude_incident, print_outages, undo_exclusion
+from fivenines.commands.on_call.excluding import exclude_incident, members_in_incident, print_outages, undo_exclusion
 from fivenines.commands.on_call.explaining import explain_outage, withdraw_explanation
 from fivenines.commands.on_call.incident_actions import (
     act_on_incident,
@@ -56,6 +56,9 @@ UpdateOption = Annotated[
 ForOption = Annotated[
     list[str] | None, names_option("--for", "With exclude: only these services, or parts such as api/acme.")
 ]
+GroupOption = Annotated[
+    list[str] | None, typer.Option("--group", metavar="TITLE", help="With exclude: only the services of this group.")
+]
 ReasonOption = Annotated[str, typer.Option("--reason", help="With exclude: the reason, which no customer sees.")]
 PublicReasonOption = Annotated[str, typer.Option("--public-reason", help="With exclude: a reason for customers.")]
 MonthOption = Annotated[str, typer.Option("--month", help="With outages: a month such as 2026-11. Default: 30 days.")]
@@ -76,6 +79,7 @@ def incidents(
     to: ToOption = None,
     update: UpdateOption = None,
     only_for: ForOption = None,
+    group: GroupOption = None,
     reason: ReasonOption = "",
     public_reason: PublicReasonOption = "",
     undo: UndoOption = False,
@@ -115,7 +119,7 @@ def incidents(
     words = what or ["list"]
     action_options: dict[str, object] = {
         "--update": update, "--month": month, "--service": service, "--team": team, "--to": to, "--comment": comment,
-        "--for": only_for, "--reason": reason, "--public-reason": public_reason, "--undo": undo,
+        "--for": only_for, "--reason": reason, "--public-reason": public_reason, "--undo": undo, "--group": group,
     }  # fmt: skip
     _refuse_misplaced_options(words, services, action_options)
     try:
@@ -160,11 +164,12 @@ def incidents(
                 action = API_ACTIONS[verb]
                 act_on_incident(client, name, action, by=by, text=comment, services=services, as_json=as_json)
             case ["exclude", name]:
+                members = members_in_incident(patient_client, name, group, undo=undo) if group else []
                 body = ExcludeBody(
                     by=operator_name(by),
                     reason=escape_invalid_utf8(reason),
                     public_reason=escape_invalid_utf8(public_reason),
-                    services=tuple(map(escape_invalid_utf8, only_for or ())),
+                    services=(*map(escape_invalid_utf8, only_for or ()), *members),
                 )
                 change = undo_exclusion if undo else exclude_incident
                 change(patient_client, name, body, yes=yes, as_json=as_json)
@@ -189,6 +194,8 @@ def _refuse_misplaced_options(words: list[str], services: list[str], options: di
         fail("fivenines incidents exclude: say whose downtime with --for, and why with --reason.")
     if given & {"--for", "--reason", "--public-reason", "--undo"} and not (verb == "exclude" and has_only_id):
         fail("fivenines incidents: --for, --reason, --public-reason and --undo are only for exclude ID.")
+    if "--group" in given and not (verb == "exclude" and has_only_id):
+        fail("fivenines incidents: --group is only for exclude ID. For a group's state, use fivenines status --group.")
     if verb == "publish" and services:
         # Ignoring the option would show everybody what is meant for the customers of one service or part.
         fail("fivenines incidents: say whom the update is for with --to, not with --service.")

@@ -1,9 +1,9 @@
 """The commands ``fivenines maintenance add|list|expire``: manage planned maintenance windows (shell).
 
 A window mutes the pages for its scope, such as ``service=shop``. Downtime within it still counts, unless it has
-``--exclude``. If such a window does not repeat and covers exactly one service, zone or host, the command also records
-an exclusion in the ledger, the collector's database of request counts. Its failed requests are then left out of the
-counts of requests too.
+``--exclude``. If such a window does not repeat and covers whole services, one zone or one host, the command also
+records an exclusion in the ledger, the collector's database of request counts. Its failed requests are then left out of
+the counts of requests too.
 """
 
 import asyncio
@@ -43,17 +43,18 @@ from fivenines.commands.shared.options_operators import (
     parse_time_span,
     print_ended,
     print_mutes,
+    with_group_members,
 )
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.times import format_time, format_time_range
-from fivenines_core.model.part_scopes import parts_in
+from fivenines_core.model.part_scopes import listed_services, parts_in
 from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.part import Part
 
 maintenance = typer.Typer(
-    help="Schedule and manage maintenance windows.\n\nA window covers services, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope service=shop --for 2h",
+    help="Schedule and manage maintenance windows.\n\nA window covers services, a group, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope service=shop --for 2h",
     no_args_is_help=True,
 )
 
@@ -79,11 +80,15 @@ def add(
 
     Example: fivenines maintenance add --scope service=shop --for 2h --comment "database upgrade" --public-message "Orders may be slow."
 
+    Example: fivenines maintenance add --scope group=Storefront --for 30m --exclude
+
     Example: fivenines maintenance add --scope service=shop --start "sun 02:00" --for 1h --repeat weekly --time-zone Europe/Berlin
     """
     instance = find_instance(config)
     zone = _parse_time_zone(time_zone) if time_zone else ZoneInfo(instance.time_zone)
-    target, client = parse_scope(scope), operator_client(instance, cfa)
+    client = operator_client(instance, cfa)
+    with exit_on_error("maintenance add"):
+        target = with_group_members(parse_scope(scope), client)
     request: dict[str, Any] = {
         "by": operator_name(by),
         "scope": target,
@@ -257,8 +262,10 @@ def _exclude_window(instance: Instance, request: dict[str, Any], scope: dict[str
 
 
 def _fits_ledger(scope: dict[str, str]) -> bool:
-    """Return whether a scope is one exact service, zone or host. The ledger has no filter for any other."""
-    return len(scope) == 1 and all(map(_is_exact, _ledger_filter(scope).values()))
+    """Return whether a scope names services, one zone or one host exactly. The ledger has no filter for any other."""
+    where = _ledger_filter(scope)
+    names = listed_services(where["service"]) if "service" in where else where.values()
+    return len(scope) == 1 and all(map(_is_exact, names))
 
 
 def _is_exact(name: str) -> bool:
@@ -267,7 +274,7 @@ def _is_exact(name: str) -> bool:
 
 
 def _ledger_filter(scope: dict[str, str]) -> dict[str, str]:
-    """Return the ledger filter for a maintenance scope: a service, a zone or one server.
+    """Return the ledger filter for a maintenance scope: services, a zone or one server.
 
     For any other scope the filter's host is empty, by which :func:`_fits_ledger` rejects it.
     """

@@ -25,6 +25,7 @@ from fivenines.commands.shared.options_operators import (
     parse_time_span,
     print_ended,
     print_mutes,
+    with_group_members,
 )
 from fivenines.commands.shared.output import JsonOption, print_json
 from fivenines.commands.shared.times import format_time_range
@@ -69,6 +70,7 @@ def add(
     request |= parse_time_span(lasts, start, end, zone) | {"operations": [only] if only else []}
     client = operator_client(instance, cfa)
     with exit_on_error("silence add"):
+        request["scope"] = with_group_members(request["scope"], client)
         if not anyway:
             check_scope(request["scope"], client, instance)
         created = client.mute("silences", request)

@@ -49,6 +49,7 @@ def status(
         bool, typer.Option("--detail", help="Show probe results by zone, and availability over every time window.")
     ] = False,
     team: Annotated[str, typer.Option("--team", help="Show only the services of this team.")] = "",
+    group: Annotated[str, typer.Option("--group", metavar="TITLE", help="Show only the services of this group.")] = "",
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
@@ -61,19 +62,20 @@ def status(
 
     Example: fivenines status --json
     """
-    if team and (service or detail):
-        fail("fivenines status: --team shows an overview; leave out SERVICE and --detail.")
+    filters = {key: value for key, value in (("team", team), ("group", group)) if value}
+    if filters and (service or detail):
+        fail(f"fivenines status: --{next(iter(filters))} shows an overview; leave out SERVICE and --detail.")
     service, part = _service_and_part(service or "")
     client, regions_screen = _connect(config, cfa)
-    build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail, team=team)
-    if regions_screen and not (service or detail or team or cfa):
+    build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail, **filters)
+    if regions_screen and not (service or detail or filters or cfa):
         build_screen = regions_screen
     if part:
         build_screen = partial(_render_part_screen, client, service, part)
     console = Console()
     try:
         if as_json:
-            body, is_open = _part_json(client, service, part) if part else _json_body(client, service, team)
+            body, is_open = _part_json(client, service, part) if part else _json_body(client, service, filters)
             print_json(body)
             raise typer.Exit(FINDING if is_open else 0)
         view, is_open = build_screen(console.width)
@@ -114,9 +116,12 @@ def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, Scr
 
 
 def render_screen(
-    client: AlarmEngineClient, width: int, service: str | None = None, *, detail: bool = False, team: str = ""
+    client: AlarmEngineClient, width: int, service: str | None = None, *, detail: bool = False, **filters: str
 ) -> tuple[RenderableType, bool]:
-    """Fetch and render one region's status; also return whether an incident is open."""
+    """Fetch and render one region's status; also return whether an incident is open.
+
+    ``filters`` limit the overview to a ``team`` or a ``group``.
+    """
     if service:
         row = client.service(service)
         about_parts = parts_lines(_parts(client, service) if row.traffic else None)
@@ -124,8 +129,8 @@ def render_screen(
             row, _by_location(client, service), width, about_parts, _gaps_and_records(client, row)
         )
         return screen, bool(row.incidents)
-    if team:
-        overview = client.services(team)
+    if filters:
+        overview = client.services(**filters)
         return render_overview(overview, width, fleet=_fleet(client)), bool(overview.incidents_open)
     if not detail:
         with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
@@ -143,10 +148,10 @@ def _gaps_and_records(client: AlarmEngineClient, row: ServiceDetail) -> list[Tex
     return [*(Text(line, "yellow") for line in gaps), *map(Text, recorded_in_short(recorded, row.time_zone))]
 
 
-def _json_body(client: AlarmEngineClient, service: str, team: str) -> tuple[dict[str, Any], bool]:
+def _json_body(client: AlarmEngineClient, service: str, filters: dict[str, str]) -> tuple[dict[str, Any], bool]:
     """Return what ``--json`` prints, and whether an incident is open."""
-    if team:
-        body = client.services_json(team)
+    if filters:
+        body = client.services_json(**filters)
         return body, bool(body["incidents_open"])
     body = client.service_json(service) if service else client.status_json()
     body["by_location"] = msgspec.to_builtins(_by_location(client, service))

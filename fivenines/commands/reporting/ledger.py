@@ -21,12 +21,13 @@ from fivenines.commands.display.views import escape_for_terminal, format_percent
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance
 from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
+from fivenines.commands.shared.group_option import GroupOption, group_members
 from fivenines.commands.shared.name_checks import AnywayOption, check_exclusion_filters, suggest_names
 from fivenines.commands.shared.options_operators import escape_invalid_utf8, format_scope, operator_name
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.times import format_time, format_time_range, read_past_range
-from fivenines_core.model.part_scopes import stored_filter, typed_scope
+from fivenines_core.model.part_scopes import listed_services, stored_filter, typed_scope
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 if TYPE_CHECKING:
@@ -139,7 +140,8 @@ def repair(
 def exclude(
     start: Annotated[Time | None, time_option("--start", "The start, such as 'yesterday 14:00' in time_zone, or 2026-11-24T12:00:00Z. A date without a zone is UTC.", dates_are_utc=True)] = None,
     end: Annotated[Time | None, time_option("--end", "The end, written like --start.", dates_are_utc=True)] = None,
-    service: Annotated[str | None, typer.Option("--service", help="Only this service, with all its tenants, or only one part of it, such as api/acme.")] = None,
+    service: Annotated[str | None, typer.Option("--service", help="Only these services, such as blog,shop, with all their tenants, or only one part, such as api/acme.")] = None,
+    group: GroupOption = None,
     zone: Annotated[str | None, typer.Option("--zone", help="Only this zone.")] = None,
     endpoint: Annotated[str | None, typer.Option("--endpoint", help="Only this endpoint or check.")] = None,
     host: Annotated[str | None, typer.Option("--host", help="Only this canary host, server or customer.")] = None,
@@ -170,6 +172,10 @@ def exclude(
     if not reason:
         fail("fivenines ledger exclude: say why with --reason")
     request: dict[str, Any] = {"reason": escape_invalid_utf8(reason), "who": operator_name(by)}
+    if group and service:
+        fail("fivenines ledger exclude: give either --service or --group")
+    if group:
+        service = ",".join(group_members(group, settings.cfa.inventory.groups()))
     options = {"service": service, "zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": source}  # fmt: skip
     try:
         filters = stored_filter({name: value for name, value in options.items() if value is not None})
@@ -206,10 +212,11 @@ def exclude(
 def _check_filters(settings: "Config", filters: dict[str, str], start: float, end: float) -> None:
     """Exit with status 2 if a filter names a service that is not configured, or anything else that the ledger lacks."""
     other_filters = dict(filters)
-    service = other_filters.pop("service", None)
+    named = listed_services(other_filters.pop("service")) if "service" in filters else []
     services = settings.cfa.inventory.services
-    if service is not None and service not in services:
-        fail(f"No service is called {service!r}. {suggest_names(service, services)} For a former one, add --anyway.")
+    for name in named:
+        if name not in services:
+            fail(f"No service is called {name!r}. {suggest_names(name, services)} For a former one, add --anyway.")
     try:
         check_exclusion_filters(
             other_filters, start, end, LedgerClient.from_config(settings), settings.collector.data_dir

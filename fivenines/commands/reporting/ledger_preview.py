@@ -19,6 +19,7 @@ from fivenines.commands.display.exclusion_preview import preview_text
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config
 from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
+from fivenines_core.model.part_scopes import listed_services
 from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.api_exclusions import Change, Preview
 from fivenines_core.wire.exclusion import LedgerExclusion
@@ -84,7 +85,7 @@ async def _changes(records: Records, changed: LedgerExclusion, proposed: Sequenc
     record = await records.read_record(record_needed_from(config, first_day) - MAX_UNREAD_SECONDS, now)
     service = changed.where.get("service") or owner_of(changed.where.get("table", ""))
     proposal = Proposal(
-        services=frozenset([inventory.renames.name(service)] if service else inventory.services),
+        services=frozenset(map(inventory.renames.name, listed_services(service)) if service else inventory.services),
         start=changed.start,
         end=changed.end,
         of_incidents=record.excluded,

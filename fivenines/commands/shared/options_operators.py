@@ -8,11 +8,13 @@ from typing import Annotated, Literal
 
 import typer
 
+from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.views import mute_text
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option, warn
 from fivenines.commands.shared.output import fail, print_json
 from fivenines.commands.shared.time_forms import parse_time
+from fivenines_core.model.groups import with_members
 from fivenines_core.model.name_lists import split_names
 from fivenines_core.model.part_scopes import stored_scope, typed_scope
 
@@ -23,7 +25,7 @@ ScopeOption = Annotated[
     typer.Option(
         "--scope",
         metavar="KEY=VALUE",
-        help="What to cover, as key=value, e.g. service=shop, service=blog,shop, service=api/acme, team=platform, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
+        help="What to cover, as key=value, e.g. service=shop, service=blog,shop, service=api/acme, team=platform, group=Storefront, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
     ),
 ]
 ForOption = Annotated[Duration | None, duration_option("--for", "How long it lasts, such as 30m or 2h.")]
@@ -67,13 +69,21 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
             value = ",".join(split_names(value)) or value
         if key not in scope or scope[key] == value:
             scope[key] = value
-        elif takes_list:
+        elif takes_list or key == "group":  # a group's title may have commas, so it is split only once it is looked up
             scope[key] += f",{value}"
         else:
             hint = "Run the command once for each, or use a pattern such as zone=az[12]."
             fail(f"--scope names {key} twice: {scope[key]} and {value}. {hint}")
     try:
         return stored_scope(scope)
+    except ValueError as error:
+        fail(f"--scope: {error}")
+
+
+def with_group_members(scope: dict[str, str], client: AlarmEngineClient) -> dict[str, str]:
+    """Return the scope with the present services of its group, if it names one."""
+    try:
+        return with_members(scope, client.groups()) if "group" in scope else scope
     except ValueError as error:
         fail(f"--scope: {error}")
 

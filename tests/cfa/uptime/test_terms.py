@@ -38,3 +38,16 @@ async def test_a_restart_records_nothing_new(tmp_path):
         recorded = office.database.terms()
         await office.start()
         assert office.database.terms() == recorded
+
+
+async def test_a_finished_period_keeps_its_groups_and_the_first_groups_apply_to_the_time_before(tmp_path):
+    def groups():
+        configs = [office.history.config_at(office.config, month.end) for month in (DECEMBER, JANUARY)]
+        return [config.inventory.group_of("shop") for config in configs]
+
+    async with office_in(tmp_path) as office:
+        await office.start(SETTINGS.replace("shop: {", "shop: {group: Front, "))
+        assert groups() == ["Front", "Front"]
+        office.now += 60
+        await office.start(SETTINGS.replace("shop: {", "shop: {group: Back, "))
+        assert groups() == ["Front", "Back"]

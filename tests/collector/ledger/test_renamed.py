@@ -49,8 +49,8 @@ async def test_the_file_and_the_history_are_read_under_current_names(tmp_path):
     await world.close()
 
 
-@pytest.mark.parametrize("name", ["shop", "market"])
-async def test_an_exclusion_under_either_name_covers_both(tmp_path, name):
+@pytest.mark.parametrize("name", ["shop", "market", "blog,shop", "market, blog"])
+async def test_an_exclusion_under_either_name_covers_both_also_in_a_list(tmp_path, name):
     with contextlib.closing(Ledger(tmp_path, renames=RENAMES)) as ledger:
         ledger.apply([make_batch(1, at=DAY, readings=tuple(readings(DAY)))], at=DAY)
         ledger.exclude(

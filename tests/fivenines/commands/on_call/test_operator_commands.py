@@ -127,7 +127,7 @@ def test_maintenance_may_take_its_time_out_of_the_ledger(config: Path) -> None:
     assert "maintenance of zone az2, from " in made
     assert "does not count against uptime" in made
     assert run(config, "maintenance", "expire", made.split(":")[0], "--by", "bob")[0] == 0
-    for scope in ("zone=az*", "zone=az1 --scope endpoint=fips", "service=a,b --anyway", "zone=az1 --repeat daily"):
+    for scope in ("zone=az*", "zone=az1 --scope endpoint=fips", "service=a,b* --anyway", "zone=az1 --repeat daily"):
         status, made = run(config, "maintenance", "add", "--scope", *scope.split(), *window)
         assert (status, "does not count" in made, "stay in the counts" in made) == (0, True, True)
         assert run(config, "maintenance", "expire", made.split("expire ")[1].split()[0])[0] == 0

@@ -1,0 +1,20 @@
+"""The response of ``GET /v1/groups`` (pure)."""
+
+import msgspec
+
+
+class ServiceGroup(msgspec.Struct, frozen=True, kw_only=True):
+    """A group's title, and the services that are in it now."""
+
+    title: str
+    services: list[str]
+
+
+class ServiceGroups(msgspec.Struct, frozen=True, kw_only=True):
+    """The groups of services. They and their services are in the order of the configuration."""
+
+    groups: list[ServiceGroup] = []
+
+    def by_title(self) -> dict[str, list[str]]:
+        """Return the services of each group."""
+        return {group.title: group.services for group in self.groups}
