@@ -30,11 +30,12 @@ def group_problems(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     This is an error and no warning, because a route that is left without any service would match all.
     """
     groups = cfa.inventory.groups()
-    for key, rules in (("routes", cfa.routes), ("escalations", cfa.escalations)):
-        for number, rule in enumerate(rules):
-            for index, title in enumerate(rule.groups):
-                if title not in groups:
-                    yield ("cfa", key, number, "groups", index), unknown_group(title, groups)
+    titles_by_rule = {("routes", number): route.groups for number, route in enumerate(cfa.routes)}
+    titles_by_rule |= {("escalations", number): step.groups for number, step in enumerate(cfa.escalations)}
+    for rule, titles in titles_by_rule.items():
+        for index, title in enumerate(titles):
+            if title not in groups:
+                yield ("cfa", *rule, "groups", index), unknown_group(title, groups)
 
 
 def group_warnings(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:

@@ -67,7 +67,7 @@ def status(
         fail(f"fivenines status: --{next(iter(filters))} shows an overview; leave out SERVICE and --detail.")
     service, part = _service_and_part(service or "")
     client, regions_screen = _connect(config, cfa)
-    build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail, **filters)
+    build_screen: ScreenBuilder = partial(render_screen, client, service=service, detail=detail, filters=filters)
     if regions_screen and not (service or detail or filters or cfa):
         build_screen = regions_screen
     if part:
@@ -116,7 +116,7 @@ def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, Scr
 
 
 def render_screen(
-    client: AlarmEngineClient, width: int, service: str | None = None, *, detail: bool = False, **filters: str
+    client: AlarmEngineClient, width: int, service: str, *, detail: bool, filters: dict[str, str]
 ) -> tuple[RenderableType, bool]:
     """Fetch and render one region's status; also return whether an incident is open.
 

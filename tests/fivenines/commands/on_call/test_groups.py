@@ -3,7 +3,6 @@
 import contextlib
 import json
 import shlex
-from pathlib import Path
 
 import pytest
 
@@ -18,8 +17,9 @@ SCOPE = shlex.quote(f"group={TITLE}")
 
 
 async def regroup(site, **groups):
-    job = {"every": "24h", "grace": "1h", "token_file": site.settings["cfa"]["operator_token_file"] + ".job"}
-    Path(job["token_file"]).write_text("a-token-that-is-long-enough")
+    token = site.config_file.with_name("job.token")
+    token.write_text("a-token-that-is-long-enough")
+    job = {"every": "24h", "grace": "1h", "token_file": str(token)}
     services = site.settings["services"] | {"backup": {"heartbeat": job}}
     await site.restart(services={name: own | {"group": groups[name]} for name, own in services.items()})
 

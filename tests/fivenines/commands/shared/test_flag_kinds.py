@@ -25,7 +25,7 @@ OF_NO_KIND = {
     "free text": "text --comment --reason --search --public-message --public-reason --token --total --part --part-pattern --log-format --skip",
     "a number": "--objective --tolerance --pid --limit --update --undo --seed --repeat --weeks",
     "a period of the calendar": "--week --month --quarter --year --until",
-    "values that may hold commas": "urls... what... settings... --scope... --history... --allow-command...",
+    "values that may hold commas": "urls... what... settings... --scope... --history... --allow-command... --group...",
     "addresses, read like the setting scrape": "--counters... --clients...",
     "a start and an end, each read as a time": "--downtime... --idle... --own-time...",
     "files and matchers": "--log... further_logs... --excluded... --bad... --good...",
