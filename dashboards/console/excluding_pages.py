@@ -1,16 +1,24 @@
 """The pages of outages, and the parts of the dialogs that exclude downtime or record it (shell)."""
 
+from collections.abc import Collection
 from urllib.parse import urlencode
 
 from aiohttp import web
 
 from dashboards.console import wording
-from dashboards.console.engine_client import COMPUTING_TIMEOUT_SECONDS, LONG_TIMEOUT_SECONDS, AlarmEngineClient, decode
+from dashboards.console.engine_client import (
+    COMPUTING_TIMEOUT_SECONDS,
+    LONG_TIMEOUT_SECONDS,
+    AlarmEngineClient,
+    NotFound,
+    decode,
+)
 from dashboards.console.excluding import exclusion_choices, outage_choices, recording_choices
 from dashboards.console.pages import PAGE_SIZE, offset_param
 from dashboards.console.recording import parse_times
 from dashboards.console.rendering import Renderer, View, segment
 from fivenines_core.wire.api_exclusions import Preview
+from fivenines_core.wire.api_groups import ServiceGroups
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
@@ -49,7 +57,17 @@ class ExcludingPages:
         incident = await self._engine.read(f"/v1/incidents/{name}", Incident, LONG_TIMEOUT_SECONDS)
         path = f"/v1/status-pages/for-update?incident={name}"
         addressees = (await self._engine.read(path, UpdatePreview, LONG_TIMEOUT_SECONDS)).choices
-        return View("exclusion_choices.html", {"options": exclusion_choices(incident, addressees)})
+        options = exclusion_choices(incident, addressees)
+        return View("exclusion_choices.html", {"options": options, "groups": await self._groups_among(options)})
+
+    async def _groups_among(self, options: Collection[str]) -> dict[str, list[str]]:
+        """Return the groups that a dialog offers, each with those of its services that are among the ``options``."""
+        try:
+            groups = (await self._engine.read("/v1/groups", ServiceGroups)).by_title()
+        except NotFound:  # an older alarm engine
+            return {}
+        offered = {title: [name for name in members if name in options] for title, members in groups.items()}
+        return {title: members for title, members in offered.items() if members}
 
     async def _exclusion_preview(self, request: web.Request) -> View:
         query = urlencode(list(request.query.items()))
@@ -70,7 +88,7 @@ class ExcludingPages:
             options = recording_choices(names, choices, {each for page in pages for each in page.services})
         # Only the form for a holiday names nobody, and it is for all.
         values = {"legend": legend, "options": options, "chosen": names or options, "silent_too": choices.silent_too}
-        return View("recording_choices.html", values)
+        return View("recording_choices.html", values | {"groups": await self._groups_among(options)})
 
     async def _recording_preview(self, request: web.Request) -> View:
         zone = request.query.get("time_zone") or "UTC"

@@ -116,7 +116,12 @@ def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, Scr
 
 
 def render_screen(
-    client: AlarmEngineClient, width: int, service: str, *, detail: bool, filters: dict[str, str]
+    client: AlarmEngineClient,
+    width: int,
+    service: str = "",
+    *,
+    detail: bool = False,
+    filters: dict[str, str] | None = None,
 ) -> tuple[RenderableType, bool]:
     """Fetch and render one region's status; also return whether an incident is open.
 
