@@ -1,18 +1,17 @@
 """The console and Grafana settings in ``fivenines.yaml``."""
 
-from dataclasses import replace
 from ipaddress import ip_interface
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field, IPvAnyNetwork
+from pydantic import BeforeValidator, Discriminator, Field, IPvAnyNetwork, Tag
 from pydantic.json_schema import SkipJsonSchema
 
 from fivenines_core.model.input_kinds import MAY_BE_EMPTY, ListOf, Names
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.renames import Renames
-from fivenines_core.model.settings import File, Frozen, Host, Public, TokenFile, Url
-from fivenines_core.model.status_page import StatusPage, main_page
+from fivenines_core.model.settings import File, Frozen, Host, NeededBy, Public, TokenFile, Url
+from fivenines_core.model.status_page import ServiceGroup, StatusPage
 
 INTERNAL_STATUS_PATH = "/internal/status"
 """A second path to the main status page, for users who sign in through a proxy.
@@ -74,6 +73,21 @@ class ProxyLogin(Frozen):
         return groups
 
 
+class PublicGroup(Frozen):
+    """An entry of ``public_services`` that stands for the present members of a group."""
+
+    group: Annotated[Public, NeededBy.ALL] = Field(description="The title of the group, which the page shows too.")
+
+
+def _form_of(entry: Any) -> str:
+    return "by group" if isinstance(entry, dict | PublicGroup) else "by name"
+
+
+_PublicEntry = Annotated[
+    Annotated[Public, Tag("by name")] | Annotated[PublicGroup, Tag("by group")], Discriminator(_form_of)
+]
+
+
 class ConsoleConfig(Frozen):
     """Settings of the built-in web console, which displays data from the alarm engine's HTTP API."""
 
@@ -115,24 +129,33 @@ class ConsoleConfig(Frozen):
     """True if any customer is configured. It is derived from ``customers``."""
     supplier_logo_file: SkipJsonSchema[Annotated[Path, File.LOGO] | None] = None
     """The logo of the status pages that are generated for customers. It is derived from ``supplier``."""
-    public_services: Names = Field(
+    public_services: Annotated[tuple[_PublicEntry, ...], ListOf.NAMES] = Field(
         (),
         max_length=100,
-        description="The services that the /status page shows without a login. If empty, the page shows all "
-        "services and is protected by the console's login.",
+        description="The services that the /status page shows without a login, each by its name or as {group: TITLE}. "
+        "If empty, the page shows all services and is protected by the console's login.",
     )
+    public_groups: SkipJsonSchema[dict[str, tuple[str, ...]]] = Field(default={})
+    """The members of each group that ``public_services`` names. They are derived from ``services``."""
 
     @property
-    def published(self) -> tuple[str, ...]:
-        """The current names of ``public_services``."""
+    def main_page(self) -> StatusPage:
+        """The main status page, with the current names of its services."""
         renames = Renames(self.renamed)
-        return tuple(dict.fromkeys(renames.name(counted_form(name)) for name in self.public_services))
+        by_heading: dict[str, list[str]] = {}
+        for entry in self.public_services:
+            if isinstance(entry, PublicGroup):
+                # A page without any line shows all services, so an unknown group gets a line without data.
+                by_heading[entry.group] = list(self.public_groups.get(entry.group, [f"group {entry.group}"]))
+            else:
+                by_heading.setdefault("", []).append(renames.name(counted_form(entry)))
+        groups = tuple(ServiceGroup(heading, tuple(dict.fromkeys(names))) for heading, names in by_heading.items())
+        return StatusPage(title=self.status_title, groups=groups, logo_file=self.status_logo_file)
 
     @property
     def status_pages(self) -> tuple[StatusPage, ...]:
         """The main page, and then those of customers."""
-        main = replace(main_page(self.published), title=self.status_title, logo_file=self.status_logo_file)
-        return (main, *self.customer_pages)
+        return (self.main_page, *self.customer_pages)
 
     @property
     def main_status_path(self) -> str:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 
 from dashboards.status import wording
+from dashboards.status.groups import shown_groups
 from dashboards.status.source import Snapshot
 from fivenines_core.model.formatting import objective_percent
 from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
@@ -55,7 +56,8 @@ def render_page(snapshot: Snapshot, page: StatusPage, folder: str, *, has_logo: 
             has_logo=has_logo,
             has_subscriptions=has_subscriptions,
             is_for_customer=page.name != MAIN_PAGE,
-            groups=_services_by_heading(page, summary),
+            groups=shown_groups(summary.services),
+            headings=_services_by_heading(page, summary),
             notices=[notice for notice in summary.notices if notice.ended_at is None],
             ongoing=[incident for incident in summary.incidents if incident.state == "ongoing"],
             recent=past[:PAST_INCIDENTS_SHOWN],

@@ -121,7 +121,7 @@ class SummarySource:
         if summary is None:
             self._snapshot = _outdated(self._snapshot)
         else:
-            self._snapshot = Snapshot(replace(summary, title=self._page.title), is_current=True)
+            self._snapshot = Snapshot(_with_titles(summary, self._page), is_current=True)
 
     async def _ask_engine(self, **query: str | Sequence[str]) -> EngineResponse:
         async with self._budget.turn():
@@ -135,6 +135,15 @@ def _decode(response: EngineResponse) -> Summary | None:
     except msgspec.DecodeError as error:
         logger.warning("cannot decode the alarm engine's status page: %s", error)
         return None
+
+
+def _with_titles(summary: Summary, page: StatusPage) -> Summary:
+    """Add the page's title, and the titles of the groups that ``public_services`` names."""
+    if page.name == MAIN_PAGE:  # the headings of other pages are not groups
+        titles = {name: group.heading for group in page.groups if group.heading for name in group.services}
+        services = tuple(replace(each, group=titles.get(each.name, each.group)) for each in summary.services)
+        summary = replace(summary, services=services)
+    return replace(summary, title=page.title)
 
 
 def _outdated(snapshot: Snapshot) -> Snapshot:
@@ -151,8 +160,8 @@ def _outdated(snapshot: Snapshot) -> Snapshot:
 def _without_history(page: StatusPage) -> Snapshot:
     services = tuple(map(_without_data, page.services))
     at = datetime.now(UTC).replace(microsecond=0)
-    summary = Summary(title=page.title, at=at, services=services, services_total=len(services))
-    return Snapshot(summary, is_current=False, has_history=False)
+    summary = Summary(at=at, services=services, services_total=len(services))
+    return Snapshot(_with_titles(summary, page), is_current=False, has_history=False)
 
 
 def _without_data(name: str) -> Service:

@@ -55,6 +55,7 @@ HEADLINES: Mapping[str, str] = {
 VERDICTS: Mapping[str | None, str] = {"met": "Target met", "missed": "Target missed", None: "No verdict"}
 REPEATS: Mapping[str, str] = {"daily": "Repeats daily", "weekdays": "Repeats on weekdays", "weekly": "Repeats weekly"}
 MAX_NAMES = 4
+MAX_NAMES_IN_BANNER = 12
 OLD_COUNTS_SECONDS = 60.0
 TOTAL_OUTAGE_SHARE = 0.9
 """An outage is called partial if less than this share of its duration counts as downtime."""
@@ -133,6 +134,11 @@ def headline(summary: Summary, state: str) -> str:
     if state == "degraded" and len(limits) == 1 and (limited_to := limits.pop()):
         return STATES[limited_to]
     return HEADLINES[state]
+
+
+def failing(summary: Summary) -> list[str]:
+    """Return the services that the banner names: the disrupted ones, and then the degraded ones."""
+    return [each.name for state in ("disrupted", "degraded") for each in summary.services if each.state == state]
 
 
 def has_old_counts(summary: Summary) -> bool:
@@ -255,11 +261,11 @@ class Wording:
         local = moment.astimezone(ZoneInfo(self._time_zone))
         return f"{local:%a} {short_date(local.date())}", f"{local:%H:%M}", zone_name(local)
 
-    def names(self, services: Iterable[str]) -> str:
+    def names(self, services: Iterable[str], limit: int = MAX_NAMES) -> str:
         """Join the titles of some services, and count the rest."""
         titles = [self._titles.get(name, name) for name in services]
-        if len(titles) > MAX_NAMES:
-            titles[MAX_NAMES - 1 :] = [f"{len(titles) - MAX_NAMES + 1} more"]
+        if len(titles) > limit:
+            titles[limit - 1 :] = [f"{len(titles) - limit + 1} more"]
         return join_names(titles)
 
     def incident_title(self, incident: Incident) -> str:

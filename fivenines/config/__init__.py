@@ -47,6 +47,7 @@ from fivenines.config.inventory import alert_problems, build_inventory, uptime_p
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
 from fivenines.config.misfits import misfit_settings, objectives_of_parts, unrouted_services
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
+from fivenines.config.public_services import public_problems, public_warnings, with_public_groups
 from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
 from fivenines.config.report import report_problems, report_warnings
 from fivenines.config.sample_traffic import TrafficConfig
@@ -56,7 +57,7 @@ from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
 from fivenines.config.sla_sources import sample_warnings, source_problems
 from fivenines.config.slas import Slas
 from fivenines.config.source import MergedFiles
-from fivenines.config.status_pages import StatusPages, page_problems, page_warnings
+from fivenines.config.status_pages import StatusPages, page_problems, page_warnings, with_reason_against_groups
 from fivenines.config.status_url import StatusUrl, status_url_warnings
 from fivenines.config.unfilled import Unfilled, find_unfilled
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
@@ -150,11 +151,12 @@ class Config(Watched):
         """
         inventory = self._build_inventory()
         customer_pages = tuple(settings.page(name, inventory.renames) for name, settings in self.status_pages.items())
-        cfa = self._completed_cfa(inventory, customer_pages)
+        console = with_public_groups(self.console, inventory).model_copy(update={"customer_pages": customer_pages})
+        cfa = self._completed_cfa(inventory, console.status_pages)
         sections = {
             "canary": self.canary.model_copy(update={"inventory": inventory}),
             "cfa": cfa,
-            "console": self._completed_console(cfa, customer_pages),
+            "console": self._completed_console(console, cfa),
             "collector": self._completed_collector(cfa),
         }
         return self.model_copy(update=sections)
@@ -168,28 +170,26 @@ class Config(Watched):
         locations = inventory.locations or (self.canary.zones if inventory.endpoints else ())
         return replace(inventory, digests={name: shares.digest(name) for name in locations})
 
-    def _completed_cfa(self, inventory: Inventory, customer_pages: tuple[StatusPage, ...]) -> CfaConfig:
-        main_page, *_ = self.console.status_pages
+    def _completed_cfa(self, inventory: Inventory, status_pages: tuple[StatusPage, ...]) -> CfaConfig:
         derived = {
             "inventory": inventory,
             "customers": build_customers(self.customers, self.slas, inventory.renames),
             "supplier": self.supplier,
             # Only the console shows logos, so a new one need not restart the alarm engine.
-            "status_pages": tuple(replace(page, logo_file=None) for page in (main_page, *customer_pages)),
+            "status_pages": tuple(replace(page, logo_file=None) for page in status_pages),
             "status_url": self.status_url,
             **self.customer_mail.engine_settings(self.cfa.mail_server),
         }
         return self.cfa.model_copy(update=derived)
 
-    def _completed_console(self, completed_cfa: CfaConfig, customer_pages: tuple[StatusPage, ...]) -> ConsoleConfig:
+    def _completed_console(self, console: ConsoleConfig, completed_cfa: CfaConfig) -> ConsoleConfig:
         derived = {
             "proxy_url": self._console_proxy_url(),
-            "customer_pages": customer_pages,
             "supplier_logo_file": self.supplier.logo_file,
             "has_customers": bool(completed_cfa.customers),
             "has_subscriptions": completed_cfa.has_subscriptions,
         }
-        return self.console.model_copy(update=derived)
+        return console.model_copy(update=derived)
 
     def _completed_collector(self, completed_cfa: CfaConfig) -> CollectorConfig:
         services = completed_cfa.inventory.services
@@ -332,7 +332,7 @@ def _registered_locations(config: Config) -> tuple[str, ...] | None:
 
 def _file_warnings(config: Config, tree: Node) -> list[str]:
     warnings = list(doubts(tree, shape_of(Config), config.cfa))
-    warnings += misfit_settings(tree, config.cfa, config.console.public_services)
+    warnings += misfit_settings(tree, config.cfa)
     if config.services:
         warnings += unrouted_services(tree, config.cfa)
     warnings += _publishing_warnings(config, tree)
@@ -356,7 +356,8 @@ def _openslo_warnings(config: Config) -> list[str]:
 def _publishing_warnings(config: Config, tree: Node) -> Iterator[str]:
     """Yield the warnings about what customers see: pages, reports and targets."""
     warnings = (
-        *page_warnings(config.status_pages, config.console.public_services, config.cfa.inventory),
+        *public_warnings(config.console, config.cfa),
+        *page_warnings(config.status_pages, config.cfa.inventory),
         *status_url_warnings(config.cfa, tree),
         *report_warnings(config.cfa, config.report),
         *customer_warnings(config.cfa, config.slas),
@@ -399,7 +400,7 @@ def _validate(source: MergedFiles) -> Config:
             # An unset variable that this process does not need was replaced by a dummy value. If that value may have
             # caused the error, the loop tries again with one of another form.
             if not source.try_other_stand_ins(problem["loc"] for problem in errors):
-                lines = explain_errors(errors, source.tree, shape).splitlines()
+                lines = explain_errors(list(map(with_reason_against_groups, errors)), source.tree, shape).splitlines()
                 raise ConfigError("\n".join(source.problems or lines)) from None  # pydantic's message shows every value
 
 
@@ -428,6 +429,7 @@ def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
     # A report for an unknown team has no services, so the reports are checked only once the teams are right.
     problems = list(team_problems(config)) or report_problems(config.cfa, config.report)
     yield from (_error(*problem) for problem in problems)
+    yield from (_error(*problem) for problem in public_problems(config.console, config.cfa.inventory))
     yield from (_error(*problem) for problem in page_problems(config.status_pages, config.cfa.inventory))
     for place, message in customer_problems(config.customers, config.slas, config.status_pages, config.cfa.inventory):
         yield _error(place, message)

@@ -17,30 +17,33 @@ from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.api_monitoring import Mute
 
 
-def misfit_settings(tree: Node, cfa: CfaConfig, public_services: Iterable[str]) -> Iterator[str]:
+def misfit_settings(tree: Node, cfa: CfaConfig) -> Iterator[str]:
     """Yield ``file:line: key: text`` for each setting that fits no service. ``cfa`` has the inventory."""
-    for location, name in misfit_references(cfa, public_services):
+    for location, name in misfit_references(cfa):
         path, node, line = locate(location, tree)
         yield f"{node.file}:{line}: {'.'.join(map(str, path))}: {unknown_service(name, cfa.inventory)}"
 
 
-def misfit_references(cfa: CfaConfig, public_services: Iterable[str] = ()) -> Iterator[tuple[KeyPath, str]]:
+def misfit_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     """Yield the place of each setting that fits no service, and the service that it names."""
-    inventory = cfa.inventory
-    if not inventory.services:
-        return
-    has_tables = bool(inventory.endpoints or cfa.counters_feed)  # then a resource need not be a service
-    references: list[tuple[KeyPath, str]] = [
-        (("console", "public_services", index), name) for index, name in enumerate(public_services)
-    ]
-    references += _service_references(cfa)
-    if not has_tables:
+    references = list(_service_references(cfa))
+    if not _has_tables(cfa):  # otherwise a resource need not be a service
         references += _resource_references(cfa)
     for location, name in references:
-        # "*" stands for all services, and "store" for a monitored DynamoDB store as a whole.
-        if owner_of(name) in inventory.services or name == "*" or (has_tables and name == "store"):
-            continue
-        yield location, owner_of(name)
+        if is_misfit(name, cfa):
+            yield location, owner_of(name)
+
+
+def is_misfit(name: str, cfa: CfaConfig) -> bool:
+    """Return whether there are services, and a name fits none of them."""
+    services = cfa.inventory.services
+    # "*" stands for all services, and "store" for a monitored DynamoDB store as a whole.
+    fits = owner_of(name) in services or name == "*" or (_has_tables(cfa) and name == "store")
+    return bool(services) and not fits
+
+
+def _has_tables(cfa: CfaConfig) -> bool:
+    return bool(cfa.inventory.endpoints or cfa.counters_feed)
 
 
 def objectives_of_parts(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:

@@ -125,7 +125,7 @@ class Service(Defaults):
         description="The name that people read in pages, the console, the status page and reports, in any "
         "language. Defaults to the service's name.",
     )
-    group: Annotated[Line | None, Holds.PUBLIC] = Field(
+    group: Annotated[Line | None, Holds.PUBLIC, NeededBy.ALL] = Field(
         None,
         description="The title of the group under which the service is listed, such as Storefront. See "
         "docs/guide/groups.md.",

@@ -23,6 +23,10 @@ from fivenines_core.wire.service_points import MAX_SERVICES
 from fivenines_core.wire.traffic import OTHER
 
 _NO_HEADING = ""
+_NO_GROUPS = (
+    "this list takes no group, because a service that is moved into it would be shown to its readers unnoticed; "
+    "name each service"
+)
 
 
 def _check_name(name: str) -> str:
@@ -127,22 +131,25 @@ def page_problems(pages: Mapping[str, PageSettings], inventory: Inventory) -> It
             yield (*place, "services"), f"a page shows up to {MAX_SERVICES} services; divide them among several pages"
         for written in settings.written_names():
             if problem := name_problem(inventory.renames.name(written.name), inventory):
-                yield (*place, *written.place), problem
+                # {group: TITLE} is read as the heading "group", above a service that does not exist.
+                is_meant_as_group = written.heading == "group"
+                yield (*place, *written.place), _NO_GROUPS if is_meant_as_group else problem
 
 
-def page_warnings(
-    pages: Mapping[str, PageSettings], public_services: Iterable[str], inventory: Inventory
-) -> Iterator[tuple[KeyPath, str]]:
+def with_reason_against_groups(error: dict[str, Any]) -> dict[str, Any]:
+    """Return one of pydantic's errors, reworded if it is about ``{group: TITLE}`` in a customer's or report's services."""
+    match error:
+        case {"loc": ("customers" | "report", *keys), "input": {"group": _}} if "services" in keys:
+            return error | {"type": "value_error", "ctx": {"error": _NO_GROUPS}}
+    return error
+
+
+def page_warnings(pages: Mapping[str, PageSettings], inventory: Inventory) -> Iterator[tuple[KeyPath, str]]:
     """Yield the place and the message for each part that will probably never have a request."""
     for page, settings in pages.items():
         for written in settings.written_names():
             if doubt := part_doubt(written.name, inventory):
                 yield ("status_pages", page, *written.place), doubt
-    for index, name in enumerate(public_services):
-        if owner_of(name) not in inventory.services:
-            continue  # misfit_settings warns of it
-        if doubt := name_problem(name, inventory) or part_doubt(name, inventory):
-            yield ("console", "public_services", index), doubt
 
 
 def part_doubt(name: str, inventory: Inventory) -> str | None:
@@ -165,6 +172,8 @@ def name_problem(name: str, inventory: Inventory) -> str | None:
     """Say why a customer cannot be shown this service or part, or return None."""
     service = owner_of(name)
     if service not in inventory.services:
+        if name in inventory.groups():
+            return f"'{name}' is a group, not a service; name each of its services"
         return unknown_service(service or name, inventory) + _part_hint(name, inventory)
     part = typed_name(name)
     if isinstance(part, WholeService):

@@ -5,6 +5,7 @@ decision to publish it. Times are in UTC; dates are in the summary's ``time_zone
 """
 
 import datetime as dt
+from collections.abc import Iterable
 from datetime import date, datetime
 from typing import Literal
 
@@ -78,10 +79,12 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     ``limited_to`` is set while it is degraded because only some of its tenants or routes fail.
     ``period`` is present only if the figures follow a contract's own definition, and they then cover that period.
     ``outages`` is present only for a customer with a contract, and has the latest of its ``days``, newest first.
+    ``group`` is the title of its group. It is present only on a main page that shows all services, or names that group.
     """
 
     name: str
     title: str
+    group: str | msgspec.UnsetType = msgspec.UNSET
     state: State = "no_data"
     limited_to: LimitedTo | None = None
     has_notice: bool = False
@@ -212,3 +215,8 @@ class Summary(msgspec.Struct, frozen=True, kw_only=True):
     combined: Service | msgspec.UnsetType = msgspec.UNSET
     last_period: LastPeriod | msgspec.UnsetType = msgspec.UNSET
     contract_ended_on: date | msgspec.UnsetType = msgspec.UNSET
+
+
+def worst_state(services: Iterable[Service]) -> State:
+    """Return the state of a page or a group, which is that of its worst service."""
+    return min((service.state for service in services), key=STATES_WORST_FIRST.index, default="no_data")

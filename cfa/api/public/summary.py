@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from cfa.api.public.days import CountsByDay
@@ -40,12 +41,19 @@ class PageContent(NamedTuple):
 
 
 def names_on(page: StatusPage, situation: StatusSituation) -> list[ServiceOrPart]:
-    """Return the services and parts of a page, or the worst :data:`MAX_SERVICES` services if it names none."""
+    """Return the services and parts of a page, or the worst :data:`MAX_SERVICES` services if it names none.
+
+    Of those, the members of groups come first, in the order of the file. The others follow by their titles.
+    """
     if page.services:
         return page.shown
+    inventory = situation.config.inventory
     worst = situation.configured_services()[:MAX_SERVICES]
-    by_title = sorted(worst, key=lambda name: situation.config.inventory.title_of(name).casefold())
-    return [WholeService(name) for name in by_title]
+    shown = set(worst)
+    grouped = [name for members in inventory.groups().values() for name in members if name in shown]
+    others = [name for name in worst if not inventory.group_of(name)]
+    others.sort(key=lambda name: inventory.title_of(name).casefold())
+    return [WholeService(name) for name in (*grouped, *others)]
 
 
 def page_content(page: StatusPage, situation: StatusSituation, counts: Mapping[str, CountsByDay]) -> PageContent:
@@ -70,12 +78,14 @@ def page_content(page: StatusPage, situation: StatusSituation, counts: Mapping[s
     notices = tuple(_notices(page, situation))
     maintenance = tuple(window for window in windows.entries() if not page.has_ended_by(window.starts_at.timestamp()))
     services = tuple(_services(lines, notices))
-    states = {service.state for service in services}
+    if not page.services:  # a page with a list must not reveal the groups of the services that it names
+        inventory = situation.config.inventory
+        services = tuple(replace(each, group=inventory.group_of(each.name) or UNSET) for each in services)
     summary = public.Summary(
         at=moment(situation.at),
         time_zone=situation.config.inventory.time_zone,
         target=page.target,
-        state=next((state for state in public.STATES_WORST_FIRST if state in states), "no_data"),
+        state=public.worst_state(services),
         services=services,
         services_total=len(page.services or situation.configured_services()),
         incidents=tuple(entries[:MAX_INCIDENTS]),

@@ -15,10 +15,29 @@ async function refresh() {
   if (next) show(next);
 }
 
-// Replaces only the sections that changed, so that a selection or an opened list survives.
 function show(next) {
   const main = document.querySelector("main");
-  if (main.querySelector("details[open]")) next.querySelector("details")?.setAttribute("open", "");
+  const focusedKey = document.activeElement.closest("details")?.dataset.key;
+  keepFolds(main, next);
+  replaceChanged(main, next);
+  foldsIn(document).get(focusedKey)?.querySelector("summary").focus({ preventScroll: true });
+}
+
+function foldsIn(parent) {
+  return new Map([...parent.querySelectorAll("details")].map((fold) => [fold.dataset.key, fold]));
+}
+
+// What is open stays open. What is closed stays closed, unless it is a group whose state has changed.
+function keepFolds(main, next) {
+  const shown = foldsIn(main);
+  for (const fold of next.querySelectorAll("details")) {
+    const old = shown.get(fold.dataset.key);
+    if (old && (old.open || old.dataset.state === fold.dataset.state)) fold.open = old.open;
+  }
+}
+
+// Replaces only the sections that changed, so that a selection survives.
+function replaceChanged(main, next) {
   if (main.children.length !== next.children.length) return main.replaceWith(next);
   [...next.children].forEach((section, index) => {
     if (!section.isEqualNode(main.children[index])) main.children[index].replaceWith(section);
