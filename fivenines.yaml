@@ -52,6 +52,8 @@ report: null
 status_pages: {}
 # The address at which customers reach the status pages. With a mail server, it lets them subscribe.
 status_url: null
+# The main status page's own address, if a proxy publishes it without /status.
+status_page_url: null
 # Contracts (docs/reference/customers.md), e.g. {standard: {target: 99.9 %, credits: {99.9 %: 10 %, 99 %: 25 %}}}.
 # Each may define downtime in its own way (docs/reference/contracts.md), with interval, down_at, min_requests, min_outage,
 # uptime_from, hours, holidays, time_zone and max_maintenance, and may limit its credits with max_credit.
@@ -504,7 +506,7 @@ console:
   status_title: Service status
   # The logo of /status: a PNG, JPEG, WebP or SVG file of up to 1 MB.
   status_logo_file: null
-  # The services that /status shows, without a login; empty: all services, behind the login if there is one.
+  # The services, or {group: TITLE}, that /status shows without a login; empty: all services, behind the login if there is one.
   public_services: []
 
 # Where `fivenines dashboards push` uploads the dashboards.

@@ -3,7 +3,6 @@
 from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
-from urllib.parse import urlsplit
 
 from pydantic import BeforeValidator, Field, SkipValidation, ValidationInfo, field_validator, model_validator
 from pydantic.json_schema import SkipJsonSchema
@@ -378,15 +377,27 @@ class CfaConfig(Frozen):
 
     @property
     def has_subscriptions(self) -> bool:
-        """True if visitors can subscribe by mail to the status pages that are open."""
-        return self.status_url is not None and self.customer_mail_server is not None
+        """True if there is a mail server for subscribers, and a status page with a public address."""
+        return self.customer_mail_server is not None and any(map(self.public_url, self.status_pages))
+
+    def takes_subscribers(self, page: StatusPage) -> bool:
+        """Return whether visitors can subscribe to a page by mail."""
+        return page.is_open and self.public_url(page) is not None and self.customer_mail_server is not None
+
+    def public_url(self, page: StatusPage) -> str | None:
+        """Return the address at which a proxy publishes a page, or None if no setting says so."""
+        main_page = self.status_pages[0]
+        if page.url:
+            return f"{page.url}/"  # a proxy's rule for a folder may not match without the slash
+        if self.status_url:
+            return page.url_at(self.status_url)
+        if main_page.url:  # the proxy's rule for the main page also passes on the paths below it
+            return main_page.url + page.path.removeprefix(main_page.path)
+        return None
 
     def status_page_url(self, page: StatusPage) -> str:
-        """Return a page's address for customers. ``status_url`` may be written with or without its ``/status``."""
-        base = (self.status_url or self.console_url).rstrip("/")
-        if urlsplit(base).path.endswith("/status"):
-            base = base.removesuffix("/status")
-        return base + page.path
+        """Return a page's address for customers, which is on the console unless it has a public one."""
+        return self.public_url(page) or page.url_at(self.console_url)
 
     @property
     def all_reports(self) -> tuple[ReportConfig, ...]:

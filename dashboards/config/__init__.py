@@ -124,7 +124,9 @@ class ConsoleConfig(Frozen):
     customer_pages: SkipJsonSchema[tuple[StatusPage, ...]] = ()
     """The status pages other than the main one. They are derived from the top-level setting ``status_pages``."""
     has_subscriptions: SkipJsonSchema[bool] = False
-    """True if visitors can subscribe to the open status pages. It is derived from the mail server and ``status_url``."""
+    """True if visitors can subscribe to status pages. It is derived from the mail server and the pages' addresses."""
+    subscribing_needs_url: SkipJsonSchema[bool] = False
+    """True if only the pages with a ``url`` of their own have a public address, which the links in mails need."""
     has_customers: SkipJsonSchema[bool] = False
     """True if any customer is configured. It is derived from ``customers``."""
     supplier_logo_file: SkipJsonSchema[Annotated[Path, File.LOGO] | None] = None

@@ -66,6 +66,8 @@ class Site:
     @property
     def has_subscriptions(self) -> bool:
         """True if visitors can subscribe to the page by mail."""
+        if self._config.subscribing_needs_url and self.page.url is None:
+            return False
         return self._config.has_subscriptions and self.page.is_open
 
     async def close(self) -> None:

@@ -107,6 +107,11 @@ class Config(Watched):
         description="The address at which customers reach the status pages, such as https://status.example.org. "
         "With a mail server, it lets them subscribe.",
     )
+    status_page_url: Annotated[StatusUrl | None, NeededBy.STATUS_PAGES] = Field(
+        None,
+        description="The main status page's own address, if a proxy publishes it without /status, such as "
+        "https://status.example.org. With a mail server, it lets customers subscribe.",
+    )
     slas: Annotated[Slas, Holds.PUBLIC] = Field(
         {}, description="The contracts that customers have, by name, each with its target and credits."
     )
@@ -171,12 +176,14 @@ class Config(Watched):
         return replace(inventory, digests={name: shares.digest(name) for name in locations})
 
     def _completed_cfa(self, inventory: Inventory, status_pages: tuple[StatusPage, ...]) -> CfaConfig:
+        main_page, *customer_pages = status_pages
+        main_page = replace(main_page, url=self.status_page_url)
         derived = {
             "inventory": inventory,
             "customers": build_customers(self.customers, self.slas, inventory.renames),
             "supplier": self.supplier,
             # Only the console shows logos, so a new one need not restart the alarm engine.
-            "status_pages": tuple(replace(page, logo_file=None) for page in status_pages),
+            "status_pages": tuple(replace(page, logo_file=None) for page in (main_page, *customer_pages)),
             "status_url": self.status_url,
             **self.customer_mail.engine_settings(self.cfa.mail_server),
         }
@@ -188,6 +195,7 @@ class Config(Watched):
             "supplier_logo_file": self.supplier.logo_file,
             "has_customers": bool(completed_cfa.customers),
             "has_subscriptions": completed_cfa.has_subscriptions,
+            "subscribing_needs_url": completed_cfa.has_subscriptions and not (self.status_url or self.status_page_url),
         }
         return console.model_copy(update=derived)
 

@@ -11,6 +11,7 @@ from fivenines.config.customer_mail import FALLBACK_SENDER
 from fivenines.config.customers import CustomerSettings
 from fivenines.config.misfits import nearest_name
 from fivenines.config.status_pages import name_problem, part_doubt
+from fivenines.config.status_url import place_of_address
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.part import Part, parse_name, parts_among
@@ -96,7 +97,7 @@ def _mail_warnings(cfa: CfaConfig) -> _Findings:
             yield ("customer_mail",), "no mail uses it; give a customer an address under to, or set status_url"
         return
 
-    place: KeyPath = ("customers", recipient.name, "to") if recipient else ("status_url",)
+    place: KeyPath = ("customers", recipient.name, "to") if recipient else place_of_address(cfa)
     if cfa.has_own_customer_mail_server:
         place = ("customer_mail",)
     if server is None:

@@ -73,6 +73,7 @@ def _derive_region_config(config: Config, name: str, number: int) -> Config:
         "customers": {},
         "customer_mail": default.customer_mail,
         "status_url": None,
+        "status_page_url": None,
         # A pager that several regions share must not take their incidents for duplicates of each other.
         "cfa.dedup_prefix": f"{config.cfa.dedup_prefix}{name}/",
         "canary.admin_ports": {zone: port + port_offset for zone, port in _canary_ports(config).items()},

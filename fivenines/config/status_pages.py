@@ -9,6 +9,7 @@ from pydantic import AfterValidator, BeforeValidator, Discriminator, Field, Tag
 
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines.config.misfits import unknown_service
+from fivenines.config.status_url import PageUrl
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.inventory import Inventory
@@ -78,6 +79,9 @@ class PageSettings(Frozen):
     logo_file: Annotated[Path, File.LOGO, NeededBy.CONSOLE] | None = Field(
         None, description="A logo: a PNG, JPEG, WebP or SVG file of up to 1 MB."
     )
+    url: Annotated[PageUrl | None, NeededBy.STATUS_PAGES] = Field(
+        None, description="The page's own address, if a proxy publishes it at one, such as https://status.acme.example."
+    )
     services: Annotated[_Entries | _Headings, Discriminator(_form_of), Holds.PUBLIC] = Field(
         description="The services and parts that the page shows, such as [api/acme, shop], or such a list under each "
         "heading."
@@ -103,7 +107,7 @@ class PageSettings(Frozen):
             if current not in names:
                 names.append(current)
         groups = tuple(ServiceGroup(heading, tuple(names)) for heading, names in by_heading.items())
-        return StatusPage(name=name, title=self.title, groups=groups, logo_file=self.logo_file)
+        return StatusPage(name=name, title=self.title, groups=groups, logo_file=self.logo_file, url=self.url)
 
 
 def _require_keys(value: Any) -> Any:

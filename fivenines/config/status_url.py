@@ -1,4 +1,4 @@
-"""Parse ``status_url``, the address at which customers reach the status pages (shell)."""
+"""Parse the addresses at which customers reach the status pages (shell)."""
 
 from collections.abc import Iterator
 from typing import Annotated
@@ -11,6 +11,7 @@ from fivenines.config.check_locations import node_at
 from fivenines.config.typed_url import candidate_urls
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.settings import Holds, Url
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
 
 _EXAMPLE = "such as https://status.example.org"
 
@@ -26,15 +27,19 @@ def _complete(typed: str) -> str | None:
     if has_scheme and not text.lower().startswith(("http://", "https://")):
         raise ValueError(f"write an http:// or https:// address, {_EXAMPLE}")
     try:
-        url = candidate_urls(text)[0].rstrip("/")
+        return candidate_urls(text)[0].rstrip("/")
     except ValueError as error:
         raise ValueError(f"write an address {_EXAMPLE}, not {text!r}") from error
-    if "/status/for/" in f"{urlsplit(url).path}/":
+
+
+def _check_shared(url: str | None) -> str | None:
+    if url and "/status/for/" in f"{urlsplit(url).path}/":
         raise ValueError(f"write the address that all pages share, without /status/for/NAME, {_EXAMPLE}")
     return url
 
 
-StatusUrl = Annotated[Url, AfterValidator(_complete), Holds.PUBLIC]
+PageUrl = Annotated[Url, AfterValidator(_complete), Holds.PUBLIC]
+StatusUrl = Annotated[PageUrl, AfterValidator(_check_shared)]
 
 
 def status_url_warnings(cfa: CfaConfig, tree: Node) -> Iterator[tuple[KeyPath, str]]:
@@ -47,3 +52,14 @@ def status_url_warnings(cfa: CfaConfig, tree: Node) -> Iterator[tuple[KeyPath, s
             ("status_url",),
             "nobody can subscribe, because there is no mail server; add customer_mail.server",
         )
+
+
+def place_of_address(cfa: CfaConfig) -> KeyPath:
+    """Return the place of a setting that gives status pages a public address."""
+    places: list[KeyPath] = [place_of_url(page) for page in cfa.status_pages if page.url]
+    return places[0] if places and not cfa.status_url else ("status_url",)
+
+
+def place_of_url(page: StatusPage) -> KeyPath:
+    """Return the place of the setting for a page's own address."""
+    return ("status_page_url",) if page.name == MAIN_PAGE else ("status_pages", page.name, "url")

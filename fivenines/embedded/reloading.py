@@ -53,7 +53,7 @@ REGISTRY_RETRY_SECONDS = 30.0
 GATEWAY_FOLDER_POLL_SECONDS = 2.0
 _SHARED_KEYS = (
     "state_dir", "time_zone", "defaults", "services", "notify", "teams", "status_pages", "status_url",
-    "slas", "customers", "supplier", "customer_mail",
+    "status_page_url", "slas", "customers", "supplier", "customer_mail",
 )  # fmt: skip
 """The top-level settings that belong to no single component."""
 _STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}

@@ -7,6 +7,7 @@ others come from ``status_pages``.
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from fivenines_core.wire.part import Part, ServiceOrPart, parse_name, parse_part, parts_among
 
@@ -30,6 +31,8 @@ class StatusPage:
     title: str = "Service status"
     groups: tuple[ServiceGroup, ...] = ()
     logo_file: Path | None = None
+    url: str | None = None
+    """The address of its own at which a proxy publishes it, without a final slash."""
     customer: str | None = None
     target: float | None = None
     ends_at: float | None = None
@@ -54,6 +57,13 @@ class StatusPage:
     def is_open(self) -> bool:
         """True if it needs no sign-in, even on a private console."""
         return bool(self.services)
+
+    def url_at(self, base: str) -> str:
+        """Return its address on a site that has the console's paths. ``base`` may be written with its ``/status``."""
+        base = base.rstrip("/")
+        if urlsplit(base).path.endswith("/status"):
+            base = base.removesuffix("/status")
+        return base + self.path
 
     def has_ended_by(self, at: float) -> bool:
         """Return whether its customer's contract is over at this time."""

@@ -47,6 +47,7 @@ class Letters:
     def __init__(self, title: str, url: str, sender: str) -> None:
         self._title = one_line(title)
         self._url = quote(url, safe=string.punctuation)  # a header takes only ASCII
+        self._folder = self._url.removesuffix("/")
         self._sender = sender
 
     def confirmation(self, subscription: Subscription, now: float) -> EmailMessage:
@@ -57,7 +58,7 @@ class Letters:
             text="Please confirm that you want to get this status page's incident updates, notices and planned "
             f"maintenance by email. The link works for {CONFIRM_WITHIN_DAYS} days.",
             button="Confirm subscription",
-            button_url=f"{self._url}/confirm?token={subscription.confirm_token}",
+            button_url=f"{self._folder}/confirm?token={subscription.confirm_token}",
             footer="If you did not ask for this, you can ignore this email.",
         )
         return self._mail(subscription, body, f"confirmation {subscription.requested_at}", now)
@@ -77,7 +78,7 @@ class Letters:
         return self._mail(subscription, body, f"mailing {mailing.number} {mailing.at}", now)
 
     def _mail(self, subscription: Subscription, body: _Body, key: str, now: float) -> EmailMessage:
-        unsubscribe_url = f"{self._url}/unsubscribe?token={subscription.token}"
+        unsubscribe_url = f"{self._folder}/unsubscribe?token={subscription.token}"
         name = shorten(one_line(_SPECIAL_IN_NAME.sub(" ", self._title)), MAX_NAME_CHARS)
         mail = new_message(f'"{name}" <{self._sender}>', [subscription.address], now)
         mail["Subject"] = shorten(one_line(f"[{self._title}] {body.headline}"), MAX_SUBJECT_CHARS)

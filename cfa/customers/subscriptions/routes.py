@@ -23,7 +23,7 @@ class SubscriptionsApi:
     """The handlers. Stored addresses can leave, and be listed and removed, even while subscriptions are off."""
 
     def __init__(self, config: CfaConfig, subscribers: SubscriptionRegistry, clock: Callable[[], float]) -> None:
-        self._is_on = config.has_subscriptions
+        self._config = config
         self._subscribers = subscribers
         self._clock = clock
 
@@ -80,7 +80,7 @@ class SubscriptionsApi:
 
     def _open_list(self, page: str) -> MailingList:
         mailing_list = self._subscribers.lists.get(page)
-        if not self._is_on or mailing_list is None or not mailing_list.page.is_open:
+        if mailing_list is None or not self._config.takes_subscribers(mailing_list.page):
             raise RequestRejected(404, "unknown_page", "no status page of that name takes subscribers")
         if mailing_list.page.has_ended_by(self._clock()):
             raise RequestRejected(404, "unknown_page", "the contract has ended, so its page takes no subscribers")

@@ -43,6 +43,7 @@ class SubscriptionSender:
         self._letters = {
             page.name: Letters(page.title, config.status_page_url(page), account.server.sender)
             for page in config.status_pages
+            if config.takes_subscribers(page)
         }
         self._subscribers = subscribers
         self._clock = clock
@@ -91,6 +92,8 @@ class SubscriptionSender:
         return heapq.nsmallest(count, ready, key=lambda each: (each.done_number, each.retry_at))
 
     def _is_ready(self, subscription: Subscription, now: float) -> bool:
+        if subscription.page not in self._letters:  # its page has lost its public address, so no link would work
+            return False
         return subscription.retry_at <= now and subscription.token not in self._under_way
 
     async def send_next(self, subscription: Subscription, connection: MailConnection) -> None:

@@ -1,7 +1,8 @@
 """Test everything in a configuration once, for ``fivenines config check --ask`` (shell).
 
 This runs each check, looks up the table at each DynamoDB endpoint, scrapes each service's counters, samples its
-logs, reads each job's token, logs in to the account that mails customers, and sends a test page to each destination.
+logs, reads each job's token, logs in to the account that mails customers, opens the status pages at their public
+addresses, and sends a test page to each destination.
 """
 
 import asyncio
@@ -20,6 +21,7 @@ from fivenines.commands.checking.check_customer_mail import MailAccountResult, c
 from fivenines.commands.checking.check_jobs import JobCheckResult, check_jobs, console_url
 from fivenines.commands.checking.check_pushed import check_pushed
 from fivenines.commands.checking.check_results import FAILS, OK, WARNING
+from fivenines.commands.checking.check_status_pages import StatusPageResult, check_status_pages
 from fivenines.commands.checking.check_table import TableCheckResult, check_tables
 from fivenines.commands.checking.probe_once import run_configured_checks
 from fivenines.commands.checking.running_settings import RunningSettings
@@ -39,6 +41,7 @@ class PreflightResults(msgspec.Struct, frozen=True):
     destination_titles: dict[str, str] = {}
     api_keys: list[ApiKeyResult] = []
     customer_mail: MailAccountResult | None = None
+    status_pages: list[StatusPageResult] = []
 
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
@@ -64,6 +67,10 @@ class PreflightResults(msgspec.Struct, frozen=True):
                 for result in self.api_keys
             ),
             *_customer_mail_rows(self.customer_mail),
+            *(
+                (WARNING if result.doubt else OK, "status page", result.url, result.doubt or "served")
+                for result in self.status_pages
+            ),
         ]
 
     def _page_row(self, result: PageDeliveryResult) -> tuple[str, ...]:
@@ -109,6 +116,9 @@ class PreflightResults(msgspec.Struct, frozen=True):
                 for result in self.api_keys
             ],
             "customer_mail": {"from": mail.sender, "ok": mail.error is None, "error": mail.error} if mail else None,
+            "status_pages": [
+                {"url": result.url, "ok": result.doubt is None, "error": result.doubt} for result in self.status_pages
+            ],
         }
 
 
@@ -136,6 +146,7 @@ async def run_preflight(config: Config, by: str, running: RunningSettings) -> Pr
         destination_titles=dict(config.cfa.inventory.destinations),
         api_keys=api_keys,
         customer_mail=await check_customer_mail(config.cfa),
+        status_pages=await check_status_pages(config.cfa),
     )
 
 

@@ -226,3 +226,16 @@ async def test_the_hourly_limit_survives_a_restart_and_unconfirmed_addresses_are
     assert rig.subscribers.takes_requests(rig.now + 3600)
     await rig.subscribers.forget_expired(rig.now + 3 * DAY_SECONDS)
     assert len(rig.database.subscribers()) == 2
+
+
+async def test_a_page_that_has_lost_its_public_address_sends_no_mail(rig):
+    await rig.publish("We are looking into it.")
+    config = rig.config
+    rig.config = config.model_copy(update={"status_url": None})
+    await rig.start()
+    await rig.send()
+    assert rig.mailbox.mails == []
+    rig.config = config
+    await rig.start()
+    await rig.send()
+    assert len(rig.mailbox.mails) == 2
