@@ -140,11 +140,11 @@ def page_problems(pages: Mapping[str, PageSettings], inventory: Inventory) -> It
                 yield (*place, *written.place), _NO_GROUPS if is_meant_as_group else problem
 
 
-def with_reason_against_groups(error: dict[str, Any]) -> dict[str, Any]:
+def with_reason_against_groups(error: Mapping[str, Any]) -> Mapping[str, Any]:
     """Return one of pydantic's errors, reworded if it is about ``{group: TITLE}`` in a customer's or report's services."""
     match error:
         case {"loc": ("customers" | "report", *keys), "input": {"group": _}} if "services" in keys:
-            return error | {"type": "value_error", "ctx": {"error": _NO_GROUPS}}
+            return {**error, "type": "value_error", "ctx": {"error": _NO_GROUPS}}
     return error
 
 

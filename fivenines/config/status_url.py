@@ -1,4 +1,4 @@
-"""Parse the addresses at which customers reach the status pages (shell)."""
+"""Parse the addresses at which customers reach the status pages (pure)."""
 
 from collections.abc import Iterator
 from typing import Annotated
@@ -8,7 +8,7 @@ from pydantic import AfterValidator
 
 from cfa.config import CfaConfig
 from fivenines.config.check_locations import node_at
-from fivenines.config.typed_url import candidate_urls
+from fivenines.config.web_address import check_unquoted, web_urls
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.model.settings import Holds, Url
 from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
@@ -27,7 +27,8 @@ def _complete(typed: str) -> str | None:
     if has_scheme and not text.lower().startswith(("http://", "https://")):
         raise ValueError(f"write an http:// or https:// address, {_EXAMPLE}")
     try:
-        return candidate_urls(text)[0].rstrip("/")
+        check_unquoted(text)
+        return web_urls(text)[0].rstrip("/")
     except ValueError as error:
         raise ValueError(f"write an address {_EXAMPLE}, not {text!r}") from error
 

@@ -119,6 +119,8 @@ def test_the_annotated_configuration_names_every_setting() -> None:
             "customer_pages",
             "proxy_url",
             "has_subscriptions",
+            "subscribing_needs_url",
+            "public_groups",
             "has_customers",
             "supplier_logo_file",
         },

@@ -7,6 +7,7 @@ import msgspec
 
 from cfa.config import CfaConfig
 from fivenines.config.status_url import place_of_url
+from fivenines_core.io.http_client import http_session, proxy_of
 from fivenines_core.model.status_page import StatusPage
 from fivenines_core.wire.public_status import Summary
 
@@ -28,7 +29,7 @@ async def check_status_pages(config: CfaConfig) -> list[StatusPageResult]:
     published = [page for page in config.status_pages if page.is_open and config.public_url(page)]
     with_own_url = [page for page in published if page.url]
     sharing = [page for page in published if not page.url]
-    async with aiohttp.ClientSession(timeout=TIMEOUT, skip_auto_headers=["Accept-Encoding"]) as session:
+    async with http_session(timeout=TIMEOUT, skip_auto_headers=["Accept-Encoding"]) as session:
         return await asyncio.gather(*(_check(session, config, page) for page in (*with_own_url, *sharing[:1])))
 
 
@@ -46,8 +47,9 @@ async def _check(session: aiohttp.ClientSession, config: CfaConfig, page: Status
 
 async def _problem_at(session: aiohttp.ClientSession, url: str, page: StatusPage) -> str | None:
     """Say why the page is not at this address. No redirect is followed, as when a mail provider unsubscribes."""
+    summary_url = f"{url.removesuffix('/')}/summary.json"
     try:
-        async with session.get(f"{url.removesuffix('/')}/summary.json", allow_redirects=False) as response:
+        async with session.get(summary_url, proxy=proxy_of(url), allow_redirects=False) as response:
             if response.status != 200:
                 return f"it responds with {response.status}"
             summary = msgspec.json.decode(await response.read(), type=Summary)

@@ -9,16 +9,18 @@ from playwright.async_api import expect
 
 from dashboards.status import source
 from dashboards.status.groups import shown_groups
+from dashboards.status.site import ASSETS
 from dashboards.status.wording import MAX_NAMES_IN_BANNER, Wording, failing
 from fivenines_core.wire.public_status import Service, Summary
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.status_story import StatusStory
 from tests.dashboards.browser import browser, violations
-from tests.dashboards.status.test_status_page import status_page
+from tests.dashboards.status.story_page import status_page
 
 ODD = '<b>R&D</b>, "Ü" =1+1'
 TITLES = ("Storefront", "Payments", ODD, "Media", "Internal", "Accounts")
 FAILING = ("s16", "s34", "s40", "s46", "s49")
+TITLE_LINE_PX = 25
 REFRESH = "document.dispatchEvent(new Event('visibilitychange'))"
 
 
@@ -118,8 +120,9 @@ def test_the_banner_names_the_worst_first_and_counts_what_it_has_no_room_for():
 async def test_without_scripts_a_phones_first_screen_names_what_fails(has_groups):
     story = long_story(has_groups=has_groups)
     story.act("notice", "n-1", text="A long notice. " * 100)
-    title = "Status of Müller & Söhne Logistik und Spedition GmbH"
-    async with status_page(story, status_title=title) as site, browser(java_script_enabled=False) as page:
+    title = "Status of Müller & Söhne Logistik GmbH"
+    settings = {"status_title": title, "status_logo_file": ASSETS["icon.svg"]}
+    async with status_page(story, **settings) as site, browser(java_script_enabled=False) as page:
         await page.goto(f"{site.url}/status")
         names = page.locator(".banner .failing")
         assert sorted(re.findall(r"Service number (\d+)", await names.inner_text())) == [name[1:] for name in FAILING]
@@ -128,6 +131,7 @@ async def test_without_scripts_a_phones_first_screen_names_what_fails(has_groups
             box = await names.bounding_box()
             assert box["y"] + box["height"] <= height
             assert box["x"] + box["width"] <= width
+            assert (await page.locator("h1").bounding_box())["height"] < 3 * TITLE_LINE_PX
 
 
 @pytest.mark.peer("chromium")

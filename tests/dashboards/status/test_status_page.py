@@ -1,34 +1,25 @@
 """The public status page, its JSON, feed and badges over real HTTP, showing what the real evaluator found."""
 
-import asyncio
-import contextlib
 import json
 import re
 from datetime import UTC, datetime
 from html import unescape
-from types import SimpleNamespace
 from urllib.parse import urljoin
 from xml.etree import ElementTree as ET
 
-import aiohttp
 import pytest
-from aiohttp import web
 from msgspec.structs import replace
 from playwright.async_api import expect
 
-from dashboards.config import ConsoleConfig
 from dashboards.console import engine_client
-from dashboards.console.app import run
 from dashboards.status import source
 from dashboards.status.wording import Wording, incident_period, no_incidents_text, short_date
 from fivenines_core.io.logo import MAX_BYTES, read_logo
-from fivenines_core.io.responses import json_response
 from fivenines_core.wire.public_status import Summary
 from tests.cfa.detectors.checks.story import down
-from tests.cfa.shell_world import running, serving
 from tests.cfa.status_story import StatusStory
 from tests.dashboards.browser import browser, violations
-from tests.ports import free_port
+from tests.dashboards.status.story_page import status_page
 
 ATOM = {"": "http://www.w3.org/2005/Atom"}
 MARKUP = "<script>alert(1)</script> & ]]> \x1b[31m\x00\ufffe\nزبون 🙂"
@@ -50,30 +41,6 @@ def story():
     story.act("publish", story.incident_id, text=MARKUP)
     story.plan(3600, after=36_000, repeat="weekly", time_zone="Europe/Berlin", public_message="New <database>")
     return story
-
-
-@contextlib.asynccontextmanager
-async def status_page(story, **settings):
-    """A console whose alarm engine serves the story's summary while ``is_up``."""
-    site = SimpleNamespace(is_up=True, url="")
-
-    async def summary(request):
-        return json_response(story.summary(*request.query.getall("service", ())), 200 if site.is_up else 503)
-
-    engine, ready = web.Application(), asyncio.Event()
-    engine.router.add_get("/v1/status-page", summary)
-    async with serving(engine) as engine_url, aiohttp.ClientSession() as session:
-        config = ConsoleConfig(port=free_port(), cfa=engine_url, **settings)
-        site.url = f"http://127.0.0.1:{config.port}"
-
-        async def get(path):
-            async with session.get(site.url + path) as response:
-                return SimpleNamespace(status=response.status, text=await response.text(), headers=response.headers)
-
-        site.get = get
-        async with running(run(config, ready)):
-            await ready.wait()
-            yield site
 
 
 @pytest.mark.slow
