@@ -42,7 +42,7 @@ from cfa.state.database import EngineDatabase
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.api_groups import ServiceGroup, ServiceGroups
+from fivenines_core.wire.api_groups import GroupList, GroupMembers
 from fivenines_core.wire.api_monitoring import Delivery, FailedTask, Health
 from fivenines_core.wire.api_requests import WARNING_HEADER
 from fivenines_core.wire.api_status import Status
@@ -224,7 +224,7 @@ class Api:
         """Serve ``GET /v1/groups``."""
         groups = self._engine.config.inventory.groups()
         return json_response(
-            ServiceGroups(groups=[ServiceGroup(title=title, services=members) for title, members in groups.items()])
+            GroupList(groups=[GroupMembers(title=title, services=members) for title, members in groups.items()])
         )
 
     async def locations(self, _: web.Request) -> web.Response:

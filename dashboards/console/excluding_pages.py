@@ -18,7 +18,7 @@ from dashboards.console.pages import PAGE_SIZE, offset_param
 from dashboards.console.recording import parse_times
 from dashboards.console.rendering import Renderer, View, segment
 from fivenines_core.wire.api_exclusions import Preview
-from fivenines_core.wire.api_groups import ServiceGroups
+from fivenines_core.wire.api_groups import GroupList
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
@@ -63,7 +63,7 @@ class ExcludingPages:
     async def _groups_among(self, options: Collection[str]) -> dict[str, list[str]]:
         """Return the groups that a dialog offers, each with those of its services that are among the ``options``."""
         try:
-            groups = (await self._engine.read("/v1/groups", ServiceGroups)).by_title()
+            groups = (await self._engine.read("/v1/groups", GroupList)).by_title()
         except NotFound:  # an older alarm engine
             return {}
         offered = {title: [name for name in members if name in options] for title, members in groups.items()}

@@ -27,7 +27,7 @@ from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import listener_url
 from fivenines_core.wire.api_customers import CancelResult, CustomerList, SendBody, SendResult
 from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
-from fivenines_core.wire.api_groups import ServiceGroups
+from fivenines_core.wire.api_groups import GroupList
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_parts import Parts
@@ -145,7 +145,7 @@ class AlarmEngineClient:
     def groups(self) -> dict[str, list[str]]:
         """Return the services of each group, by its title. An older alarm engine has none."""
         with contextlib.suppress(RequestRejected):
-            return read(self._get("/v1/groups"), ServiceGroups).by_title()
+            return read(self._get("/v1/groups"), GroupList).by_title()
         return {}
 
     def service(self, name: str) -> ServiceDetail:

@@ -3,17 +3,17 @@
 import msgspec
 
 
-class ServiceGroup(msgspec.Struct, frozen=True, kw_only=True):
+class GroupMembers(msgspec.Struct, frozen=True, kw_only=True):
     """A group's title, and the services that are in it now."""
 
     title: str
     services: list[str]
 
 
-class ServiceGroups(msgspec.Struct, frozen=True, kw_only=True):
+class GroupList(msgspec.Struct, frozen=True, kw_only=True):
     """The groups of services. They and their services are in the order of the configuration."""
 
-    groups: list[ServiceGroup] = []
+    groups: list[GroupMembers] = []
 
     def by_title(self) -> dict[str, list[str]]:
         """Return the services of each group."""

@@ -9,7 +9,7 @@ from cfa.deployments.gate.decision import GateQuery, GateResponse
 from fivenines_core.wire import public_status
 from fivenines_core.wire.api_customers import CancelResult, CustomerList, SendBody, SendResult
 from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
-from fivenines_core.wire.api_groups import ServiceGroups
+from fivenines_core.wire.api_groups import GroupList
 from fivenines_core.wire.api_history import History
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
 from fivenines_core.wire.api_monitoring import Mute, Mutes
@@ -92,7 +92,7 @@ ROUTES = (
     ),
     ApiRoute("GET /v1/services/{name}/part", "Show a tenant or route", PartWithOutages, {"part": str}, required="part"),
     ApiRoute("GET /v1/history", "Graph up to 100 services", History, _HISTORY, required="service", errors=(502,)),
-    ApiRoute("GET /v1/groups", "List groups with their services", ServiceGroups),
+    ApiRoute("GET /v1/groups", "List groups with their services", GroupList),
     ApiRoute("GET /v1/locations", "List locations", Fleet),
     ApiRoute("GET /v1/by-location", "Compare locations, worst first", ByLocation, _BY_LOCATION, errors=(404,)),
     ApiRoute("GET /v1/status", "Show probes, availability and delivery", Status),
