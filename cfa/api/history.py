@@ -1,7 +1,8 @@
 """Serve ``GET /v1/history``: uptime, request and latency graphs of services, summed over all collectors (shell).
 
 The data comes from each collector's ledger. Steps that are shorter than its intervals come from the alarm engine's own
-counts of the last hour. Graphs are cached briefly so that many viewers do not overload the collectors.
+counts of the last hour. Uptime needs neither, so a graph of only uptime has short steps at any age. Graphs are cached
+briefly so that many viewers do not overload the collectors.
 """
 
 import asyncio
@@ -75,8 +76,8 @@ class HistoryApi:
     def __init__(self, engine: Engine, services: ServicesApi, parts: PartsApi, tls: ssl.SSLContext | None) -> None:
         self._engine, self._services, self._tls = engine, services, tls
         self._parts = parts
-        self._cache: dict[tuple[range, str | None, bool, int], _CachedGraphs] = {}
-        """Keyed by steps, source, level of detail and the latest operator action, which may have excluded downtime."""
+        self._cache: dict[tuple[range, str | None, bool, bool, int], _CachedGraphs] = {}
+        """Keyed by steps, source, content and the latest operator action, which may have excluded downtime."""
         self._locks: dict[tuple[int, str | None], asyncio.Lock] = defaultdict(asyncio.Lock)
         self._request_limit = asyncio.Semaphore(MAX_WAITING)
 
@@ -87,7 +88,10 @@ class HistoryApi:
         if not 1 <= len(names) <= MAX_SERVICES:
             raise web.HTTPBadRequest(text=f"name 1 to {MAX_SERVICES} services: ?service=shop&service=search")
         source = parse_choice(request, "source", ("servers", "clients"))
-        range_name, starts = self._parse_steps(request, names)
+        only_uptime = parse_choice(request, "only", ("uptime",)) is not None
+        if source and only_uptime:
+            raise web.HTTPBadRequest(text="give either source or only: a source's requests have no uptime")
+        range_name, starts = self._parse_steps(request, names, only_uptime=only_uptime)
         if source:
             starts = history.ledger_starts(starts)
         if self._request_limit.locked():
@@ -96,7 +100,7 @@ class HistoryApi:
             in_detail = range_name != "90d"  # its daily bars need neither latencies nor sources
             self._cache = {key: cached for key, cached in self._cache.items() if cached.is_fresh}
             last_action = self._engine.evaluator.triage.applied
-            key = (starts, source, in_detail, last_action)
+            key = (starts, source, in_detail, only_uptime, last_action)
             cached = self._cache.get(key) or _CachedGraphs(starts)
             new = set(names) - cached.graphs.keys()
             unread: dict[str, Graph] = {}  # placeholders for parts whose counts have not been read; never cached
@@ -106,7 +110,7 @@ class HistoryApi:
                 parts = [part for name in new if (part := self._parts.part_named(name))]
                 unread = await self._load_part_graphs(cached, parts)
                 if others := new.difference(map(str, parts)):
-                    await self._load_graphs(cached, others, in_detail=in_detail)
+                    await self._load_graphs(cached, others, in_detail=in_detail, only_uptime=only_uptime)
             if by_location:
                 for name in set(names) - cached.locations.keys():
                     cached.locations[name] = await self._read_locations(cached, name)
@@ -127,7 +131,9 @@ class HistoryApi:
         )
         return json_response(body)
 
-    def _parse_steps(self, request: web.Request, names: Sequence[str]) -> tuple[str | None, range]:
+    def _parse_steps(
+        self, request: web.Request, names: Sequence[str], *, only_uptime: bool
+    ) -> tuple[str | None, range]:
         """Return the name of the requested range, if it has one, and the start times of its steps."""
         range_name, now = parse_choice(request, "range", history.RANGES), self._engine.now()
         start, end = parse_time(request, "start"), parse_time(request, "end")
@@ -141,6 +147,8 @@ class HistoryApi:
         if not 0 <= end - start <= history.MAX_SPAN_SECONDS:
             days = history.MAX_SPAN_SECONDS // 86_400
             raise web.HTTPBadRequest(text=f"start must be in the past, and 0 to {days} days before end")
+        if only_uptime:
+            return None, history.uptime_steps_between(start, end)
         # A part's outages are on record to the second, so its steps can be as short as those of probes.
         has_fine_steps = all(catalogue.scopes_of(name) or self._parts.part_named(name) for name in names)
         return None, history.steps_between(start, end, now, is_probed=has_fine_steps)
@@ -188,14 +196,14 @@ class HistoryApi:
             await asyncio.sleep(0)
         return unread
 
-    async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, in_detail: bool) -> None:
+    async def _load_graphs(self, cached: _CachedGraphs, names: set[str], *, in_detail: bool, only_uptime: bool) -> None:
         """Read the named services' counts from all collectors, and add their graphs to ``cached``."""
         catalogue, starts = self._services.catalogue, cached.starts
         is_fine = starts.step in history.FINE_STEPS  # steps shorter than the ledger's come from the engine's own counts
         # This maps the names in the ledgers to the requested names. The ledgers know the store's service as ``STORE``.
         queried = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
         points, incidents = defaultdict(list), defaultdict(list)
-        if not is_fine:
+        if not is_fine and not only_uptime:
             kinds = ("tables", "latency") if in_detail else ("tables",)
             for kind in kinds:
                 for point in await self._read_ledgers(kind, queried, starts, cached.missing):
@@ -208,13 +216,13 @@ class HistoryApi:
         evaluator = self._engine.evaluator
         for name in names:
             slow_ms = slow.limit_ms if (slow := self._engine.config.objectives.slow.get(name)) else None
-            if is_fine:
+            if is_fine and not only_uptime:
                 counts = evaluator.statistics.windows.counts_by_step(catalogue.scopes_of(name), starts)
                 latencies = evaluator.statistics.matrix.recent_latency.histograms(catalogue.checks_of(name), starts)
                 graph = history.build_fine_graph(starts, counts, latencies, slow_ms)
             else:
                 graph = history.build_graph(starts, points["tables", name], points["latency", name], slow_ms)
-            if not catalogue.scopes_of(name):  # without probes, all its steps are the ledger's long ones
+            if not is_fine and not catalogue.scopes_of(name):  # the long steps of real requests
                 graph = replace(
                     graph, counted_since=_counted_since(calculator, name, starts), counted_until=calculator.at
                 )

@@ -17,7 +17,7 @@ from cfa.services.window_counts import GOOD_AND_BAD
 from cfa.statistics.matrix import quantile
 from cfa.statistics.windows import Counts
 from cfa.uptime.timeline import Timeline, Uptime
-from fivenines_core.model.spans import Span, clip, length
+from fivenines_core.model.spans import Span, clip, length, union
 from fivenines_core.wire.api_history import Graph, IncidentSpan, LocationCounts
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -27,12 +27,14 @@ from fivenines_core.wire.service_points import Point
 RANGES = {"1h": (300, 12), "1d": (900, 96), "30d": (21_600, 120), "90d": (86_400, 90)}
 """Each range's step in seconds, and its number of steps."""
 FINE_STEPS = (10, 30)
-"""The step lengths in seconds that are possible within the last hour, whose probe counts the engine has in memory."""
+"""The step lengths in seconds that are possible for uptime, and for the last hour's probes, which are in memory."""
 FINE_SECONDS = 3_600
-"""How far back ``FINE_STEPS`` are possible."""
+"""How far back ``FINE_STEPS`` are possible for probes."""
 LEDGER_STEPS = (INTERVAL_SECONDS, 900, 3_600, 21_600, 86_400)
 """The step lengths in seconds that are possible with the ledger's counts."""
 MAX_STEPS = 120
+MAX_UPTIME_STEPS = 480
+"""The limit for a graph of only uptime. Steps of ten seconds then reach half an hour to each side of a short outage."""
 MAX_SPAN_SECONDS = MAX_STEPS * LEDGER_STEPS[-1]
 CANARIES = 0
 """The source number of canary probes. Sources are numbered from the most to the least preferred."""
@@ -54,7 +56,16 @@ def steps_between(start: float, end: float, at: float, *, is_probed: bool) -> ra
     """
     is_in_memory = is_probed and start >= at - FINE_SECONDS
     choices = (*FINE_STEPS, *LEDGER_STEPS) if is_in_memory else LEDGER_STEPS
-    long_enough = [step for step in choices if end - start <= MAX_STEPS * step]
+    return _shortest_steps(start, end, choices, MAX_STEPS)
+
+
+def uptime_steps_between(start: float, end: float) -> range:
+    """Return the same for a graph of only uptime, which is known to ten seconds or better for any source and age."""
+    return _shortest_steps(start, end, (*FINE_STEPS, *LEDGER_STEPS), MAX_UPTIME_STEPS)
+
+
+def _shortest_steps(start: float, end: float, choices: Sequence[int], steps_max: int) -> range:
+    long_enough = [step for step in choices if end - start <= steps_max * step]
     step = min(long_enough, default=max(choices))
     return _covering(start, end, step)
 
@@ -134,6 +145,8 @@ def uptime_by_step(timeline: Timeline, starts: range, stopped: Sequence[Span] = 
 def with_uptime(graph: Graph, timeline: Timeline, starts: range, stopped: Sequence[Span] = ()) -> Graph:
     """Add the uptime and downtime per step; None for unwatched steps."""
     steps = uptime_by_step(timeline, starts, stopped)
+    if starts.step < INTERVAL_SECONDS and (averaged := averaged_times(timeline, starts.start, starts.stop)):
+        graph = replace(graph, averaged=averaged)
     return replace(
         graph,
         uptime=[step.uptime for step in steps],
@@ -142,6 +155,15 @@ def with_uptime(graph: Graph, timeline: Timeline, starts: range, stopped: Sequen
         downtime_seconds=[step.downtime_seconds and min(step.downtime_seconds, step.watched_seconds) for step in steps],
         uptime_estimated=any(step.uptime_estimated for step in steps),
     )
+
+
+def averaged_times(timeline: Timeline, start: float, end: float) -> list[Span]:
+    """Return the times in a period whose failures are spread evenly, because nobody knows when exactly they happened."""
+    charges = timeline.stages.unexcused
+    times = [stretch.span for stretch in charges.of_probes.stretches([(start, end)])]
+    for source in charges.by_source:
+        times += source.requests.between(start, end).undated_time
+    return clip(union(times), start, end)
 
 
 def _source_name(source: int | None) -> str | None:

@@ -16,10 +16,11 @@ from itertools import chain, groupby
 from msgspec.structs import replace
 
 from dashboards.console import wording
-from fivenines_core.model.spans import Span
+from fivenines_core.model.spans import Span, clip
 from fivenines_core.model.step_graph import axis_floor, step_path, y_of
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_services import Service
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 BAND_WIDTH_MIN = 0.8
 """The minimum width of a band, so that an incident of a few seconds stays visible in a month's graph."""
@@ -118,6 +119,8 @@ def availability(series: Series, objective: float | None, *, by_source: bool = F
         summary = wording.downtime(
             sum(filter(None, series.downtime_seconds or ())), is_estimate=series.uptime_estimated
         )
+    if series.averaged:
+        summary += ", averaged where exact times are unknown"
     return Graph(
         lines={name: step_path(values, floor, 1.0) for name, values in lines.items()},
         bands=_bands(series, ratios),
@@ -198,6 +201,13 @@ def whose(series: Series) -> str:
     return "real requests" if series.source == "counters" else "probes"
 
 
+def long_steps_note(series: Series) -> str:
+    """Warn that long steps blur a short outage. The text is empty for short ones."""
+    if series.step < INTERVAL_SECONDS:
+        return ""
+    return f"Each step is the average of {wording.duration(series.step)}, so a shorter outage looks longer and milder."
+
+
 def latest_latency(series: Series) -> str:
     """Return the latest median and 99th percentile, to stand beside a graph without an axis."""
     p50, p99 = (next(filter(None, reversed(values)), None) for values in (series.p50_ms, series.p99_ms))
@@ -238,7 +248,7 @@ def ticks(series: Series, zone: str) -> list[str]:
     if seconds >= 4 * 86400:
         return [wording.day(at, zone) for at in times]
     clocks = [wording.clock(at, zone) for at in times]
-    if seconds >= 600:
+    if seconds >= 1_800:  # on a shorter axis, a label without its seconds would be visibly misplaced
         clocks = [clock[: len("HH:MM")] for clock in clocks]
     if seconds > 86400:
         return [f"{wording.day(at, zone)} {clock}" for at, clock in zip(times, clocks, strict=True)]
@@ -251,7 +261,8 @@ def readings(series: Series, zone: str) -> Iterator[str]:
         times = "" if p99 is None else f", p50 {_latency_text(series, p50)}, p99 {_latency_text(series, p99)}"
         at = series.start + index * series.step
         sources = "".join(f", {name} {wording.percent(values[index])}" for name, values in series.sources.items())
-        yield f"{wording.day(at, zone)} {wording.moment(at, zone)}: {text}{sources}{times}"
+        caveat = " (an average of several minutes)" if clip(series.averaged or (), at, at + series.step) else ""
+        yield f"{wording.day(at, zone)} {wording.moment(at, zone)}: {text}{sources}{caveat}{times}"
 
 
 def days(series: Series, objective: float | None) -> list[tuple[str, str]]:

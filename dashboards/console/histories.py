@@ -21,8 +21,9 @@ from msgspec.structs import asdict, replace
 
 from dashboards.console.ages import CURRENT_SECONDS
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Unavailable
-from fivenines_core.model.time_units import DAY_SECONDS
+from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.api_history import Graph, History, Series
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 REFRESH_SECONDS = 4.0
 """A series is reloaded in the background at most this often, or four times as often while it has no data."""
@@ -35,13 +36,16 @@ WAIT_SECONDS = 1.5
 STEPS_MIN = 40
 """A series whose data fills fewer steps is fetched again for just that time, which gives shorter steps."""
 SHORTEST_STEP_SECONDS = 10
+CLOSE_UP_SECONDS = 4 * HOUR_SECONDS
+"""The longest time for which the alarm engine gives uptime in steps under five minutes."""
 
 
 @dataclass(frozen=True, slots=True)
 class HistoryQuery:
     """The parameters of ``GET /v1/history``: a named ``range``, or a ``start`` with an optional ``end``.
 
-    ``source`` asks for the real requests that ``servers`` or ``clients`` have counted.
+    ``source`` asks for the real requests that ``servers`` or ``clients`` have counted. ``only="uptime"`` leaves out
+    counts and latencies, which allows shorter steps.
     """
 
     range: str | None = None
@@ -49,11 +53,18 @@ class HistoryQuery:
     end: int | None = None
     by_location: bool = False
     source: str | None = None
+    only: str | None = None
+
+    @property
+    def is_drawn_large(self) -> bool:
+        """True around an incident and in a service's details. Lists of services have no room for shorter steps."""
+        return self.start is not None or self.by_location
 
     def path(self, names: Sequence[str]) -> str:
         """Return the request for these services."""
         by = "location" if self.by_location else None
         values = {"range": self.range, "start": self.start, "end": self.end, "by": by, "source": self.source}
+        values["only"] = self.only
         query = {"service": names} | {name: value for name, value in values.items() if value}
         return f"/v1/history?{urlencode(query, doseq=True)}"
 
@@ -121,6 +132,8 @@ class HistoryCache:
     async def _refresh(self, names: list[str], query: HistoryQuery) -> None:
         loaded = await self._load(names, query)
         loaded |= await self._zoom_in(loaded, query)
+        if query.is_drawn_large:
+            loaded = {name: await self._with_close_up(name, series) for name, series in loaded.items()}
         self._series |= {(name, query): series for name, series in loaded.items()}
         self._loaded_at |= {(name, query): time.monotonic() for name in loaded}
 
@@ -147,6 +160,19 @@ class HistoryCache:
         if finer:
             finer |= await self._zoom_in(finer, query)
         return finer
+
+    async def _with_close_up(self, name: str, series: Series) -> Series:
+        """Add the uptime in shorter steps. Those of five minutes would draw a short outage too early and too shallow."""
+        start = series.first_data_at
+        end = series.start + len(series.good) * series.step
+        if not series.has_uptime or series.step < INTERVAL_SECONDS or start is None or end - start > CLOSE_UP_SECONDS:
+            return series
+        # The step that contains a query's end is included, so the query ends just before the next one.
+        query = HistoryQuery(start=int(start), end=int(end) - 1, only="uptime")
+        close_up = (await self._load([name], query)).get(name)
+        if close_up is None or not close_up.has_uptime:
+            return series
+        return replace(series, close_up=replace(close_up, source=series.source, is_partial=series.is_partial))
 
     async def _load(self, names: Sequence[str], query: HistoryQuery) -> dict[str, Series]:
         try:

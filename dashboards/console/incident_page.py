@@ -31,7 +31,7 @@ SERVICES_MAX = 50
 GRAPHS_MAX = 3
 RESPONSES_MAX = 3
 RECENT_SECONDS = 3_400
-"""Graphs that begin within this time have steps of seconds; older ones have steps of five minutes.
+"""Graphs of probes that begin within this time have steps of seconds; older ones have steps of five minutes.
 
 The alarm engine has steps of seconds for the last hour (``FINE_SECONDS`` in :mod:`cfa.services.history`). This is a
 little less, so that a graph's start is still within that hour when the engine gets the request.

@@ -39,6 +39,9 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     A query with ``source`` gives the real requests that ``servers`` or ``clients`` have counted, in steps of at least
     five minutes, with ``requests_per_second`` and without uptime. A latency of ``latency_max_ms`` means that or more.
     Requests were counted from ``counted_since`` to ``counted_until``, so the first and the last step may be shorter.
+
+    A query with ``only=uptime`` gives no counts or latencies, so its steps can be as short as ten seconds at any age.
+    With steps under five minutes, ``averaged`` lists any times whose downtime is known only as an average of minutes.
     """
 
     good: list[int | None] = []
@@ -46,6 +49,7 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     uptime: list[float | None] | None = None
     downtime_seconds: list[float | None] | None = None
     uptime_estimated: bool = False
+    averaged: list[tuple[float, float]] | msgspec.UnsetType = msgspec.UNSET
     sources: dict[str, list[float | None]] = {}
     p50_ms: list[float | None] = []
     p99_ms: list[float | None] = []
@@ -66,6 +70,13 @@ class Series(Graph, frozen=True, kw_only=True):
     start: float = 0.0
     step: float = 1.0
     is_partial: bool = False
+    close_up: "Series | None" = None
+    """The uptime of the same time in shorter steps, without counts or latencies."""
+
+    @property
+    def finest_uptime(self) -> "Series":
+        """The series from which to draw the uptime."""
+        return self.close_up or self
 
     @property
     def has_uptime(self) -> bool:

@@ -123,6 +123,13 @@ class Requests:
         return spans_of(self.slots.starts[self.slots.is_late])
 
     @property
+    def undated_time(self) -> list[Span]:
+        """The intervals with many failures of unknown time: those of late counts, and those that lack their slots."""
+        detailed = self.detailed_intervals
+        without_slots = detailed[~are_among(detailed, self.slots.starts)]
+        return union([*self.late_time, *spans_of(without_slots)])
+
+    @property
     def has_failures(self) -> bool:
         """False if it has no interval at all."""
         return bool(self.sums.starts.size or self.slots.starts.size)
