@@ -64,6 +64,8 @@ def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[M
 def _state_metrics(services: list[Service]) -> Iterator[Metric]:
     states = {row.name: STATES.index(row.state) for row in services}
     yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")
+    groups = {(row.name, row.group): 1 for row in services if row.group}
+    yield gauge("cfa_service_group_info", "1 for a service that is in a group", groups, "service", "group")
     for field, (metric, text) in _FIELDS.items():
         yield gauge(metric, text, {row.name: getattr(row, field) for row in services}, "service")
 

@@ -54,8 +54,8 @@ BOARD = board(
     ],
     [
         p.value_table(
-            "Open incidents of services", "Incidents of the monitoring itself are on the console.",
-            ("service", "incident", "severity"), {"First failure": (p.MOMENT, q.incidents())}, ("Severity", "First failure"),
+            "Open incidents of services", "Only this table follows the choice of groups. Incidents of the monitoring itself are on the console.",
+            ("service", "incident", "severity"), {"First failure": (p.MOMENT, q.in_groups(q.incidents()))}, ("Severity", "First failure"),
         ).height(5),
     ],
     [
@@ -92,4 +92,5 @@ BOARD = board(
             },
         ),
     ],
+    variable="group",
 )  # fmt: skip

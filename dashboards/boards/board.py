@@ -18,6 +18,7 @@ _VARIABLES = {
     "region": "label_values(up, region)",
     "zone": f"label_values({q.select('canary_probe_attempts_total')}, zone)",
     "service": f"label_values({q.select('cfa_service_state')}, service)",
+    "group": f"label_values({q.select('cfa_service_group_info')}, group)",
 }
 
 
@@ -25,7 +26,7 @@ def board(name: str, title: str, description: str, *lines: str | Sequence[Panel]
     """Return a dashboard's JSON.
 
     Each of ``lines`` is a row heading or a row of equally wide panels. ``name`` is part of the URL and must not change.
-    ``variable`` adds a selector for ``zone`` or ``service``.
+    ``variable`` adds a selector for ``zone``, ``service`` or ``group``.
     """
     board_links = dashboard.DashboardLink("Boards").type(model.DashboardLinkType.DASHBOARDS).tags([_TAG])
     builder = (
@@ -44,6 +45,8 @@ def board(name: str, title: str, description: str, *lines: str | Sequence[Panel]
     if variable:
         builder.with_variable(_variable(variable))
     incidents = q.incidents('severity!="watch"', *([q.SERVICE] if variable == "service" else []))
+    if variable == "group":
+        incidents = q.in_groups(incidents)
     builder.annotation(_annotation("Incidents", "red", incidents, "{{service}}: {{severity}} {{incident}}"))
     builder.annotation(_annotation("Deployments", "purple", q.deployments(), "{{job}} runs {{version}}"))
     for line in lines:
@@ -62,7 +65,7 @@ def board(name: str, title: str, description: str, *lines: str | Sequence[Panel]
 
 
 def _variable(name: str) -> dashboard.QueryVariable:
-    """Build a selector for a label's values. The user picks one service, but any number of regions and zones."""
+    """Build a selector for a label's values. The user picks one service, but any number of the others."""
     variable = (
         dashboard.QueryVariable(name)
         .label(name.capitalize())

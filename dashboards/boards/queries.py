@@ -17,6 +17,8 @@ REGION = 'region=~"$region"'
 ZONE = 'zone=~"$zone"'
 SERVICE = 'service="$service"'
 """An exact match, because Grafana does not regex-escape a single-valued variable: ``a.b`` would match ``a-b``."""
+_GROUPS = "`${group:regex}`"
+"""The chosen groups as a pattern. It is in backticks, because Grafana does not escape the quotes in a title."""
 TRUSTED = 'vantage!="", recused="false"'
 """Selects the totals that the collector exports, without those of untrusted (``recused``) canary hosts.
 
@@ -81,6 +83,22 @@ def service_state(*matchers: str) -> str:
     """Return each service's state in its worst region. Services of a vanished alarm engine remain, as unknown."""
     remembered = f"0 * last_over_time({select('cfa_service_state', *matchers)}[1h]) + {UNKNOWN}"
     return f"max by (service) ({engine('cfa_service_state', *matchers)} or on (region) {remembered})"
+
+
+def in_groups(expression: str, *, seen_within: str = "[1h]") -> str:
+    """Keep the series of the services that are in the chosen groups at the end of the dashboard's time range.
+
+    This takes away the other services, so that "All" changes nothing, even without any groups. ``seen_within`` must
+    reach as far back as ``expression`` remembers services.
+    """
+    info = select("cfa_service_group_info", f"group=~{_GROUPS}")
+    active = f"{select('cfa_active')} @ end() == 1"
+    present = f"{info} @ end() and on (region, instance) {active}"
+    # The members of a vanished alarm engine remain, as they do in ``service_state``.
+    remembered = f"last_over_time({info}[1h] @ end()) unless on (region) {active}"
+    # The state has no label "group". So this selects no service for "All", and every service for any other choice.
+    candidates = f"last_over_time({select('cfa_service_state', f'group!~{_GROUPS}')}{seen_within})"
+    return f"(({expression}) unless on (service) ({candidates} unless on (service) ({present} or {remembered})))"
 
 
 def service_rate(metric: str, *matchers: str, by: str, services: str = select("cfa_service_state", SERVICE)) -> str:
@@ -156,9 +174,11 @@ def deployments() -> str:
     return f"{started} and on (job) {version_count} > 1"
 
 
-def substitute_variables(expression: str, *, service: str = "store", rate_interval: str = "1m") -> str:
-    """Substitute Grafana's variables as it would with all regions and zones selected."""
+def substitute_variables(
+    expression: str, *, service: str = "store", groups: str = ".*", rate_interval: str = "1m"
+) -> str:
+    """Substitute Grafana's variables as it would with all regions and zones selected. ``groups`` is a pattern."""
     values = {"__rate_interval": rate_interval, "__interval": "5s", "__range": "30m"}
     for name, value in (values | {"region": ".*", "zone": ".*", "service": service}).items():
         expression = expression.replace(f"${name}", value)
-    return expression
+    return expression.replace("${group:regex}", groups)

@@ -76,7 +76,7 @@ BOARD = board(
         ).no_value("Only for a service with real traffic"),
     ],
     "Tenants and routes",
-    *worst_parts(q.SERVICE),
+    *worst_parts(lambda metric: q.engine(metric, q.SERVICE)),
     "Where it fails",
     [
         p.graph(

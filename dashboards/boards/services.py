@@ -1,5 +1,7 @@
 """The Grafana dashboard *Services*, an overview of which services are failing, since when and how badly (pure)."""
 
+from collections.abc import Callable
+
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
@@ -71,22 +73,23 @@ def recent_successes(*matchers: str) -> str:
     return q.if_observed(f"min by (service) ({ratio})", on="service")
 
 
-def worst_parts(*matchers: str) -> list[list[p.Panel]]:
+def worst_parts(gauge: Callable[[str], str]) -> list[list[p.Panel]]:
     """Return two rows of panels: the worst tenants or routes, and how many have missed their objective.
 
-    Each table has a whole row, because the names of parts need the width.
+    ``gauge`` selects a metric of the dashboard's services. Each table has a whole row, because the names of parts need
+    the width.
     """
 
     def worst(metric: str, aggregation: str) -> str:
-        return f"{aggregation} by (service, part) ({q.engine(metric, *matchers)})"
+        return f"{aggregation} by (service, part) ({gauge(metric)})"
 
     columns = {
         "Uptime": (p.AVAILABILITY, worst("cfa_worst_part_uptime_ratio", "min")),
         "Downtime": (p.DOWNTIME, f"round({worst('cfa_worst_part_downtime_seconds', 'max')})"),
         "Verdict": (p.VERDICT, worst("cfa_worst_part_uptime_verdict", "max")),
     }
-    missed = f"max by (service) ({q.engine('cfa_service_parts_missed', *matchers)})"
-    computed_at = f"1000 * min by (service) ({q.engine('cfa_service_parts_timestamp_seconds', *matchers)})"
+    missed = f"max by (service) ({gauge('cfa_service_parts_missed')})"
+    computed_at = f"1000 * min by (service) ({gauge('cfa_service_parts_timestamp_seconds')})"
     worst_table = p.value_table(
         "Worst tenants and routes", "A service's ten with the most downtime in 30 days, if it sets `part`. The console lists all.",
         ("service", "part"), columns, ("-Downtime", "Uptime", "Part"), when_empty=_NO_PARTS,
@@ -100,12 +103,16 @@ def worst_parts(*matchers: str) -> list[list[p.Panel]]:
 
 def _state_count_panel(state: int, description: str) -> p.Panel:
     scale = p.Scale(colors={1: "orange" if state == q.UNKNOWN else p.STATE.colors[state]})
-    return p.single_stat(p.STATE.words[state], description, scale, f"sum({q.service_state()} == bool {state})")
+    count = f"sum({q.in_groups(q.service_state())} == bool {state})"
+    return p.single_stat(p.STATE.words[state], description, scale, count)
 
 
-_WORST = f"topk(10, max by (service) (max_over_time({q.select('cfa_service_state')}[$__range] @ end())))"
-"""The ten services whose state was worst at any time in the dashboard's range."""
+_WHOLE_RANGE = "[$__range] @ end()"
+_WORST_STATES = f"max by (service) (max_over_time({q.select('cfa_service_state')}{_WHOLE_RANGE}))"
+_WORST = f"topk(10, {q.in_groups(_WORST_STATES, seen_within=_WHOLE_RANGE)})"
+"""The ten services of the chosen groups whose state was worst at any time in the dashboard's range."""
 _DURATIONS = q.service_rate("canary_probe_duration_seconds_bucket", by="le, service", services=_WORST)
+_COLUMNS = {heading: (scale, q.in_groups(query)) for heading, (scale, query) in service_stats().items()}
 
 BOARD = board(
     "services", "Services", "What is broken, since when and how badly.",
@@ -118,7 +125,7 @@ BOARD = board(
     [
         p.value_table(
             "Services, worst first", "The last 30 days. A store is measured in requests, and has a forecast. Click a name for details.",
-            ("service",), service_stats(), ("-State", "Budget left", "Service"),
+            ("service",), _COLUMNS, ("-State", "Budget left", "Service"),
         ).height(8),
     ],
     [
@@ -132,5 +139,6 @@ BOARD = board(
         ).no_value("No data. Does Prometheus have the collector's token?"),
     ],
     [p.timeline("State over time", "The same ten services.", p.STATE, f"{q.service_state()} and on (service) {_WORST}", "{{service}}").height(6)],
-    *worst_parts(),
+    *worst_parts(lambda metric: q.in_groups(q.engine(metric))),
+    variable="group",
 )  # fmt: skip

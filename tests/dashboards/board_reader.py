@@ -34,11 +34,12 @@ def panel(board: str, title: str) -> dict[str, Any]:
 
 @dataclass
 class Reader:
-    """The boards at the time ``at``, with one service chosen."""
+    """The boards at the time ``at``, with one service chosen, and the groups that a pattern matches."""
 
     url: str
     at: float
     service: str = "store"
+    groups: str = ".*"
 
     def get(self, path: str, **parameters: object) -> Any:
         """The data of an answer of the HTTP API."""
@@ -47,7 +48,7 @@ class Reader:
 
     def values(self, expression: str, *, since: float | None = None) -> list[float]:
         """The present values, or all since then; NaN is no value."""
-        query = substitute_variables(expression, service=self.service, rate_interval="20s")
+        query = substitute_variables(expression, service=self.service, groups=self.groups, rate_interval="20s")
         found = self.get("query_range", query=query, start=since or self.at, end=self.at, step=2)["result"]
         return [float(value) for series in found for _, value in series["values"] if value != "NaN"]
 
@@ -71,7 +72,7 @@ class Reader:
 
     def _answer(self, query: Json, seconds: int, step: int) -> Json:
         """The answer with its time range. Grafana aligns a range to its step, but not an instant query."""
-        text = substitute_variables(query["expr"], service=self.service, rate_interval="20s")
+        text = substitute_variables(query["expr"], service=self.service, groups=self.groups, rate_interval="20s")
         end = int(self.at) // step * step
         time_range = {"start": end - seconds, "end": end, "step": step}
         if query.get("instant"):

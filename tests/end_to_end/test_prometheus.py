@@ -111,7 +111,9 @@ async def test_the_generated_files_fill_every_panel_that_applies_to_three_servic
             of_stores = {ACROSS_REGIONS, "service: Burn rate"}
             of_parts = {f"services: {title}" for title in OF_PARTS}
             only_line_of_checks = {"service: Request rate"}
-            await until(url, empty_panels, of_stores | of_parts | only_line_of_checks | OF_REAL_TRAFFIC, "shop")
+            of_groups = {"services: $group", "alarms: $group"}
+            unused = of_stores | of_parts | of_groups | only_line_of_checks | OF_REAL_TRAFFIC
+            await until(url, empty_panels, unused, "shop")
 
             healthy.status = 500
             await until(url, lambda now: set(now.shown("region-now", "The last minute, worst first")), {0})

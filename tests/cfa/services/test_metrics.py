@@ -1,7 +1,11 @@
 """The metrics of a service's uptime."""
 
-import pytest
+import asyncio
 
+import pytest
+from prometheus_client.parser import text_string_to_metric_families
+
+from cfa.api.metrics import render_in_chunks
 from cfa.services.board import build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.metrics import service_metrics
@@ -30,3 +34,18 @@ def test_a_source_has_no_uptime_until_its_counts_are_read() -> None:
     families = {family.name: family for family in service_metrics(board_of(story.evaluator), {})}
     samples = families["cfa_service_source_uptime_ratio"].samples
     assert {(each.labels["source"], each.value) for each in samples} == {("checks", 1)}
+
+
+def test_the_group_is_exported_as_text_and_follows_a_move() -> None:
+    def groups() -> dict[str, str]:
+        (family,) = (each for each in service_metrics(board_of(story.evaluator), {}) if "group" in each.name)
+        (parsed,) = text_string_to_metric_families(asyncio.run(render_in_chunks([family])).decode())
+        return {each.labels["service"]: each.labels["group"] for each in parsed.samples}
+
+    title = '<b>R&D</b>, "Ü" =1+1 \\'
+    story = Story({"shop": {"group": title}, "mail": {"group": "Office"}, "wiki": {}})
+    story.run(2)
+    assert groups() == {"shop": title, "mail": "Office"}
+    story.restart({"shop": {"group": "Office"}, "mail": {}, "wiki": {}})
+    story.run(2)
+    assert groups() == {"shop": "Office"}
