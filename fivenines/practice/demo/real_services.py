@@ -3,12 +3,12 @@
 from cluster.config.topology import build
 from fivenines.config import Config
 from fivenines.practice.demo.shop.config import has_shop
-from fivenines.practice.demo.shop.names import SERVICE
+from fivenines.practice.demo.shop.names import SERVICES
 
 
 def has_real_service(resolved: Config) -> bool:
     """Return whether anything but the bundled store and the sample shop is monitored."""
-    samples = {SERVICE} if has_shop(resolved) else set()
+    samples = set(SERVICES) if has_shop(resolved) else set()
     if resolved.cfa.inventory.services.keys() - samples:  # it lists checks, jobs, counters and clients alike
         return True
     if not all(endpoint.host.endswith(f".{resolved.cluster.domain}") for endpoint in resolved.canary.endpoints):

@@ -21,13 +21,18 @@ from fivenines.practice.demo.real_services import has_real_service
 from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, end_of_sample, sample_outages
 from fivenines.practice.demo.shop.config import has_shop
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT
-from fivenines.practice.demo.shop.names import SERVICE
+from fivenines.practice.demo.shop.names import SEARCH, SERVICE
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.part import Part
 
 CUSTOMER = BROKEN_TENANT
 SLA = "sample"
-CONTRACT = {"target": "99.99 %", "down_at": "over 5 %", "credits": {"99.99 %": "10 %", "99 %": "25 %"}}
+CONTRACT = {
+    "target": "99.99 %",
+    "down_at": "over 5 %",
+    "combined": True,
+    "credits": {"99.99 %": "10 %", "99 %": "25 %"},
+}
 
 
 def plan_sample(resolved: Config, now: float) -> None:
@@ -56,12 +61,11 @@ def with_sample(resolved: Config) -> Config:
 
 
 def _with_customer(resolved: Config, until: int) -> Config:
-    """Give one tenant a contract. It has no address, so that nothing is ever mailed."""
+    """Give one tenant a contract for the shop and its search together. It has no address, so that nothing is ever mailed."""
     # In every time zone, this day begins after the history does.
     first_day = dt.datetime.fromtimestamp(until - SAMPLE_SECONDS + 2 * DAY_SECONDS, dt.UTC).date()
-    customer = CustomerSettings(
-        title="Elm Ltd. (sample)", sla=SLA, services=(str(Part(SERVICE, BROKEN_TENANT)),), since=first_day
-    )
+    services = (str(Part(SERVICE, BROKEN_TENANT)), SEARCH)
+    customer = CustomerSettings(title="Elm Ltd. (sample)", sla=SLA, services=services, since=first_day)
     slas = {**resolved.slas, SLA: SlaSettings.model_validate(CONTRACT)}
     return resolved.model_copy(update={"slas": slas, "customers": {CUSTOMER: customer}})
 

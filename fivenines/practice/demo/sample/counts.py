@@ -12,7 +12,7 @@ from msgspec import structs
 from fivenines.config import Config
 from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, SampleOutage, sample_outages
 from fivenines.practice.demo.shop.faults import BROKEN_TENANT, DROPPED_ONE_IN
-from fivenines.practice.demo.shop.names import SERVICE, TENANTS
+from fivenines.practice.demo.shop.names import SERVICE, SERVICES, TENANTS
 from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
@@ -53,13 +53,14 @@ class SampleCounts:
         failed = np.outer(overlap_seconds.clip(min=0) / INTERVAL_SECONDS, self.attempts * shares)
         return failed.round().astype(np.int64)
 
-    def minutes_around(self, outage: SampleOutage) -> Iterator[Reading]:
-        """Yield each series' counts for every minute of the intervals that an outage touches."""
-        for start in intervals_between(outage.start, outage.end):
+    def minutes_around_outages(self) -> Iterator[Reading]:
+        """Yield each series' counts for every minute of the intervals that any outage touches."""
+        touched = {start for outage in self.outages for start in intervals_between(outage.start, outage.end)}
+        for start in sorted(touched):
             for minute in range(start, start + INTERVAL_SECONDS, 60):
-                seconds = max(0, min(minute + 60, outage.end) - max(minute, outage.start))
                 for series, attempts in zip(self.series, self.attempts.tolist(), strict=True):
-                    failed = round(attempts * _failed_share(outage, series) * seconds / INTERVAL_SECONDS)
+                    seconds = sum(_downtime_in_minute(outage, series, minute) for outage in self.outages)
+                    failed = round(attempts * seconds / INTERVAL_SECONDS)
                     counts = {Outcome.SUCCESS: attempts // MINUTES_PER_INTERVAL - failed, Outcome.SERVER_FAULT: failed}
                     yield Reading(series=series, at=minute + 59, counts=counts, covered_seconds=60)
 
@@ -81,11 +82,11 @@ def _store_rates(config: Config) -> Iterator[tuple[Series, float]]:
 
 
 def _shop_rates(config: Config) -> Iterator[tuple[Series, float]]:
-    """Yield each series of the shop with its attempts per second."""
-    shop = config.cfa.inventory.services[SERVICE]
-    (check,) = shop.checks
-    for zone in config.canary.zones:
-        yield _probes(SERVICE, zone, check, OperationClass.CHECK), shop.probes_per_second / len(config.canary.zones)
+    """Yield each series of the shop and its search with its attempts per second."""
+    for name, zone in product(SERVICES, config.canary.zones):
+        service = config.cfa.inventory.services[name]
+        (check,) = service.checks
+        yield _probes(name, zone, check, OperationClass.CHECK), service.probes_per_second / len(config.canary.zones)
     for vantage, tenant in product(COUNTING_SOURCES, TENANTS):
         yield _requests(str(Part(SERVICE, tenant)), vantage, OperationClass.CHECK), TENANTS[tenant]
 
@@ -109,26 +110,32 @@ def _requests(table: str, vantage: Source, operation: OperationClass) -> Series:
 def _has_background_errors(series: Series) -> bool:
     """Return whether a series has rare failures outside outages, as the shop's clients and the store's probes do.
 
-    The shop's checks have none, because the alarm engine's record would need a matching blip for each.
+    Checks have none, because the alarm engine's record would need a matching blip for each.
     """
-    if owner_of(series.resource) == SERVICE:
+    if owner_of(series.resource) in SERVICES:
         return series.source is Source.CUSTOMER
     return series.source is Source.CANARY
 
 
+def _downtime_in_minute(outage: SampleOutage, series: Series, minute: int) -> float:
+    overlap_seconds = min(minute + 60, outage.end) - max(minute, outage.start)
+    return overlap_seconds * _failed_share(outage, series) if overlap_seconds > 0 else 0.0
+
+
 def _failed_share(outage: SampleOutage, series: Series) -> float:
     """Return the share of a series' attempts that fail during an outage."""
-    is_shop = owner_of(series.resource) == SERVICE
+    owner = owner_of(series.resource)
+    is_store = owner not in SERVICES
     is_probe = series.source is Source.CANARY
     match outage.kind:
-        case "zone" if not is_shop and series.zone == outage.zone:
+        case "zone" if is_store and series.zone == outage.zone:
             return 1.0
-        case "zone" if not is_shop and not is_probe:
+        case "zone" if is_store and not is_probe:
             return FAILOVER_SHARE
         case "tenant" if series.resource == str(Part(SERVICE, BROKEN_TENANT)):
             return 1.0
-        case "balancer" if is_shop and series.source is Source.CUSTOMER:
+        case "balancer" if owner == SERVICE and series.source is Source.CUSTOMER:
             return 1 / DROPPED_ONE_IN
-        case "deployment" if is_shop and is_probe:
+        case "deployment" | "search" if owner == outage.service and is_probe:
             return 1.0
     return 0.0

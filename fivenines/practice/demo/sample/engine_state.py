@@ -17,7 +17,7 @@ from cfa.uptime.terms import TermsHistory
 from fivenines.config import Config
 from fivenines.practice.demo.sample.counts import SampleCounts
 from fivenines.practice.demo.sample.records import SampleRecords
-from fivenines.practice.demo.shop.names import SERVICE
+from fivenines.practice.demo.shop.names import SERVICE, SERVICES
 from fivenines_core.model.spans import Span
 from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.arrays import Ints
@@ -56,7 +56,8 @@ def _evaluator(config: Config, counts: SampleCounts) -> Evaluator:
     """Return an evaluator that has the watched time and the rolling counts, but no evidence of any failure."""
     evaluator = Evaluator(config.cfa)
     span: Span = (counts.starts.start, counts.starts.stop)
-    evaluator.recorder.watched = WatchedTime(running=[span], services={SERVICE: [span]}, traffic={SERVICE: [span]})
+    checked = {name: [span] for name in SERVICES}
+    evaluator.recorder.watched = WatchedTime(running=[span], services=checked, traffic={SERVICE: [span]})
     _add_probes(evaluator.statistics, counts)
     _add_requests(evaluator.require_counters().counter_set, counts)
     return evaluator

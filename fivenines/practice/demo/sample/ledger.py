@@ -65,8 +65,7 @@ def _seal_intervals(ledger: Ledger, counts: SampleCounts) -> None:
 
 def _store_slots(ledger: Ledger, counts: SampleCounts, kept_share: float) -> None:
     sums = SlotSums()
-    for outage in counts.outages:
-        sums.add_readings(counts.minutes_around(outage))
+    sums.add_readings(counts.minutes_around_outages())
     with ledger.transaction() as database:
         store_sheets(database, sums.worth_keeping(kept_share))
 

@@ -1,8 +1,8 @@
 """Make up what the alarm engine would have recorded of a sample outage: its times and its incident (pure).
 
-There are four kinds of outage, by which the tables below are keyed. ``zone`` is the loss of one of the bundled store's
-zones. The others hit the demo's shop: one ``tenant`` fails, a ``balancer`` drops requests, or a ``deployment`` breaks
-the login.
+There are five kinds of outage, by which the tables below are keyed. ``zone`` is the loss of one of the bundled store's
+zones. Three hit the demo's shop: one ``tenant`` fails, a ``balancer`` drops requests, or a ``deployment`` breaks the
+login. ``search`` is a failure of the shop's search.
 """
 
 from collections.abc import Iterator
@@ -34,21 +34,24 @@ SEEN_BY: dict[str, tuple[EvidenceSource, ...]] = {
     "tenant": ("servers", "clients"),
     "balancer": ("clients",),
     "deployment": ("checks",),
+    "search": ("checks",),
 }
 SUMMARIES = {
     "zone": "the zone fails reads and writes",
     "tenant": f"tenant {BROKEN_TENANT} is down",
     "balancer": "33 % of requests fail",
     "deployment": "HTTP 500 on POST /login",
+    "search": "HTTP 500 on GET /search",
 }
 SHARES_DOWN = {
     "zone": 1.0,
     "tenant": TENANTS[BROKEN_TENANT] / sum(TENANTS.values()),
     "balancer": 1 / DROPPED_ONE_IN,
     "deployment": 1.0,
+    "search": 1.0,
 }
-"""The share of the zone, or of the shop, that is down."""
-SECONDS_TO_PAGE = {"zone": 3, "tenant": 35, "balancer": 40, "deployment": 16}
+"""The share of the zone, or of the service, that is down."""
+SECONDS_TO_PAGE = {"zone": 3, "tenant": 35, "balancer": 40, "deployment": 16, "search": 30}
 SECONDS_TO_CLOSE = 30
 
 
@@ -68,12 +71,12 @@ class SampleRecords:
         self._id = incident_id(outage.start, self._scope)
 
     def outages_of_checks(self) -> Iterator[RecordedOutage]:
-        """Yield the record of the shop's failed checks. The store has none, because it is judged by requests."""
+        """Yield the record of a service's failed checks. The store has none, because it is judged by requests."""
         outage = self._outage
-        if outage.kind == "deployment":
+        if outage.fails_checks:
             yield RecordedOutage(
                 id=f"{self._id} checks",
-                service=SERVICE,
+                service=outage.service,
                 started_at=outage.start,
                 stretches=(Stretch(outage.start, outage.end),),
                 incident=self._id,
@@ -135,14 +138,14 @@ class SampleRecords:
         )
         if outage.kind == "zone":
             return incident
-        shop = self._affected_shop()
+        affected = self._affected_service()
         return replace(
             incident,
             source=DetectorKind.CHECKS,
             operations=("check",),
-            services=(SERVICE,),
-            checks=shop.checks,
-            affected=(shop,),
+            services=(outage.service,),
+            checks=affected.checks,
+            affected=(affected,),
         )
 
     def _evidence(self) -> IncidentEvidence:
@@ -159,13 +162,13 @@ class SampleRecords:
         inventory = self._cfa.inventory
         if self._outage.kind == "zone":
             return self._failures / full_budgets(inventory, self._cfa.objectives.default)[WHOLE_STORE]
-        allowed_seconds = (1 - inventory.services[SERVICE].objective) * BUDGET_SECONDS
+        allowed_seconds = (1 - inventory.services[self._outage.service].objective) * BUDGET_SECONDS
         return self._outage.seconds * self._share / allowed_seconds
 
-    def _affected_shop(self) -> AffectedService:
+    def _affected_service(self) -> AffectedService:
         outage = self._outage
-        shop = AffectedService(
-            service=SERVICE,
+        affected = AffectedService(
+            service=outage.service,
             state="recovered",
             scope=self._scope,
             summary=SUMMARIES[outage.kind],
@@ -174,11 +177,11 @@ class SampleRecords:
             downtime_seconds=outage.seconds * self._share,
             budget_burned=self._budget_burned(),
         )
-        if outage.kind != "deployment":
-            return replace(shop, traffic=self._traffic())
+        if not outage.fails_checks:
+            return replace(affected, traffic=self._traffic())
         return replace(
-            shop,
-            checks=tuple(self._cfa.inventory.services[SERVICE].checks),
+            affected,
+            checks=tuple(self._cfa.inventory.services[outage.service].checks),
             locations=self._cfa.inventory.locations,
             reason="unexpected_status",
             status=500,
@@ -213,4 +216,4 @@ def _scope_of(outage: SampleOutage) -> Scope:
         return Scope(zone=outage.zone)
     if outage.kind == "tenant":
         return Scope(service=SERVICE, resource=str(Part(SERVICE, BROKEN_TENANT)))
-    return Scope(service=SERVICE)
+    return Scope(service=outage.service)

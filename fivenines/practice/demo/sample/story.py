@@ -1,10 +1,11 @@
-"""The time span and the outages of the sample history (pure). They are those that the demo's buttons cause."""
+"""The time span and the outages of the sample history (pure). The demo's buttons cause all but the search's."""
 
 from dataclasses import dataclass
 from typing import Literal
 
 from cfa.reports.model.period import Period
 from fivenines.config import Config
+from fivenines.practice.demo.shop.names import SEARCH, SERVICE
 from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 
 SAMPLE_SECONDS = 35 * DAY_SECONDS
@@ -14,7 +15,7 @@ SAMPLE_SECONDS = 35 * DAY_SECONDS
 class SampleOutage:
     """One made-up outage. ``note`` is what the engineer on call wrote, and ``zone`` the zone that lost power."""
 
-    kind: Literal["zone", "tenant", "balancer", "deployment"]
+    kind: Literal["zone", "tenant", "balancer", "deployment", "search"]
     start: int
     seconds: int
     note: str
@@ -24,6 +25,16 @@ class SampleOutage:
     def end(self) -> int:
         """The time of the recovery."""
         return self.start + self.seconds
+
+    @property
+    def service(self) -> str:
+        """The service that failed, unless a zone did."""
+        return SEARCH if self.kind == "search" else SERVICE
+
+    @property
+    def fails_checks(self) -> bool:
+        """True if all checks of its ``service`` failed. The tenants' requests then succeeded."""
+        return self.kind in ("deployment", "search")
 
 
 def end_of_sample(started_at: float) -> int:
@@ -52,6 +63,8 @@ def sample_outages(config: Config, until: int) -> list[SampleOutage]:
         SampleOutage("deployment", at(-17, 10, 12), 40, "Version 2.11 broke the login, and was rolled back."),
         SampleOutage("zone", at(-10, 15, 31), 30, "A power supply failed.", zones[0]),
         SampleOutage("balancer", at(-4, 19, 42), 60, "The balancer kept a server that had been removed."),
+        # These two overlap, so that the combined contract has a minute to count only once.
+        SampleOutage("search", at(1, 14, 5), 120, "A migration locked the search index."),
         SampleOutage("tenant", at(1, 14, 6), 480, "A migration locked one tenant's data."),
         SampleOutage("zone", at(3, 9, 21), 40, "The generator started late.", zones[-1]),
         SampleOutage("deployment", at(4, 11, 2), 25, "Version 2.14 lacked a setting, and was rolled back."),

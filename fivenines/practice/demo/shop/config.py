@@ -1,4 +1,4 @@
-"""Add the sample shop's service, which ``shop.yaml`` describes, to the demo's configuration (shell)."""
+"""Add the sample shop's services, which ``shop.yaml`` describes, to the demo's configuration (shell)."""
 
 import json
 from pathlib import Path
@@ -7,7 +7,7 @@ import yaml
 
 from fivenines.config import Config
 from fivenines.config.shorthand import expand_shorthand
-from fivenines.practice.demo.shop.names import SERVICE
+from fivenines.practice.demo.shop.names import SERVICE, SERVICES
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.secret_digest import secret_digest
 
@@ -21,14 +21,15 @@ JOB_TOKEN = "demo-shop-job-not-a-secret"  # noqa: S105
 def can_run_shop(config: Config) -> bool:
     """Return whether the user's settings allow the shop to run.
 
-    It runs only in the first region, with sample traffic on. Its table must exist, its service name must be free, and
-    the store's addresses and credentials must be the default ones.
+    It runs only in the first region, with sample traffic on. Its table must exist, its services' names must be free,
+    and the store's addresses and credentials must be the default ones.
     """
     cluster, traffic = config.cluster, config.traffic
     has_table = TABLE in traffic.tables and any(table.name == TABLE for table in cluster.tables)
     has_custom_connection = config.canary.endpoints or traffic.routers or cluster.credentials
     is_wanted = traffic.requests_per_second > 0 and cluster.region == cluster.region_names[0]
-    return is_wanted and has_table and not has_custom_connection and SERVICE not in config.cfa.inventory.services
+    are_names_free = config.cfa.inventory.services.keys().isdisjoint(SERVICES)
+    return is_wanted and has_table and not has_custom_connection and are_names_free
 
 
 def has_shop(resolved: Config) -> bool:
@@ -48,7 +49,7 @@ def _read(config: Config) -> str:
 
 
 def with_shop(config: Config) -> Config:
-    """Add the shop's check, counters and job to the settings of the canaries, collector and alarm engine (``cfa``).
+    """Add the shop's checks, counters and job to the settings of the canaries, collector and alarm engine (``cfa``).
 
     Its alert settings are added too. The top-level ``services`` stays empty, because that is how a demo is recognised.
     """

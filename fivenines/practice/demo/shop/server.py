@@ -24,7 +24,7 @@ from fivenines.practice.demo.shop.names import TENANTS
 
 # Takes an operation's name and parameters, and returns the body of the store's response, or None if the call fails.
 StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
-CUSTOMER_PATHS = ("/login", "/account", "/products")
+CUSTOMER_PATHS = ("/login", "/account", "/products", "/search")
 PRODUCTS = ("tea", "coffee", "cocoa")
 CUSTOMER = {"user": "canary", "password": "demo"}
 MAX_SESSIONS = 500
@@ -56,6 +56,7 @@ class Shop:
             web.post("/login", self._log_in),
             web.get("/account", self._account),
             web.get("/products", self._balance),
+            web.get("/search", self._search),
             web.get("/metrics", self._counter.metrics),
         ]
         for fault in ShopFault:
@@ -86,6 +87,9 @@ class Shop:
             response = web.json_response({"tenant": tenant, "products": PRODUCTS})
         self._counter.count(tenant, str(response.status))
         return response
+
+    async def _search(self, _request: web.Request) -> web.Response:
+        return web.json_response({"found": PRODUCTS})
 
     async def _form(self, _request: web.Request) -> web.Response:
         return web.Response(text=LOGIN_FORM, content_type="text/html")

@@ -1,5 +1,6 @@
 services:
   demo-shop:
+    group: Storefront
     # If both fail, only the store pages.
     needs: store
     every: 5s
@@ -24,3 +25,7 @@ services:
       every: 30s
       grace: 2m
       token: demo-shop-job-not-a-secret
+  demo-search:
+    group: Storefront
+    url: http://127.0.0.1:8094/search
+    every: 5s

@@ -56,7 +56,7 @@ async def running(kind, config):
 
 
 @pytest.mark.parametrize("zone", ["UTC", "Europe/Berlin", "Pacific/Kiritimati"])
-def test_at_any_hour_the_outages_lie_in_the_history_and_three_in_the_last_week(tmp_path, zone):
+def test_at_any_hour_the_outages_lie_in_the_history_and_four_in_the_last_week(tmp_path, zone):
     config = resolve_demo(settings(tmp_path, f"time_zone: {zone}"))
     for hour in range(-24, 7 * 24):
         now = MONDAY + hour * 3600 + 60
@@ -64,7 +64,7 @@ def test_at_any_hour_the_outages_lie_in_the_history_and_three_in_the_last_week(t
         outages = sample_outages(config, until)
         last_week = Period.week_of(Period.week_of(now, zone).start - 1, zone)
         assert all(until - SAMPLE_SECONDS < each.start < each.end < until for each in outages)
-        assert sum(last_week.start < each.start < last_week.end for each in outages) == 3
+        assert sum(last_week.start < each.start < last_week.end for each in outages) == 4
 
 
 @pytest.mark.slow
@@ -79,13 +79,14 @@ async def test_last_weeks_report_has_the_outages_once_and_says_that_they_are_mad
         report = await order.compute(ledger)
 
     assert report.sample_until == now - 3600
-    assert len(report.incidents) == 3
+    assert len(report.incidents) == 4
     # A tenth of the requests failed for 480 s, and the login for 25 s. Background errors add a second or two.
-    (shop,) = report.uptime
+    search, shop = sorted(report.uptime, key=lambda line: line.service)
+    assert search.downtime_seconds == 120
     assert 48 + 25 < shop.downtime_seconds < 48 + 25 + 3
     assert not shop.uptime_estimated
     outages = [row for row in report.downtime if row.kind != "counted"]
-    assert sorted(row.ended_at - row.began_at for row in outages) == [25, 480]
+    assert sorted(row.ended_at - row.began_at for row in outages) == [25, 120, 480]
     assert all(row.incident for row in outages)
     assert [line.part for line in report.parts if line.uptime_verdict == "missed"] == ["elm"]
     assert [row.name for row in report.customers_at_risk] == ["elm"]
@@ -99,9 +100,11 @@ async def test_the_customers_month_is_counted_in_whole_minutes_without_an_estima
     async with records.open_ledger() as ledger:
         (elm,) = await figures.rows(ledger, Period.containing(MONDAY, "month", "UTC"))
 
-    # Eight minutes of its own, one of the balancer, and one for each of two deployments.
+    # Eight minutes of its own, one of the balancer, and one for each of two deployments. Of the search's two
+    # minutes, one lies within those eight.
     (line,) = elm.lines
-    assert (line.downtime_seconds, line.estimated_downtime_seconds, line.credit_percent) == (11 * 60, 0, 10)
+    assert (line.downtime_seconds, line.estimated_downtime_seconds, line.credit_percent) == (12 * 60, 0, 10)
+    assert config.cfa.inventory.groups() == {"Storefront": ["demo-shop", "demo-search"]}
     assert not line.uptime_estimated
 
 
