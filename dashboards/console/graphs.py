@@ -19,11 +19,14 @@ from dashboards.console import wording
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.model.step_graph import axis_floor, step_path, y_of
 from fivenines_core.wire.api_history import Series
+from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 BAND_WIDTH_MIN = 0.8
 """The minimum width of a band, so that an incident of a few seconds stays visible in a month's graph."""
+MARGIN_SECONDS_MIN = 120
+"""The least time that is shown before and after an incident."""
 DAY_BARS_MIN = 14
 """The fewest daily bars, so that the first days do not become wide blocks."""
 BAD_DAY_BUDGETS = 10
@@ -75,6 +78,18 @@ def fit(series: Series) -> Series:
     ends_with_downtime = series.downtime_seconds and series.downtime_seconds[-1]
     is_empty = len(series.good) > 1 and series.good[-1] is None and not ends_with_downtime
     return _take(series, 0, len(series.good) - 1) if is_empty else series
+
+
+def uptime_around(series: Series | None, incident: Incident) -> Series | None:
+    """Return the finest uptime of an incident's time, without the wide margins that only long steps need."""
+    if series is None or series.close_up is None:
+        return series
+    series = series.close_up
+    ended_at = incident.ended_at or incident.closed_at or series.start + length(series)
+    margin = max(MARGIN_SECONDS_MIN, (ended_at - incident.started_at) / 2)
+    first = int((incident.started_at - margin - series.start) / series.step)
+    end = math.ceil((ended_at + margin - series.start) / series.step)
+    return _take(series, max(0, first), max(0, end))
 
 
 def _take(series: Series, first: int, end: int) -> Series:

@@ -167,8 +167,7 @@ class HistoryCache:
         end = series.start + len(series.good) * series.step
         if not series.has_uptime or series.step < INTERVAL_SECONDS or start is None or end - start > CLOSE_UP_SECONDS:
             return series
-        # The step that contains a query's end is included, so the query ends just before the next one.
-        query = HistoryQuery(start=int(start), end=int(end) - 1, only="uptime")
+        query = HistoryQuery(start=int(start), end=int(end), only="uptime")
         close_up = (await self._load([name], query)).get(name)
         if close_up is None or not close_up.has_uptime:
             return series

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from dashboards.console.graphs import uptime_name
+from dashboards.console.graphs import uptime_around, uptime_name
 from dashboards.console.incident_traffic import is_limited_to_parts, worst_parts
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_incidents import Incident
@@ -55,8 +55,8 @@ def _worst_part(incident: Incident, graphed: Sequence[Service], series: Mapping[
     if all(is_limited_to_parts(incident, name) for name in services):
         for part in worst_parts(incident):
             if part.service in services:
-                own = series.get(part.name)
-                return [Chart("part", f"Uptime of {part.name}", services[part.service], own and own.finest_uptime)]
+                own = uptime_around(series.get(part.name), incident)
+                return [Chart("part", f"Uptime of {part.name}", services[part.service], own)]
     return []
 
 
@@ -67,7 +67,7 @@ def _of_service(
     is_only_service = len(incident.affected) < 2 and len(incident.services) < 2
     is_slow = incident.category == "latency"
     suffix = "" if is_only_service else f" of {service.label}"
-    found = [Chart("uptime", f"{uptime_name(series, service)}{suffix}", service, series and series.finest_uptime)]
+    found = [Chart("uptime", f"{uptime_name(series, service)}{suffix}", service, uptime_around(series, incident))]
     if series and _has_latency(series) and (is_slow or is_only_service):
         # Real requests get their own graphs of latency below. Beside those, only the latency of probes adds anything.
         if not requests_by_source:

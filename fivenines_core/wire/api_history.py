@@ -74,11 +74,6 @@ class Series(Graph, frozen=True, kw_only=True):
     """The uptime of the same time in shorter steps, without counts or latencies."""
 
     @property
-    def finest_uptime(self) -> "Series":
-        """The series from which to draw the uptime."""
-        return self.close_up or self
-
-    @property
     def has_uptime(self) -> bool:
         """False for a database, and for times that the alarm engine no longer has in memory."""
         return any(value is not None for value in self.uptime or ())

@@ -30,7 +30,7 @@ from tests.cfa.shell_world import eventually
 from tests.cfa.uptime import logged
 from tests.cfa.uptime.counted_ledger import CountedLedger
 from tests.cfa.uptime.uptime_support import END, START, inventory_of, outage, row, servers, timeline_of
-from tests.fivenines.practice.demo.test_sample_history import running
+from tests.fivenines.components import running
 from tests.ports import free_port
 
 DOWN = range(420, 660)
@@ -137,6 +137,7 @@ async def test_an_outage_of_days_ago_is_exact_after_its_log_was_read_back_and_af
             refused, _ = await get(config.cfa, "/v1/history?service=api&only=uptime&source=clients")
         uptime = charts(incident, [Service(name="api")], series, {})[0].series
         assert dips(uptime, origin) == dict.fromkeys(DOWN[::10], 0)
+        assert (uptime.start - origin, graphs.length(uptime)) == (DOWN.start - 120, len(DOWN) + 240)
         assert uptime.sources == {"clients": uptime.uptime}
         assert not uptime.averaged
         assert dips(series["api"], origin) == {300: 0.4, 600: 0.8}

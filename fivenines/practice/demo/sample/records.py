@@ -41,7 +41,7 @@ SUMMARIES = {
     "tenant": f"tenant {BROKEN_TENANT} is down",
     "balancer": "33 % of requests fail",
     "deployment": "HTTP 500 on POST /login",
-    "search": "HTTP 500 on GET /search",
+    "search": "HTTP 500 on GET /find",
 }
 SHARES_DOWN = {
     "zone": 1.0,

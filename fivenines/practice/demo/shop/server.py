@@ -24,7 +24,7 @@ from fivenines.practice.demo.shop.names import TENANTS
 
 # Takes an operation's name and parameters, and returns the body of the store's response, or None if the call fails.
 StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
-CUSTOMER_PATHS = ("/login", "/account", "/products", "/search")
+CUSTOMER_PATHS = ("/login", "/account", "/products", "/find")
 PRODUCTS = ("tea", "coffee", "cocoa")
 CUSTOMER = {"user": "canary", "password": "demo"}
 MAX_SESSIONS = 500
@@ -56,7 +56,7 @@ class Shop:
             web.post("/login", self._log_in),
             web.get("/account", self._account),
             web.get("/products", self._balance),
-            web.get("/search", self._search),
+            web.get("/find", self._search),
             web.get("/metrics", self._counter.metrics),
         ]
         for fault in ShopFault:

@@ -27,5 +27,6 @@ services:
       token: demo-shop-job-not-a-secret
   demo-search:
     group: Storefront
-    url: http://127.0.0.1:8094/search
+    url: http://127.0.0.1:8094/find
     every: 5s
+    within: 5s

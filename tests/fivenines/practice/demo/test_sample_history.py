@@ -1,7 +1,5 @@
 """The demo's sample history adds up, is marked, and is set aside for anything real."""
 
-import asyncio
-import contextlib
 import datetime as dt
 import time
 
@@ -14,7 +12,6 @@ from cfa.reports.model.period import Period
 from fivenines.clients.records import Records
 from fivenines.config import parse
 from fivenines.embedded import secrets
-from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.sample_folders import sample_end, set_sample_aside
 from fivenines.embedded.wiring import resolve_monitoring
 from fivenines.practice.commands.demo import resolve_demo
@@ -23,6 +20,7 @@ from fivenines.practice.demo.sample.ledger import write_sample_ledger
 from fivenines.practice.demo.sample.story import SAMPLE_SECONDS, end_of_sample, sample_outages
 from fivenines.practice.demo.sample_settings import plan_sample
 from fivenines_core.io.data_folder import lock
+from tests.fivenines.components import running
 from tests.ports import free_port
 
 MONDAY = dt.datetime(2026, 10, 26, tzinfo=dt.UTC).timestamp()
@@ -41,18 +39,6 @@ def first_start(folder, now, text=""):
     write_sample_ledger(resolved)
     write_sample_engine_state(resolved)
     return resolved
-
-
-@contextlib.asynccontextmanager
-async def running(kind, config):
-    ready = asyncio.Event()
-    task = asyncio.ensure_future(component_coroutine(kind, config, None, ready))
-    try:
-        await asyncio.wait_for(ready.wait(), 120)
-        yield
-    finally:
-        task.cancel()
-        await asyncio.gather(task, return_exceptions=True)
 
 
 @pytest.mark.parametrize("zone", ["UTC", "Europe/Berlin", "Pacific/Kiritimati"])

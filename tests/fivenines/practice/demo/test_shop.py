@@ -91,7 +91,7 @@ async def test_each_fault_shows_in_its_own_sources(fault, at_server, at_clients,
         for _ in range(3):
             await customers.browse()
         assert (await server.post("/login", data=shop.CUSTOMER)).status == login_status
-        assert (await server.get("/search")).status == 200
+        assert (await server.get("/find")).status == 200
         assert (await server.get("/products?tenant=stranger")).status == 404
         assert await counted(server, "/metrics", "code") == at_server
     async with client_of(customers.routes()) as app:
