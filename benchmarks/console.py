@@ -1,4 +1,7 @@
-"""The console in front of a real alarm engine with 10,000 services, each in its own process: time until the whole HTML is there."""
+"""The console in front of a real alarm engine with 10,000 services, each in its own process: time until the whole HTML is there.
+
+The services are in 100 groups, except in a release that has none.
+"""
 
 import contextlib
 import json
@@ -23,7 +26,7 @@ ROUNDS = 15
 PAUSE_SECONDS = 0.6
 """Longer than the console and the alarm engine keep an answer."""
 PAGES = {
-    "first_screen": ("/", "row failing"),
+    "first_screen": ("/", "3 failing"),
     "search": ("/?q=099", "of 120"),
     "service": ("/services/service-00042", "Over time"),
 }
@@ -32,12 +35,10 @@ LASTING_CONTENT = (
     r'<div class="banner [^>]*>',
     r"<h1[^>]*>[^<]+",
     r"<h2>[^<]+",
-    r'<article class="row [^>]*>',
+    r'failing" id="service-[^>]*>',
     r'<a id="count-.*?</a>',
-    r"<b>[^<]* healthy</b>",
-    r"<bdi>.*?</bdi>",
 )
-"""The parts of a page that do not depend on the time: headings, states, the numbers of services, and their order."""
+"""The parts of a page that depend neither on the time nor on groups: headings, what fails, and the numbers by state."""
 
 
 @contextlib.contextmanager

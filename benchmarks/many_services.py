@@ -11,6 +11,7 @@ import statistics
 import tempfile
 import time
 from collections.abc import AsyncIterator, Iterable
+from dataclasses import replace
 from pathlib import Path
 
 import aiohttp
@@ -19,6 +20,7 @@ from cfa import process
 from cfa.config import CfaConfig
 from cfa.feeds.port import Feed
 from fivenines.embedded.runtime import tune_gc
+from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.service_world import failure
@@ -26,6 +28,7 @@ from tests.ports import free_port
 
 CADENCE_SECONDS = 60
 FAILING = 3
+GROUPS = 100
 PATHS = ("/v1/services", "/v1/services?q=0042", "/v1/services/service-00042", "/metrics")
 
 
@@ -54,6 +57,15 @@ class Probes:
         return FeedEntry(cursor=cursor, received_at=at, host=host, zone=zone, source=source, readings=tuple(readings))
 
 
+def inventory(names: list[str]) -> Inventory:
+    """The services, dealt out to the groups in turn. A release that has no groups gets them without."""
+    services = {name: MonitoredService(name=name, objective=0.999) for name in names}
+    if hasattr(Inventory, "groups"):
+        for number, name in enumerate(names):
+            services[name] = replace(services[name], group=f"Group {number % GROUPS}")
+    return Inventory(services=services)
+
+
 @contextlib.asynccontextmanager
 async def engine(services: int, port: int) -> AsyncIterator[str]:
     """A running alarm engine; yields its URL."""
@@ -64,7 +76,7 @@ async def engine(services: int, port: int) -> AsyncIterator[str]:
 
     with tempfile.TemporaryDirectory() as folder:
         cadences, nobody = dict.fromkeys(names, float(CADENCE_SECONDS)), f"http://127.0.0.1:{free_port()}"
-        config = CfaConfig(port=port, data_dir=Path(folder), services=cadences, collector=nobody)
+        config = CfaConfig(port=port, data_dir=Path(folder), services=cadences, collector=nobody, inventory=inventory(names))
         async with asyncio.TaskGroup() as tasks:
             task = tasks.create_task(process.run(config, ready, process.Ports(collectors=collectors)))
             await ready.wait()

@@ -21,12 +21,14 @@ from cfa.messages.view import incident_view
 from cfa.services.board import ServiceBoard, build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
+from cfa.services.groups import group_summaries, in_group_order
 from cfa.services.live import LiveUptime
 from cfa.services.open_incidents import recovered_at, worst_first
 from cfa.services.source_views import source_figures
 from cfa.services.state_rule import STATES
 from cfa.state.database import EngineDatabase
-from fivenines_core.io.responses import json_response
+from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.api_monitoring import Canaries, Monitoring
 from fivenines_core.wire.incident import SEVERITY_ORDER
@@ -94,15 +96,18 @@ class ServicesApi:
         board = await self.board()
         names = set(request.query.getall("service", ())) - {""}
         matches = board.find(request.query.get("q", ""), parse_choice(request, "state", STATES), names)
-        # ``counted`` and ``matches`` hold services by their numbers. The totals by state follow the team, not the
-        # search.
+        # ``counted`` and ``matches`` hold services by their numbers. The totals by state follow the team and the group,
+        # not the search.
         inventory = self._engine.config.inventory
         counted = board.order
-        if team := request.query.get("team"):
-            own = set(team_services(inventory, team, 400))
+        if (own := _chosen_services(request, inventory)) is not None:
             counted = [number for number in counted if board.names[number] in own]
             matches = [number for number in matches if board.names[number] in own]
             incidents = [each for each in incidents if self._concerns(each, own)]
+        if parse_choice(request, "order", ("worst", "group")) == "group":
+            matches = in_group_order(board, matches, inventory)
+        team = request.query.get("team")
+        groups = group_summaries(board, counted, inventory)
         return json_response(
             {
                 "at": board.at,
@@ -113,6 +118,7 @@ class ServicesApi:
                 "teams": dict(inventory.teams),
                 "team_services": inventory.services_of(team) if team else [],
                 "counts": board.count_by_state(counted),
+                **({"groups": groups} if groups else {}),
                 "total": len(matches),
                 "services": [board.row(number) for number in matches[parse_page(request)]],
                 "incidents": await self._incidents_json(incidents[:MAX_INCIDENTS]),
@@ -220,6 +226,19 @@ class ServicesApi:
             for each in incidents
         ]
         return await self._database.run(self._database.with_deliveries, views)
+
+
+def _chosen_services(request: web.Request, inventory: Inventory) -> set[str] | None:
+    """Return the services that are in both the ``team`` and the ``group``, or None if the request names neither."""
+    choices = []
+    if team := request.query.get("team"):
+        choices.append(set(team_services(inventory, team, 400)))
+    if group := request.query.get("group"):
+        members = inventory.groups().get(group)
+        if members is None:
+            raise RequestRejected(400, "bad_value", inventory.unknown_group(group))
+        choices.append(set(members))
+    return set.intersection(*choices) if choices else None
 
 
 def _newest_first(incidents: Iterable[Incident]) -> list[Incident]:

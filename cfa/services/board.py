@@ -113,6 +113,10 @@ class ServiceBoard:
             calculator=self.calculator,
         )
 
+    def state_of(self, number: int) -> StateName:
+        """Return the name of one service's state."""
+        return self.states.states[number].name
+
     def has_uptime(self, number: int) -> bool:
         """Return whether a service has an uptime, which it does if it has checks or only request counters.
 
@@ -134,9 +138,6 @@ class ServiceBoard:
     def _budget_failures(self, number: int) -> float:
         return self._full_budgets.get(self.names[number], 0.0) if self.counts.is_probed[number] else 0.0
 
-    def _state_of(self, number: int) -> StateName:
-        return self.states.states[number].name
-
     # --- The order ---
 
     def sort_worst_first(self, spent_downtime: Mapping[int, float]) -> None:
@@ -145,7 +146,7 @@ class ServiceBoard:
         def rank(number: int) -> tuple[int, bool, float, str]:
             spent = spent_downtime.get(number, 0.0) if self.has_uptime(number) else self._spent_failures(number)
             is_quiet = not self.states.has_open_incident(number)
-            return -STATES.index(self._state_of(number)), is_quiet, -spent, _natural_key(self.names[number])
+            return -STATES.index(self.state_of(number)), is_quiet, -spent, _natural_key(self.names[number])
 
         self.order.sort(key=rank)
 
@@ -159,22 +160,24 @@ class ServiceBoard:
 
     def count_by_state(self, numbers: Iterable[int]) -> dict[str, int]:
         """Return how many of these services are in each state, worst state first."""
-        counts = Counter(self._state_of(number) for number in numbers)
+        counts = Counter(self.state_of(number) for number in numbers)
         return {state: counts[state] for state in reversed(STATES)}
 
     def find(self, text: str = "", state: str | None = None, names: Collection[str] = ()) -> list[int]:
-        """Return the services whose name or title has every word of ``text``, filtered by ``state`` and ``names``."""
+        """Return the services with every word of ``text`` in their name, title or group, by ``state`` and ``names``."""
         matches = self.order
         if names:
             matches = [number for number in matches if self.names[number] in names]
         if state:
-            matches = [number for number in matches if self._state_of(number) == state]
+            matches = [number for number in matches if self.state_of(number) == state]
         for word in set(text.casefold().split()):
             matches = [number for number in matches if word in self._searched_text(number)]
         return matches
 
     def _searched_text(self, number: int) -> str:
-        return f"{self.names[number]} {self._config.inventory.title_of(self.names[number])}".casefold()
+        name = self.names[number]
+        settings = self._config.inventory.services.get(name)
+        return (f"{name} {settings.title} {settings.group}" if settings else name).casefold()
 
 
 def _update_spent_downtime(catalogue: ServiceCatalogue, board: ServiceBoard) -> None:

@@ -7,13 +7,9 @@ from dashboards.console import incident, jobs, overload, wording
 from fivenines_core.model.formatting import budget_left, downtime_left
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
-from fivenines_core.wire.api_services import Service, Services
+from fivenines_core.wire.api_services import Service, ServiceGroup, Services
 from fivenines_core.wire.title import without_name
 
-HEALTHY_ROWS = 4
-"""If all services are healthy and do not fit on one page, this many keep their rows."""
-DETAILED_ROWS = 3
-"""With at most this many services, the home page shows each in detail."""
 STALE_AFTER_SECONDS = 5.0
 """The age at which data counts as stale. Canaries report every second."""
 
@@ -49,9 +45,9 @@ class Headline:
     incident: Incident | None = None
 
 
-def state(service: Service) -> StateDisplay:
-    """Return the display of a service's state. An unrecognised state shows as unknown, never as healthy."""
-    return STATES.get(service.state, STATES["unknown"])
+def state(subject: Service | ServiceGroup) -> StateDisplay:
+    """Return the display of a service's or a group's state. An unrecognised one shows as unknown, never as healthy."""
+    return STATES.get(subject.state, STATES["unknown"])
 
 
 def is_stale(monitoring: Monitoring) -> bool:
@@ -113,22 +109,24 @@ def _urgency(candidate: Incident) -> tuple[bool, ...]:
     )
 
 
-def split_rows(response: Services) -> tuple[Sequence[Service], Sequence[Service]]:
-    """Split services into those that get a row and the healthy rest, which share a line unless all fit on one page.
-
-    If all are healthy, the first few keep their rows.
-    """
-    services = response.services
-    if response.total <= len(services):
-        return services, []
-    # The alarm engine lists the worst services first.
-    troubled = sum(service.state != "ok" or bool(service.incidents) for service in services)
-    rows = troubled or HEALTHY_ROWS
-    return services[:rows], services[rows:]
-
-
 def condition(service: Service, now: float, zone: str) -> str:
     """Describe a service's state and since when it has held."""
+    if special := _special_condition(service, now):
+        return special
+    word = state(service).word
+    return word if service.since is None else f"{word} {wording.since(service.since, now, zone)}"
+
+
+def brief_condition(service: Service, now: float) -> str:
+    """Describe a service's state and roughly how long it has held, for a row of the table."""
+    if special := _special_condition(service, now):
+        return special
+    word = state(service).word
+    return word if service.since is None else f"{word} for {wording.roughly(now - service.since)}"
+
+
+def _special_condition(service: Service, now: float) -> str:
+    """Describe a state whose name alone would mislead, or return "" for any other."""
     if service.is_unprobed:
         return f"{state(service).word} when last probed; nobody probes it now"
     if service.recovered_at:
@@ -141,9 +139,7 @@ def condition(service: Service, now: float, zone: str) -> str:
     no_incident_explains_state = all(each.is_note or each.recovered_at for each in service.incidents)
     if service.state == "degraded" and no_incident_explains_state:
         return "The latest requests failed"
-    if service.since is None:
-        return "No results yet" if service.state == "unknown" else state(service).word
-    return f"{state(service).word} {wording.since(service.since, now, zone)}"
+    return "No results yet" if service.state == "unknown" and service.since is None else ""
 
 
 def page_countdown(service: Service) -> str:
@@ -199,6 +195,15 @@ def budget(service: Service, now: float) -> str:
     if service.budget_ends_at is None:
         return text
     return f"{text}, gone in {wording.roughly(service.budget_ends_at - now)} at the last hour's rate"
+
+
+def brief_budget(service: Service) -> str:
+    """Say what is left of the error budget, for a row of the table: ``3 min 25 s left``."""
+    if service.budget_left is None:
+        return "unknown"
+    if service.has_uptime:
+        return downtime_left(service.downtime_seconds or 0.0, service.downtime_allowed_seconds or 0.0)
+    return budget_left(service.budget_left)
 
 
 def budget_mood(left: float, *, is_at_risk: bool) -> str:

@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 
 from aiohttp import web
 
-from dashboards.console import evidence, incident_page, overview, scopes
+from dashboards.console import evidence, incident_page, overview, scopes, service_list
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident_buttons import narrowed
@@ -30,6 +30,7 @@ from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.recorded_times import RecordedTimes
 
 PAGE_SIZE = 20
+SERVICES_PAGE_SIZE = 50
 SEARCH_LENGTH_MAX = 200
 TIME_DIGITS_MAX = 10
 RANGES = {
@@ -84,9 +85,11 @@ class OperatorPages:
         search = text_param(request, "q")
         state = _choice_param(request, "state", overview.STATES)
         offset = offset_param(request)
-        team = await self._team(request)
-        is_first_screen = not (search or state or team or "offset" in request.query)
-        query = _encode_query(q=search, state=state, team=team, offset=offset)
+        team, group = await self._team_and_group(request)
+        is_first_screen = not (search or state or team or group or "offset" in request.query)
+        query = _encode_query(
+            q=search, state=state, team=team, group=group, order="group", offset=offset, limit=SERVICES_PAGE_SIZE
+        )
         problem = None
         try:
             response = await self._read(f"/v1/services?{query}", Services)
@@ -98,15 +101,15 @@ class OperatorPages:
                 raise
             response = self._last_home_page or Services(at=time.time())
             problem = str(error)
-        rows, healthy_rest = overview.split_rows(response) if is_first_screen else (response.services, [])
-        is_detailed = is_first_screen and not problem and 0 < response.total <= overview.DETAILED_ROWS
-        names = [row.name for row in rows]
+        is_table = service_list.is_table(response)
+        is_detailed = is_first_screen and not problem and 0 < response.total <= service_list.DETAILED_CARDS_MAX
+        names = [row.name for row in response.services]
         detailed_names = names if is_detailed else []
         # None means the cache's usual wait for graphs.
         wait = None if is_first_screen and not problem else SEARCH_WAIT_SECONDS
         last_day, days, details, by_location, fleet = await asyncio.gather(
             self._histories.get(names, HistoryQuery("1d", by_location=True) if is_detailed else LAST_DAY, wait),
-            self._histories.get(names, DAYS, wait),
+            self._histories.get([] if is_table else names, DAYS, wait),
             self._details(detailed_names),
             asyncio.gather(*(self._by_location(name) for name in detailed_names)),
             self._fleet(is_reachable=not problem),
@@ -115,25 +118,32 @@ class OperatorPages:
             "found": response,
             "now": response.at,
             "problem": problem,
-            "rows": rows,
-            "folded": healthy_rest,
+            "is_table": is_table,
+            "sections": service_list.sections(response, with_every_group=not (search or state or offset)),
             "fleet": fleet,
             "figures": dict(zip(detailed_names, by_location, strict=True)),
             "offset": offset,
-            "size": PAGE_SIZE,
+            "size": SERVICES_PAGE_SIZE,
             "is_first_screen": is_first_screen,
             "team": team,
+            "group": group,
             "hours": last_day,
             "days": days,
             "detailed": details,
         }
         return View("services.html", values)
 
-    async def _team(self, request: web.Request) -> str:
+    async def _team_and_group(self, request: web.Request) -> tuple[str, str]:
+        """Return the team and the group to which the list is limited; "" for no limit."""
         team = text_param(request, "team")
-        if team and team not in (await self._read(f"/v1/services?{_encode_query()}", Services)).teams:
-            raise NotFound(f"No team is called {team}")
-        return team
+        group = request.query.get("group", "")
+        if team or group:
+            known = await self._read("/v1/services?limit=0", Services)
+            if team and team not in known.teams:
+                raise NotFound(f"No team is called {team}")
+            if group and group not in [each.title for each in known.groups or ()]:
+                raise NotFound(f"No group is called {group}")
+        return team, group
 
     async def _fleet(self, *, is_reachable: bool) -> Fleet | None:
         return await self._read_optional("/v1/locations", Fleet) if is_reachable else None

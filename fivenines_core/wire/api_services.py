@@ -9,6 +9,9 @@ from fivenines_core.wire.scope import Scope, StoredScope
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.steps import TimedStep
 
+TROUBLED_STATES = ("failing", "degraded", "unknown")
+"""The worst states, whose services ``order=group`` lists before all groups."""
+
 
 class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
     """A check, zone, address or route of a service. ``vantage`` is the source of its counts, such as ``canary``."""
@@ -305,12 +308,21 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     """Those of ``gaps`` or ``long_gaps`` in which requests did arrive, but only left-out ones, such as with 403."""
 
 
+class ServiceGroup(msgspec.Struct, frozen=True, kw_only=True):
+    """A group of services. ``state`` is that of its worst member, and ``counts`` has its members by state."""
+
+    title: str
+    state: str = "unknown"
+    counts: dict[str, int] = {}
+
+
 class Services(msgspec.Struct, frozen=True, kw_only=True):
     """The response of ``GET /v1/services``. ``counts`` covers all services, ``total`` those that match the query.
 
     States and outages are as of ``at``, and the scattered failed requests in the uptime as of ``counted_at``. That is
     null without real traffic, and until the counts have been read. ``reading_past`` has the services whose past is
-    still being read, so that their figures are incomplete.
+    still being read, so that their figures are incomplete. ``groups`` divides ``counts`` by group, in the order of the
+    file. It is absent if none of those services has a group.
     """
 
     at: float
@@ -321,6 +333,7 @@ class Services(msgspec.Struct, frozen=True, kw_only=True):
     teams: dict[str, str] = {}
     team_services: list[str] = []
     counts: dict[str, int] = {}
+    groups: list[ServiceGroup] | msgspec.UnsetType = msgspec.UNSET
     total: int = 0
     services: list[Service] = []
     incidents: list[Incident] = []

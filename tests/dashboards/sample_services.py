@@ -102,12 +102,15 @@ def listing(answers: dict[str, Any], search: str) -> dict[str, Any]:
     """``GET /v1/services``."""
     status, rows = answers["status"], rows_of(answers)
     found = [one for one in rows if search in one["name"]]
+    titles = dict.fromkeys(one["group"] for one in rows if "group" in one)
+    counts = {title: Counter(one["state"] for one in rows if one.get("group") == title) for title in titles}
+    groups = [{"title": title, "state": next(iter(own)), "counts": own} for title, own in counts.items()]
     down = [one for one in status.get("targets", []) if not one["up"]]
     return {
         "at": status["at"], "region": status.get("region"), "time_zone": status.get("time_zone", "UTC"), "counts": Counter(one["state"] for one in rows), "total": len(found),
         "services": found, "incidents": answers["open"], "incidents_open": len(answers["open"]),
         "monitoring": status | {"reason": answers["ready"], "canaries": {"heard": 3, "known": 3}, "targets_down": down},
-    }  # fmt: skip
+    } | ({"groups": groups} if groups else {})  # fmt: skip
 
 
 def history(query: Any, now: float) -> dict[str, Any]:

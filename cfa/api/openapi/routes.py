@@ -70,7 +70,8 @@ def _collection(path: str, noun: str, item: type, body: type) -> tuple[ApiRoute,
 
 _PAGE = {"limit": Limit, "offset": Offset}
 _STATE = Literal["failing", "degraded", "unknown", "maintenance", "ok"]
-_SERVICES = {"q": str, "state": _STATE, "service": list[str], "team": str, **_PAGE}
+_ORDER = Literal["worst", "group"]
+_SERVICES = {"q": str, "state": _STATE, "service": list[str], "team": str, "group": str, "order": _ORDER, **_PAGE}
 _SEARCH = {"q": str, "service": str, "severity": Severity, "blips": Literal["only", "exclude"], "until": Time, **_PAGE}
 _INCIDENTS = {"state": Literal["open", "closed", "all"], "since": Time, **_SEARCH}
 _HISTORY = {

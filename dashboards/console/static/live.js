@@ -39,8 +39,17 @@ function patchChildren(old, next) {
   }
 }
 
+// A row that moves to another section is made anew. If the focused link is gone, the row's first one stands in.
+function restoreFocus(link, row) {
+  const successor = document.getElementById(link.id) ?? document.getElementById(row.id)?.querySelector("a");
+  successor?.focus({ preventScroll: true });
+}
+
 function show(page) {
+  const focused = document.activeElement;
+  const row = focused?.closest("#services :is(tr, article)");
   patch(root, page.getElementById("live"));
+  if (row && !focused.isConnected) restoreFocus(focused, row);
   document.title = page.title;
   patch(icon, page.getElementById("icon"));
   lost.hidden = true;

@@ -20,13 +20,13 @@ async def test_updates_keep_focus_and_typed_text() -> None:
         link = page.get_by_role("link", name="carts", exact=True)
         await link.focus()
         answers["services"][:2] = answers["services"][1::-1]
-        await expect(page.locator(".row h2")).to_have_text([row["name"] for row in answers["services"]])
+        await expect(page.locator("[id^=name-]")).to_have_text([row["name"] for row in answers["services"]])
         assert await link.evaluate("link => link === document.activeElement")
 
         await page.keyboard.type("/ma")
-        await expect(page.locator(".row h2")).to_have_text(["images", "mail", "maps"])
+        await expect(page.locator("[id^=name-]")).to_have_text(["images", "mail", "maps"])
         await page.keyboard.type("p")
-        await expect(page.locator(".row h2")).to_have_text(["maps"])
+        await expect(page.locator("[id^=name-]")).to_have_text(["maps"])
 
         await page.get_by_role("button", name="Silence…").click()
         await page.get_by_label("Reason", exact=True).fill("half a")

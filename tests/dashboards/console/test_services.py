@@ -1,4 +1,4 @@
-"""Services on the console: folding, budgets, graphs and time input."""
+"""Services on the console: headlines, budgets, graphs and time input."""
 
 from datetime import datetime
 from fnmatch import fnmatchcase
@@ -19,14 +19,6 @@ from tests.dashboards.samples import NOW, state
 
 def listed(rows: list[Any], *incidents: Any) -> Services:
     return convert(listing(state("well") | {"services": rows, "open": incidents}, ""), Services)
-
-
-@pytest.mark.parametrize(("troubled", "healthy", "rows"), [(0, 1, 1), (1, 19, 20), (0, 21, 4), (2, 19, 2), (7, 99, 7)])
-def test_only_healthy_services_are_folded_away(troubled: int, healthy: int, rows: int) -> None:
-    """And the screen is never left without a row."""
-    services = [Service(name="a")] * troubled + [Service(name="b", state="ok")] * healthy
-    shown, folded = overview.split_rows(Services(at=NOW, services=services[:20], total=len(services)))
-    assert (len(shown), [*shown, *folded]) == (rows, services[:20])
 
 
 def test_the_headline_is_the_unacknowledged_page() -> None:
