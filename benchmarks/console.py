@@ -1,6 +1,6 @@
 """The console in front of a real alarm engine with 10,000 services, each in its own process: time until the whole HTML is there.
 
-The services are in 100 groups, except in a release that has none.
+The services are in 100 groups. A release without groups cannot import this module, and so runs its own version.
 """
 
 import contextlib
@@ -18,6 +18,7 @@ from pathlib import Path
 from urllib.request import urlopen
 
 from benchmarks.figures import Result, digest
+from benchmarks.many_services import FAILING
 from tests.ports import free_port
 
 ROOT = Path(__file__).parent.parent
@@ -26,7 +27,7 @@ ROUNDS = 15
 PAUSE_SECONDS = 0.6
 """Longer than the console and the alarm engine keep an answer."""
 PAGES = {
-    "first_screen": ("/", "3 failing"),
+    "first_screen": ("/", f"{FAILING} failing"),
     "search": ("/?q=099", "of 120"),
     "service": ("/services/service-00042", "Over time"),
 }
@@ -35,10 +36,12 @@ LASTING_CONTENT = (
     r'<div class="banner [^>]*>',
     r"<h1[^>]*>[^<]+",
     r"<h2>[^<]+",
-    r'failing" id="service-[^>]*>',
+    r'<(?:article|tr) [^>]*id="service-[^>]*>',
     r'<a id="count-.*?</a>',
+    r'<tbody id="group-[^>]*>',
+    r"<bdi>.*?</bdi>",
 )
-"""The parts of a page that depend neither on the time nor on groups: headings, what fails, and the numbers by state."""
+"""The parts of a page that do not depend on the time: headings, states, the numbers of services, and their order."""
 
 
 @contextlib.contextmanager

@@ -11,7 +11,6 @@ import statistics
 import tempfile
 import time
 from collections.abc import AsyncIterator, Iterable
-from dataclasses import replace
 from pathlib import Path
 
 import aiohttp
@@ -58,11 +57,11 @@ class Probes:
 
 
 def inventory(names: list[str]) -> Inventory:
-    """The services, dealt out to the groups in turn. A release that has no groups gets them without."""
-    services = {name: MonitoredService(name=name, objective=0.999) for name in names}
-    if hasattr(Inventory, "groups"):
-        for number, name in enumerate(names):
-            services[name] = replace(services[name], group=f"Group {number % GROUPS}")
+    """The services, dealt out to the groups in turn."""
+    services = {
+        name: MonitoredService(name=name, objective=0.9999, group=f"Group {number % GROUPS}")
+        for number, name in enumerate(names)
+    }
     return Inventory(services=services)
 
 

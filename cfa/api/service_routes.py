@@ -21,7 +21,7 @@ from cfa.messages.view import incident_view
 from cfa.services.board import ServiceBoard, build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
-from cfa.services.groups import group_summaries, in_group_order
+from cfa.services.groups import GroupedServices
 from cfa.services.live import LiveUptime
 from cfa.services.open_incidents import recovered_at, worst_first
 from cfa.services.source_views import source_figures
@@ -104,10 +104,11 @@ class ServicesApi:
             counted = [number for number in counted if board.names[number] in own]
             matches = [number for number in matches if board.names[number] in own]
             incidents = [each for each in incidents if self._concerns(each, own)]
+        grouped = GroupedServices(board, counted, inventory)
         if parse_choice(request, "order", ("worst", "group")) == "group":
-            matches = in_group_order(board, matches, inventory)
+            matches = grouped.in_order(matches)
         team = request.query.get("team")
-        groups = group_summaries(board, counted, inventory)
+        groups = grouped.summaries()
         return json_response(
             {
                 "at": board.at,

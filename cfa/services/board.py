@@ -14,7 +14,7 @@ from math import inf
 
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
-from cfa.services.budget import full_budgets
+from cfa.services.budget import store_budget
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.figures import ServiceFigures
 from cfa.services.open_incidents import incidents_by_service
@@ -23,7 +23,6 @@ from cfa.services.state_rule import STATES, StateName
 from cfa.services.states import ServiceStates
 from cfa.services.window_counts import LONGEST, SHOWN_WINDOWS, counts_in_window, service_counts
 from cfa.uptime.calculator import UptimeCalculator
-from fivenines_core.model.resources import WHOLE_STORE
 from fivenines_core.wire.api_services import Service
 
 MAX_RANKED = 100
@@ -81,8 +80,6 @@ class ServiceBoard:
         self._objective = evaluator.statistics.objective
         self._store_name = catalogue.store
         self._first_probed_at = partial(catalogue.first_probed_at, windows=evaluator.statistics.windows)
-        self._full_budgets = full_budgets(self._config.inventory, self._config.objectives.default)
-        self._full_budgets[self._store_name] = self._full_budgets[WHOLE_STORE]
 
         self.names = list(catalogue.numbers)
         self.counts = service_counts(evaluator, catalogue)
@@ -136,7 +133,14 @@ class ServiceBoard:
         return is_listed or is_probed or name == self._store_name
 
     def _budget_failures(self, number: int) -> float:
-        return self._full_budgets.get(self.names[number], 0.0) if self.counts.is_probed[number] else 0.0
+        """Return a service's full budget; 0 without scheduled probes."""
+        if not self.counts.is_probed[number]:
+            return 0.0
+        name = self.names[number]
+        inventory = self._config.inventory
+        if name == self._store_name:
+            return store_budget(inventory, self._config.objectives.default)
+        return inventory.services[name].budget_failures if name in inventory.services else 0.0
 
     # --- The order ---
 
@@ -160,7 +164,8 @@ class ServiceBoard:
 
     def count_by_state(self, numbers: Iterable[int]) -> dict[str, int]:
         """Return how many of these services are in each state, worst state first."""
-        counts = Counter(self.state_of(number) for number in numbers)
+        states = self.states.states
+        counts = Counter([states[number].name for number in numbers])
         return {state: counts[state] for state in reversed(STATES)}
 
     def find(self, text: str = "", state: str | None = None, names: Collection[str] = ()) -> list[int]:

@@ -31,8 +31,13 @@ class FailureBudget(NamedTuple):
 def full_budgets(inventory: Inventory, store_objective: float) -> dict[str, float]:
     """Return the full budget of each service, and the store's under ``WHOLE_STORE``; 0 without scheduled probes."""
     budgets = {name: service.budget_failures for name, service in inventory.services.items()}
-    budgets[WHOLE_STORE] = (1.0 - store_objective) * inventory.store_probes_per_second * BUDGET_SECONDS
+    budgets[WHOLE_STORE] = store_budget(inventory, store_objective)
     return budgets
+
+
+def store_budget(inventory: Inventory, objective: float) -> float:
+    """Return the full budget of the tables that belong to no service."""
+    return (1.0 - objective) * inventory.store_probes_per_second * BUDGET_SECONDS
 
 
 def full_budget_remaining(bad: int, budget_failures: float) -> float:

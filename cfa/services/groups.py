@@ -1,35 +1,33 @@
-"""Arrange a board's services by their groups, and sum up each group's state (pure).
-
-Services are given by their numbers on the board, worst first.
-"""
+"""Arrange a board's services by their groups, and sum up each group's state (pure)."""
 
 from collections.abc import Sequence
-from itertools import chain
+from itertools import chain, takewhile
 
 from cfa.services.board import ServiceBoard
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.api_services import TROUBLED_STATES, ServiceGroup
 
 
-def group_summaries(board: ServiceBoard, numbers: Sequence[int], inventory: Inventory) -> list[ServiceGroup]:
-    """Return the groups that these services are in, in the order of the file."""
-    return [
-        ServiceGroup(title=title, state=board.state_of(members[0]), counts=board.count_by_state(members))
-        for title, members in _by_group(board, numbers, inventory).items()
-        if title and members
-    ]
+class GroupedServices:
+    """Some of a board's services, divided by group. Lists of ``numbers`` must be in the board's order, worst first."""
 
+    def __init__(self, board: ServiceBoard, numbers: Sequence[int], inventory: Inventory) -> None:
+        self._board = board
+        self._members: dict[str, list[int]] = {title: [] for title in (*inventory.groups(), "")}
+        """By the group's title, in the order of the file. The services without a group are last, under ""."""
+        for number in numbers:
+            self._members[inventory.group_of(board.names[number])].append(number)
 
-def in_group_order(board: ServiceBoard, numbers: Sequence[int], inventory: Inventory) -> list[int]:
-    """Return the services in trouble first, whatever their group, and then the others group by group."""
-    troubled = [number for number in numbers if board.state_of(number) in TROUBLED_STATES]
-    others = numbers[len(troubled) :]
-    return [*troubled, *chain.from_iterable(_by_group(board, others, inventory).values())]
+    def summaries(self) -> list[ServiceGroup]:
+        """Return the groups that have any of the services."""
+        return [
+            ServiceGroup(title=title, state=self._board.state_of(members[0]), counts=self._board.count_by_state(members))
+            for title, members in self._members.items()
+            if title and members
+        ]
 
-
-def _by_group(board: ServiceBoard, numbers: Sequence[int], inventory: Inventory) -> dict[str, list[int]]:
-    """Return the services by the title of their group, in the order of the file. Those without one are last, under ""."""
-    members: dict[str, list[int]] = {title: [] for title in (*inventory.groups(), "")}
-    for number in numbers:
-        members[inventory.group_of(board.names[number])].append(number)
-    return members
+    def in_order(self, numbers: Sequence[int]) -> list[int]:
+        """Return those of the services that are in trouble, whatever their group, and then the rest group by group."""
+        troubled = list(takewhile(lambda number: self._board.state_of(number) in TROUBLED_STATES, numbers))
+        rest = set(numbers[len(troubled) :])
+        return troubled + [number for number in chain.from_iterable(self._members.values()) if number in rest]

@@ -71,8 +71,10 @@ class ServiceStates:
         """The services that have had results of checks, except those that now have only their traffic."""
         # ``counts.shown`` holds a service's probes if it has any, and else its requests.
         self._has_counts: list[bool] = counts.shown[LONGEST].any(axis=1).tolist()
-        self._recent_good_requests: list[int] = counts.requests[SHORTEST, :, GOOD].tolist()
-        self._recent_bad_requests: list[int] = counts.requests[SHORTEST, :, BAD].tolist()
+        good_requests = counts.requests[SHORTEST, :, GOOD]
+        bad_requests = counts.requests[SHORTEST, :, BAD]
+        self._has_recent_requests: list[bool] = (good_requests + bad_requests > 0).tolist()
+        self._all_requests_failed: set[int] = set(np.flatnonzero((bad_requests > 0) & (good_requests == 0)).tolist())
         jobs = evaluator.jobs.jobs
         self.jobs = {number: jobs[self._names[number]].status(at) for number in numbers if self._names[number] in jobs}
 
@@ -100,7 +102,7 @@ class ServiceStates:
         has_other_facts.update(catalogue.numbers[name] for name in self._maintenance_windows.covered_services())
         if self._config.removed:  # mostly empty, which saves a look at every service
             has_other_facts.update(number for number in numbers if _has_left(self._names[number], self._config))
-        has_other_facts.update(number for number in numbers if self._have_all_requests_failed(number))
+        has_other_facts.update(self._all_requests_failed)
         candidates = self._checked.intersection(numbers) - has_other_facts
         alerts = self._evaluator.alerts.current
         return {number for number in candidates if alerts.is_passing(self._names[number], self._at)}
@@ -122,7 +124,7 @@ class ServiceStates:
         own_incidents = self._incidents.get(number, [])
         own_open = open_incidents(name, own_incidents, evaluator.jobs.jobs) if own_incidents else []
         is_counted = self._do_counters_report and uncounted_seconds(evaluator, name, self._at) < UNCOUNTED_SECONDS
-        has_recent_requests = is_counted and self._recent_good_requests[number] + self._recent_bad_requests[number] > 0
+        has_recent_requests = is_counted and self._has_recent_requests[number]
         is_only_a_job = settings is not None and not settings.is_measured
         return ServiceFacts(
             service=name,
@@ -134,14 +136,11 @@ class ServiceStates:
             has_checks=has_checks,
             checks=evaluator.alerts.current.status(name, self._at) if has_checks else None,
             do_canaries_report=self._do_canaries_report,
-            do_all_requests_fail=is_counted and self._have_all_requests_failed(number),
+            do_all_requests_fail=is_counted and number in self._all_requests_failed,
             is_traffic_pending=evaluator.alerts.current.pending_traffic_seconds(name) >= TRAFFIC_WAIT_SECONDS,
             stopped_since=_stopped_since(evaluator, name, own_open),
             counts=self._latest_counts.of(number, is_counted=is_counted),
         )
-
-    def _have_all_requests_failed(self, number: int) -> bool:
-        return self._recent_bad_requests[number] > 0 and self._recent_good_requests[number] == 0
 
     def has_checks(self, number: int) -> bool:
         """Return whether a service has results of checks, or is configured with some."""

@@ -65,7 +65,9 @@ def is_present_known(votes: ServiceVotes, outage: Alert | None, at: float) -> bo
         for target in check.targets.values():
             for vote in target.votes.values():
                 # Without an alert, only a good result shows health: a single failure proves nothing either way.
-                proven_at = max(proven_at, vote.last_at if outage else vote.good_at)
+                result_at = vote.last_at if outage else vote.good_at
+                if result_at > proven_at:  # noqa: PLR1730 - faster than max, and this runs for every service on each page
+                    proven_at = result_at
         max_age_seconds = votes.results.timing(name).unknown_seconds
         is_recent = at - proven_at <= max_age_seconds
         # A check that was removed from the configuration, and is no longer probed, says nothing about the present.

@@ -84,8 +84,8 @@ class ServiceResults:
         interval = settings.interval_seconds
         # Configured addresses are each probed in every interval. A check with a single configured name may get several
         # addresses from DNS. Those take turns, so each of three is probed only in every third interval.
-        if settings.address_count == 1:
-            interval *= max(1, len(results.targets))
+        if settings.address_count == 1 and results.targets:
+            interval *= len(results.targets)
         # On a canary that stalls, a probe can take longer than its timeout.
         timeout = max(settings.timeout_seconds, results.failure_seconds)
         return Timing(interval, timeout, settings.has_limited_retries)

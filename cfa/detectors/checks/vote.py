@@ -9,7 +9,6 @@ succeeds has the vote: it shows that the location can reach the target.
 """
 
 from collections.abc import Callable, Collection
-from dataclasses import dataclass
 from math import floor
 
 import msgspec
@@ -20,8 +19,7 @@ from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 
-@dataclass(frozen=True, slots=True)
-class Timing:
+class Timing(msgspec.Struct, frozen=True):
     """The time between two probes of a target from one location, and the timeout of each.
 
     A canary probes once in every interval, and adds retries to confirm a failure or a recovery. With

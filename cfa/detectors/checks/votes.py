@@ -52,7 +52,7 @@ class Environment:
 
     def is_removed(self, check: str, last_at: float) -> bool:
         """Return whether a check whose latest probe started at ``last_at`` was removed, and is no longer probed."""
-        removed_at = self.removed_at(check)
+        removed_at = self.removed_at(check) if self.removed else None  # mostly empty, which saves making the key
         return removed_at is not None and last_at < removed_at + IN_FLIGHT_SECONDS
 
 
