@@ -75,7 +75,9 @@ async def engine(services: int, port: int) -> AsyncIterator[str]:
 
     with tempfile.TemporaryDirectory() as folder:
         cadences, nobody = dict.fromkeys(names, float(CADENCE_SECONDS)), f"http://127.0.0.1:{free_port()}"
-        config = CfaConfig(port=port, data_dir=Path(folder), services=cadences, collector=nobody, inventory=inventory(names))
+        config = CfaConfig(
+            port=port, data_dir=Path(folder), services=cadences, collector=nobody, inventory=inventory(names)
+        )
         async with asyncio.TaskGroup() as tasks:
             task = tasks.create_task(process.run(config, ready, process.Ports(collectors=collectors)))
             await ready.wait()

@@ -21,7 +21,9 @@ class GroupedServices:
     def summaries(self) -> list[ServiceGroup]:
         """Return the groups that have any of the services."""
         return [
-            ServiceGroup(title=title, state=self._board.state_of(members[0]), counts=self._board.count_by_state(members))
+            ServiceGroup(
+                title=title, state=self._board.state_of(members[0]), counts=self._board.count_by_state(members)
+            )
             for title, members in self._members.items()
             if title and members
         ]

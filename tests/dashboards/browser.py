@@ -15,6 +15,8 @@ AXE = Path(__file__).parent / "axe/node_modules/axe-core/axe.min.js"
 TIMEOUT_MS = 120_000
 DESKTOP = {"width": 1280, "height": 720}
 PHONE = {"width": 360, "height": 740}
+WIDTHS = (390, 1280, 1440)
+FIND_FAULTS = (Path(__file__).parent / "layout_faults.js").read_text(encoding="utf-8")
 
 
 @contextlib.asynccontextmanager
@@ -50,4 +52,15 @@ async def violations(page: Page) -> list[str]:
         found += [f"{page.url}, {scheme}: {rule['id']} at {rule['nodes'][0]['html']}" for rule in rules]
         if await page.evaluate("document.documentElement.scrollWidth") > size["width"]:
             found.append(f"{page.url} is wider than {size['width']} px")
+    return found
+
+
+async def faults_of(page: Page) -> list[str]:
+    """Return the faults of a page at each width, with everything unfolded."""
+    await page.evaluate("document.querySelectorAll('details').forEach(each => each.open = true)")
+    found = []
+    for width in WIDTHS:
+        await page.set_viewport_size({"width": width, "height": 800})
+        if faults := await page.evaluate(FIND_FAULTS):
+            found.append(f"{page.url} at {width} px: {', '.join(faults)}")
     return found

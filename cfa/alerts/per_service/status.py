@@ -68,8 +68,7 @@ def is_present_known(votes: ServiceVotes, outage: Alert | None, at: float) -> bo
                 result_at = vote.last_at if outage else vote.good_at
                 if result_at > proven_at:  # noqa: PLR1730 - faster than max, and this runs for every service on each page
                     proven_at = result_at
-        max_age_seconds = votes.results.timing(name).unknown_seconds
-        is_recent = at - proven_at <= max_age_seconds
+        is_recent = votes.results.is_recent(name, at - proven_at)
         # A check that was removed from the configuration, and is no longer probed, says nothing about the present.
         if is_recent and not votes.environment.is_removed(name, proven_at):
             return True

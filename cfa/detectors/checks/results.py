@@ -84,11 +84,18 @@ class ServiceResults:
         interval = settings.interval_seconds
         # Configured addresses are each probed in every interval. A check with a single configured name may get several
         # addresses from DNS. Those take turns, so each of three is probed only in every third interval.
-        if settings.address_count == 1 and results.targets:
-            interval *= len(results.targets)
+        if settings.address_count == 1:
+            interval *= max(1, len(results.targets))
         # On a canary that stalls, a probe can take longer than its timeout.
         timeout = max(settings.timeout_seconds, results.failure_seconds)
         return Timing(interval, timeout, settings.has_limited_retries)
+
+    def is_recent(self, check: str, age_seconds: float) -> bool:
+        """Return whether a result of this age still says something about the present."""
+        # Nearly all results are this young. A list of thousands of services saves working out their timing.
+        if age_seconds <= self._settings(check).interval_seconds:
+            return True
+        return age_seconds <= self.timing(check).unknown_seconds
 
     # --- Recording ---
 

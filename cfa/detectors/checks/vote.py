@@ -9,6 +9,7 @@ succeeds has the vote: it shows that the location can reach the target.
 """
 
 from collections.abc import Callable, Collection
+from dataclasses import dataclass
 from math import floor
 
 import msgspec
@@ -19,7 +20,8 @@ from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 
-class Timing(msgspec.Struct, frozen=True):
+@dataclass(frozen=True, slots=True)
+class Timing:
     """The time between two probes of a target from one location, and the timeout of each.
 
     A canary probes once in every interval, and adds retries to confirm a failure or a recovery. With

@@ -4,21 +4,18 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from playwright.async_api import Page
 
 from dashboards.console import rendering
 from fivenines.config import Config
 from fivenines.practice.demo.console import DrillPanel
 from fivenines.practice.demo.shop.config import with_shop
 from tests.dashboards import sample_services, sample_traffic
-from tests.dashboards.browser import browser
+from tests.dashboards.browser import FIND_FAULTS, browser, faults_of
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_customers import DOWNTIME_PAGE, START
 
 pytestmark = [pytest.mark.peer("chromium"), pytest.mark.slow]
 
-WIDTHS = (390, 1280, 1440)
-FIND_FAULTS = (Path(__file__).parents[1] / "layout_faults.js").read_text(encoding="utf-8")
 INCIDENT = f"/incidents/{sample_services.INCIDENT_ID}"
 OUTAGE = "o-20261104-091700-3600s-shop"
 SCREENS = {
@@ -45,17 +42,6 @@ SCREENS = {
 ERROR_PAGES = 3
 still_browser = partial(browser, java_script_enabled=False)
 """Without its scripts, a page does not update itself while it is measured."""
-
-
-async def faults_of(page: Page) -> list[str]:
-    """Return the faults of a page at each width, with everything unfolded."""
-    await page.evaluate("document.querySelectorAll('details').forEach(each => each.open = true)")
-    found = []
-    for width in WIDTHS:
-        await page.set_viewport_size({"width": width, "height": 800})
-        if faults := await page.evaluate(FIND_FAULTS):
-            found.append(f"{page.url} at {width} px: {', '.join(faults)}")
-    return found
 
 
 def test_every_screen_is_listed() -> None:

@@ -1,5 +1,6 @@
 """The list of many services under their groups, over the real alarm engine."""
 
+import contextlib
 import html
 import re
 from pathlib import Path
@@ -8,13 +9,13 @@ from urllib.parse import quote
 import pytest
 from playwright.async_api import expect
 
+from tests.cfa.api.people.company import company_in
 from tests.cfa.detectors.checks.story import Story, down
 from tests.dashboards import samples
-from tests.dashboards.browser import browser, violations
-from tests.dashboards.console.page_support import pages, text_of
-from tests.dashboards.console.test_layout import faults_of
+from tests.dashboards.browser import browser, faults_of, violations
+from tests.dashboards.console.page_support import missing, pages, text_of
 from tests.dashboards.real_engine import readers_of
-from tests.dashboards.sample_services import row
+from tests.dashboards.sample_services import NO_UPTIME, bad_night, row
 
 pytestmark = pytest.mark.slow
 
@@ -32,6 +33,14 @@ def outage(services, *failing, **sections):
     story.run(3)
     story.run(8, down(*failing))
     return story
+
+
+@contextlib.asynccontextmanager
+async def serving(story, folder):
+    """Serve a story at its own time, so that its results do not grow old on a busy machine."""
+    async with readers_of(story.evaluator, folder) as readers:
+        readers.engine.now = lambda: story.evaluator.at
+        yield readers
 
 
 def fifty():
@@ -56,7 +65,7 @@ MIXED = {
 
 
 async def test_what_fails_comes_first_and_groups_keep_the_order_of_the_file(tmp_path: Path) -> None:
-    async with readers_of(outage(MIXED, "wiki", "db").evaluator, tmp_path) as readers:
+    async with serving(outage(MIXED, "wiki", "db"), tmp_path) as readers:
         page = await readers.page("/")
     assert outline(page) == [
         *("Needs attention", "db", "wiki"),
@@ -70,7 +79,7 @@ async def test_what_fails_comes_first_and_groups_keep_the_order_of_the_file(tmp_
 
 
 async def test_without_groups_there_is_one_table_and_the_same_json(tmp_path: Path) -> None:
-    async with readers_of(outage({name: {} for name in MIXED}, "wiki").evaluator, tmp_path) as readers:
+    async with serving(outage({name: {} for name in MIXED}, "wiki"), tmp_path) as readers:
         page = await readers.page("/")
         assert "groups" not in await readers.fetch("/v1/services")
     assert "service-table" in page
@@ -79,14 +88,14 @@ async def test_without_groups_there_is_one_table_and_the_same_json(tmp_path: Pat
 
 async def test_a_handful_keep_their_cards_with_the_failing_group_first(tmp_path: Path) -> None:
     services = {name: own for name, own in MIXED.items() if name != "db"}
-    async with readers_of(outage(services, "wiki").evaluator, tmp_path) as readers:
+    async with serving(outage(services, "wiki"), tmp_path) as readers:
         page = await readers.page("/")
     assert page.count("<article") == 5
     assert outline(page) == ["Office", "wiki", "mail", "Shop", "cart", "web", "Other services", "cron"]
 
 
 async def test_the_api_sums_up_groups_and_lists_one(tmp_path: Path) -> None:
-    async with readers_of(outage(MIXED, "wiki").evaluator, tmp_path) as readers:
+    async with serving(outage(MIXED, "wiki"), tmp_path) as readers:
         everything = await readers.fetch("/v1/services")
         shop = await readers.fetch("/v1/services?group=Shop")
     assert [each["name"] for each in everything["services"]] == ["wiki", "cart", "cron", "db", "mail", "web"]
@@ -100,6 +109,34 @@ async def test_the_api_sums_up_groups_and_lists_one(tmp_path: Path) -> None:
     assert (shop["total"], shop["counts"]["failing"], shop["incidents"]) == (2, 0, [])
 
 
+async def test_an_unknown_group_is_refused_with_a_remedy(tmp_path: Path) -> None:
+    async with company_in(tmp_path, {"web": {"team": "web", "group": "Storefront"}, "db": {"team": "ops"}}) as company:
+        refusal = await company.engine("GET", "/v1/services?group=Storefrnt")
+        assert refusal.has_status_and_text(400, "did you mean 'Storefront'?")
+        page = await company.console("GET", "/?group=Storefrnt")
+        assert page.has_status_and_text(404, "No group is called Storefrnt")
+
+
+async def test_a_row_has_the_figures_of_its_kind_of_service() -> None:
+    answers = bad_night()
+    job = {"state": "healthy", "schedule": "daily", "grace_seconds": 60, "runs": 7, "runs_on_time": 6}
+    pings = {"last_ping_at": samples.NOW - 7_200, "next_due_at": samples.NOW + 79_200}
+    answers["services"] += [
+        row("backup", job_only=True, has_uptime=False, job=job | pings),
+        row("store", 1_296, has_uptime=False, **NO_UPTIME),
+        row("old", 3_000, uptime_estimated=True),
+    ]
+    (page,) = await pages(answers, "/")
+    assert not missing(
+        page,
+        "shop Failing for 4 min shop in az1: HTTP 500 on POST /orders 99.9679 % 29 min 22 s left 24 h",
+        "invoices No results yet – unknown No results in this time",
+        "backup Healthy 6 of 7 on time Last ping 2 h ago, next due in 22 h",
+        "store Healthy 99.9500 % available 50 % left",
+        "old Healthy about 99.8842 % 6 min 48 s over",
+    ), text_of(page)
+
+
 async def test_a_healthy_group_does_not_speak_for_the_others() -> None:
     answers = samples.state("well") | {"services": [row("web", group="Shop")]}
     (page,) = await pages(answers, "/?group=Shop")
@@ -109,20 +146,20 @@ async def test_a_healthy_group_does_not_speak_for_the_others() -> None:
 async def test_a_team_sees_only_its_own_members_of_a_group(tmp_path: Path) -> None:
     services = MIXED | {"wiki": {"group": "Office", "team": "red"}, "web": {"group": "Shop", "team": "red"}}
     story = outage(services, "mail", teams={"red": {"notify": {"webhook": "http://red.test/"}}})
-    async with readers_of(story.evaluator, tmp_path) as readers:
+    async with serving(story, tmp_path) as readers:
         assert outline(await readers.page("/?team=red")) == ["Shop", "web", "Office", "wiki"]
         assert outline(await readers.page("/?team=red&group=Office")) == ["Office", "wiki"]
         assert "No service matches" in await readers.page("/?team=red&group=Data")
 
 
 async def test_a_search_finds_a_groups_members(tmp_path: Path) -> None:
-    async with readers_of(outage(MIXED).evaluator, tmp_path) as readers:
+    async with serving(outage(MIXED), tmp_path) as readers:
         assert outline(await readers.page("/?q=offi")) == ["Office", "mail", "wiki"]
 
 
 async def test_pages_list_each_service_once_and_the_first_names_every_group(tmp_path: Path) -> None:
     services = fifty() | {f"new-{number}": {"group": "New"} for number in range(3)}
-    async with readers_of(outage(services, "new-2").evaluator, tmp_path) as readers:
+    async with serving(outage(services, "new-2"), tmp_path) as readers:
         first = outline(await readers.page("/"))
         second = outline(await readers.page("/?offset=50"))
     assert (first[:2], first[-1]) == (["Needs attention", "new-2"], "New")
@@ -132,7 +169,7 @@ async def test_pages_list_each_service_once_and_the_first_names_every_group(tmp_
 
 async def test_a_title_stays_text(tmp_path: Path) -> None:
     address = f"?group={quote(ODD_TITLE, safe='')}"
-    async with readers_of(outage(fifty(), "app-24").evaluator, tmp_path) as readers:
+    async with serving(outage(fifty(), "app-24"), tmp_path) as readers:
         for path in ("/", f"/{address}", "/services/app-24"):
             page = await readers.page(path)
             assert ODD_TITLE in text_of(page)
@@ -145,7 +182,7 @@ async def test_the_first_screen_has_twenty_of_fifty_services_and_all_that_fail(t
     """The teams' links and the incident's banner take their room too."""
     services = {name: own | {"team": "red"} for name, own in fifty().items()}
     story = outage(services, *FAILING, teams={"red": {"notify": {"webhook": "http://red.test/"}}})
-    async with readers_of(story.evaluator, tmp_path) as readers, browser(viewport=LAPTOP) as page:
+    async with serving(story, tmp_path) as readers, browser(viewport=LAPTOP) as page:
         await page.goto(readers.console_url)
         await expect(page.locator("#banner.failing #do-acknowledge")).to_be_visible()
         shown = await page.evaluate(ROWS_ON_SCREEN)
@@ -161,7 +198,7 @@ async def test_the_first_screen_has_twenty_of_fifty_services_and_all_that_fail(t
 @pytest.mark.parametrize("size", [3, 5, 6])
 async def test_details_cards_and_rows_are_accessible_and_clip_nothing(tmp_path: Path, size: int) -> None:
     story = outage(dict(list(MIXED.items())[:size]), "wiki")
-    async with readers_of(story.evaluator, tmp_path) as readers, browser() as page:
+    async with serving(story, tmp_path) as readers, browser() as page:
         await page.goto(readers.console_url)
         assert not await violations(page)
         assert not await faults_of(page)
@@ -170,7 +207,7 @@ async def test_details_cards_and_rows_are_accessible_and_clip_nothing(tmp_path: 
 @pytest.mark.peer("chromium")
 async def test_the_focus_follows_a_row_to_the_top_and_back(tmp_path: Path) -> None:
     story = outage(MIXED)
-    async with readers_of(story.evaluator, tmp_path) as readers, browser() as page:
+    async with serving(story, tmp_path) as readers, browser() as page:
         await page.goto(readers.console_url)
         await page.keyboard.press("/")
         await page.keyboard.press("Tab")
