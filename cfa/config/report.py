@@ -10,7 +10,7 @@ from pydantic import Field, field_validator, model_validator
 
 from cfa.config.destinations import SmtpConfig, check_mail_address, checked_url
 from cfa.config.report_schedule import ScheduleUnit, parse_every
-from fivenines_core.model.input_kinds import MAY_BE_EMPTY, Calendar, ListOf, Names, Recipients
+from fivenines_core.model.input_kinds import MAY_BE_EMPTY, Calendar, Line, ListOf, Names, Recipients
 from fivenines_core.model.settings import Folder, Frozen, Holds, Public, Url
 from fivenines_core.model.time_zones import TimeZone
 
@@ -71,6 +71,10 @@ class Schedule(Frozen):
         "the pdf extra is installed.",
     )
     title: Public = Field("", max_length=100, description="The report's heading, which also begins the mail's subject.")
+    group: Annotated[Line | None, Holds.PUBLIC] = Field(
+        None,
+        description="The title of the group to whose services the report is limited, as at the end of each period.",
+    )
     public: bool = Field(
         False,
         description="Set this for a report to customers. It then holds no note, response, address or other service.",
@@ -113,12 +117,19 @@ class ReportConfig(Schedule):
     @property
     def content(self) -> str:
         """A digest of what the readers may see; empty if that is everything."""
+        if self.group is not None:  # a report stays the same one when its group's members change
+            return _digest("group", self.group)
         return _digest(self.public, *sorted(set(self.only))) if self.only or self.public else ""
+
+    @property
+    def heading(self) -> str:
+        """Its title, or else that of its group."""
+        return self.title or self.group or ""
 
     @property
     def key(self) -> str:
         """The part of file names that sets this report apart from others; empty for the full one without a title."""
-        words = re.findall("[a-z0-9]+", self.title.lower()[:40])
+        words = re.findall("[a-z0-9]+", self.heading.lower()[:40])
         return "-".join((*words, _digest(self.title, self.content))) if self.title or self.content else ""
 
     @property
@@ -128,7 +139,7 @@ class ReportConfig(Schedule):
 
     @property
     def shows_everything(self) -> bool:
-        """True if it is neither public nor limited by ``only``."""
+        """True if it is neither public nor limited by ``only`` or ``group``."""
         return not self.content
 
     @property

@@ -23,10 +23,19 @@ from cfa.reports.generating.job_process import Output
 from cfa.reports.generating.order import Order
 from cfa.reports.model.public_fields import to_document
 from cfa.reports.model.report import Report
-from cfa.reports.publishing.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, edition_name, media_type
+from cfa.reports.publishing.edition import (
+    DESCRIPTION_FILE,
+    MAIL_HTML,
+    MAIL_SUBJECT,
+    MAIL_TEXT,
+    Edition,
+    edition_name,
+    media_type,
+)
 from cfa.reports.publishing.saving import save_files
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render, render_mail_body
+from cfa.reports.rendering.subject import mail_subject
 from cfa.services.ledgers import ObservedLedger
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
@@ -84,11 +93,12 @@ def save_edition(
         headline=one_line_summary(report),
         files=files,
         key=settings.key,
-        title=settings.title,
-        services=list(settings.only),
+        title=settings.heading,
+        services=list(settings.only or report.services),
         public=settings.public,
         reply_to=report.supplier_contact,
     )
+    replace_durably(folder / MAIL_SUBJECT, [mail_subject(report).encode()])
     finish_edition(edition, report, folder, link)
     return edition
 

@@ -107,7 +107,10 @@ def report_problems(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[K
     seen = set()
     for place, report in _reports_by_place(cfa, written).items():
         key = "only" if place[0] == "cfa" else "services"
-        if report.public and not report.only:
+        if report.group is not None:
+            if problem := _group_problem(report, cfa):
+                yield (*place, "group"), problem
+        elif report.public and not report.only:
             yield (*place, "public"), f"a public report must name what its readers may see; add {key}: [NAME]"
         for index, name in enumerate(report.only):
             if problem := name_problem(name, cfa.inventory):
@@ -115,6 +118,16 @@ def report_problems(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[K
         if report.id in seen:
             yield place, f"another {report.unit}ly report has the same services and title; give this one its own title"
         seen.add(report.id)
+
+
+def _group_problem(report: ReportConfig, cfa: CfaConfig) -> str | None:
+    if report.public:
+        return "a public report takes no group, since a service that joins it would be disclosed; name its services"
+    if report.only:
+        return "a report takes only one of group, team and services; remove the others"
+    if report.group not in cfa.inventory.groups():
+        return cfa.inventory.unknown_group(report.group or "")
+    return None
 
 
 def report_warnings(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[KeyPath, str]]:

@@ -28,6 +28,7 @@ from cfa.feeds.port import FeedUnavailable
 from cfa.reports.contracts.judging import judged_by_contract
 from cfa.reports.contracts.periods import contract_of_report, end_of_contract
 from cfa.reports.figures.aggregate import IntervalAggregator
+from cfa.reports.figures.groups import group_uptimes
 from cfa.reports.figures.named_parts import add_named_parts
 from cfa.reports.figures.retention import without_expired
 from cfa.reports.figures.summary import ReportBins
@@ -148,6 +149,9 @@ async def _report_of_services(
     )
     if audience.public:
         return without_work_on_parts(report, calculator)
+    if audience.note:
+        report = replace(report, missing=(*report.missing, audience.note))
+    report = replace(report, groups=tuple(group_uptimes(report, calculator)))
     return await with_parts(report, calculator, ledger)
 
 

@@ -7,6 +7,7 @@ from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.reports.generating.compute import compute_report, incidents_needed_from
 from cfa.reports.generating.customers import record_needed_from
+from cfa.reports.generating.readers import audience_of
 from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.audience import Audience
 from cfa.reports.model.incidents import ReportedIncident
@@ -33,10 +34,13 @@ class Order:
     lacks_counts: bool = False
     """True if some of the period's counts are known to be unread or unstored. The report is then provisional."""
 
+    def audience(self) -> Audience:
+        """Return the report's readers, with what they may see. Raise ``ValueError`` for an unknown group."""
+        return audience_of(self.report, self.period, self.config, self.record)
+
     async def compute(self, ledger: LedgerSource, counters: Totals | None = None) -> Report:
         """Compute the report, with only what its readers may see."""
         config = self.config.model_copy(update={"report": self.report, "reports": ()})
-        audience = Audience(self.report.title, tuple(dict.fromkeys(self.report.only)), self.report.public)
         report = await compute_report(
             config,
             self.period,
@@ -45,7 +49,7 @@ class Order:
             self.now,
             counters=counters,
             record=self.record,
-            audience=audience,
+            audience=self.audience(),
         )
         return replace(report, provisional=True) if self.lacks_counts else report
 

@@ -9,12 +9,13 @@ from fivenines_core.wire.part import ServiceOrPart, parse_name
 class Audience:
     """A report's readers, who see the named ``services`` and parts, or else all.
 
-    ``public`` readers see only what a status page shows.
+    ``public`` readers see only what a status page shows. A ``note`` tells them how the services were chosen.
     """
 
     title: str = ""
     services: tuple[str, ...] = ()
     public: bool = False
+    note: str = ""
 
     @property
     def covered(self) -> list[ServiceOrPart]:

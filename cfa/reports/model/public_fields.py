@@ -53,6 +53,8 @@ PLACEHOLDERS: dict[str, Any] = {
 def to_document(report: Report) -> dict[str, Any]:
     """Return what the report's JSON holds."""
     document: dict[str, Any] = msgspec.to_builtins(report)
+    if not report.groups:
+        del document["groups"]
     if not report.public:
         return document
     document["uptime"] = list(map(_public_line, document["uptime"]))

@@ -329,6 +329,18 @@ class ServiceUptime(Uptime):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class GroupUptime:
+    """The figures of a group's ``services`` together: at each moment, the worst counts. A group has no verdict."""
+
+    title: str
+    services: tuple[str, ...]
+    uptime: float | None
+    downtime_seconds: float | None
+    watched_seconds: float
+    uptime_estimated: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ReportedPart(PartUptime):
     """A part's figures. In a report that :attr:`~Report.judges_tenants`, they are the contract's, with its credit."""
 
@@ -462,6 +474,7 @@ class Report:
     * ``customers``: all those from whom ``customers_at_risk`` were chosen.
     * ``proof``: under a contract, the intervals from which each line's figures follow.
     * ``failing_routes``: in the operator's report from logs, the routes with most failures.
+    * ``groups``: the groups of the services in ``uptime``, as at the period's end. Without any, the JSON lacks the field.
     """
 
     region: str
@@ -517,6 +530,7 @@ class Report:
     proof: tuple[Proof, ...] = ()
     failing_routes: FailingRoutes | None = None
     customers: tuple[NamedCustomer, ...] = ()
+    groups: tuple[GroupUptime, ...] = ()
 
     @property
     def note_rows(self) -> list[NoteRow]:

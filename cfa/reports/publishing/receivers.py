@@ -12,7 +12,7 @@ from cfa.delivery.customer_mail.quota import is_about_quota
 from cfa.delivery.destinations.mail_replies import is_about_sender, is_final
 from cfa.delivery.destinations.port import AccountRefused, DeliveryFailed
 from cfa.reports.generating.job_process import run_in_child
-from cfa.reports.publishing.edition import MAIL_HTML, MAIL_TEXT, Edition, media_type
+from cfa.reports.publishing.edition import MAIL_HTML, MAIL_SUBJECT, MAIL_TEXT, Edition, media_type
 from fivenines_core.model.plain_text import one_line, shorten
 
 MAX_SUBJECT_CHARS = 200
@@ -89,14 +89,20 @@ def _refusal(code: int, reply: str) -> DeliveryFailed:
     return DeliveryFailed(text, permanent=is_final(code) and not is_about_sender(reply))
 
 
+def _subject(edition: Edition, folder: Path) -> str:
+    if (folder / MAIL_SUBJECT).is_file():
+        return (folder / MAIL_SUBJECT).read_text(encoding="utf-8")
+    subject = f"{edition.title or 'Availability'} {edition.period}: {edition.headline}"
+    return shorten(one_line(subject), MAX_SUBJECT_CHARS)
+
+
 def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
     """Build the mail. The same report gets the same Message-ID, so a mailbox can drop a repeat sent after a crash."""
     from cfa.delivery.destinations.mail import message_id, new_message  # noqa: PLC0415 -- not loaded at rest
 
     text, html = ((folder / name).read_text(encoding="utf-8") for name in (MAIL_TEXT, MAIL_HTML))
     mail = new_message(smtp.sender, smtp.recipients, now)
-    subject = f"{edition.title or 'Availability'} {edition.period}: {edition.headline}"
-    mail["Subject"] = shorten(one_line(subject), MAX_SUBJECT_CHARS)
+    mail["Subject"] = _subject(edition, folder)
     if edition.reply_to:
         mail["Reply-To"] = edition.reply_to
     mail["Message-ID"] = message_id(smtp.sender, "\n".join((edition.key + text, *smtp.recipients)))

@@ -6,18 +6,19 @@ from cfa.feeds.port import FeedUnavailable
 from cfa.reports.generating.collectors import fetch_unstored
 from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.generating.order import ReadRecord
+from cfa.reports.generating.readers import audience_of
 from cfa.reports.model.period import Period
 from cfa.uptime.unread import counted_sources, unread_times
-from fivenines_core.wire.part import parse_name
 
 
 async def lacks_counts(config: CfaConfig, report: ReportConfig, period: Period, read_record: ReadRecord) -> bool:
     """Return whether any requests of the report's services are unread or unstored. Raises ``ReportFailed``."""
     inventory = config.inventory
-    services = [inventory.renames.name(parse_name(name).service) for name in report.only] or inventory.services
-    sources = counted_sources(inventory, services)
     # The record comes first, because what has been read must be stored only afterwards.
     record = await read_record(period.start)
+    covered = audience_of(report, period, config, record).covered
+    services = [inventory.renames.name(name.service) for name in covered] or inventory.services
+    sources = counted_sources(inventory, services)
     if unread_times(record.watched.progress, inventory, sources, (period.start, period.end)):
         return True
     try:

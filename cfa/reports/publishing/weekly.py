@@ -85,7 +85,7 @@ class ScheduledReports:
             if failed := [(report, error) for report, error in by_report if isinstance(error, BaseException)]:
                 has_several = len(reports) > 1
                 problems = (
-                    f"{report.title or report.id}: {error}" if has_several else str(error) for report, error in failed
+                    f"{report.heading or report.id}: {error}" if has_several else str(error) for report, error in failed
                 )
                 _, first_error = failed[0]
                 raise ReportFailed("; ".join(problems)) from first_error

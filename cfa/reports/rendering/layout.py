@@ -24,14 +24,12 @@ from cfa.reports.model.report import (
     source_rank,
 )
 from cfa.reports.rendering import wording
-from cfa.reports.rendering.accounts import Account
 from cfa.reports.rendering.customer_tables import customers_outcome
 from cfa.reports.rendering.gaps import gaps_outcome
 from cfa.reports.rendering.heartbeats import jobs_outcome
 from cfa.reports.rendering.tenants import tenants_outcome
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.resources import STORE, WHOLE_STORE, service_of
-from fivenines_core.wire.title import without_name
 
 SOURCES = tuple(wording.SOURCES)
 """The values of :attr:`cfa.reports.model.report.AvailabilityFigure.source`, in display order."""
@@ -189,6 +187,11 @@ def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
     return sorted({line.scope: line for line in lines}.values(), key=worst_first)
 
 
+def judged_by_requests(report: Report) -> list[TotalLine]:
+    """Return the totals of the services and tables that have no uptime."""
+    return [*ranked_totals(report, "service"), *ranked_totals(report, "table")]
+
+
 def _services_outcome(report: Report) -> str:
     """Count the verdicts of the services that still exist."""
     current = [line for line in report.uptime if not line.removed]
@@ -242,6 +245,11 @@ def _credits_outcome(report: Report) -> str:
     return f"{outcome} for {report.title_of(owed[0].service)}" if len(report.uptime) > 1 else outcome
 
 
+def best_coverage(report: Report) -> float:
+    """Return the largest observed fraction of the time among all that is measured by requests."""
+    return max((page.figure.coverage for page in build_headlines(report)), default=1.0)
+
+
 def verdicts(report: Report, who_missed: str = "") -> str:
     """Count who met their objective. Jobs are mentioned only if there is nothing else.
 
@@ -253,14 +261,13 @@ def verdicts(report: Report, who_missed: str = "") -> str:
         phrases.append(f"no requests to {join_names(idle)} were counted")
     if tables := ranked_totals(report, "table"):
         phrases.append(f"{STORE_TITLE}, {wording.outcome('table', tables, report.title_of)}")
-    best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
-    if best_coverage < MIN_COVERAGE:
-        phrases.append(wording.coverage(best_coverage))
+    if (coverage := best_coverage(report)) < MIN_COVERAGE:
+        phrases.append(wording.coverage(coverage))
     return "; ".join(filter(None, phrases)) or jobs_outcome(report) or "No service or table was observed"
 
 
 def one_line_summary(report: Report) -> str:
-    """Summarise the report in one line, for the mail's subject and the list of reports."""
+    """Summarise the report in one line, for the list of reports and, if it fits, the mail's subject."""
     if report.judges_tenants:
         return tenants_outcome(report)
     if report.contract:
@@ -320,17 +327,6 @@ def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:
     yield "Without data", wording.duration(sum(gap.seconds for gap in summary.gaps)) if summary.gaps else "no gap"
     if len(page.locations) > 1:
         yield "By location", wording.describe_locations(page.locations, page.figure.objective)
-
-
-def remarks(account: Account, most: int, report: Report) -> Iterator[tuple[str, str]]:
-    """Yield labelled lines on a service's incidents that have no row of downtime."""
-    for incident, outage in account.others[:most]:
-        when = f"{report.span.format_time(outage.began_at)}, {wording.duration(outage.duration_seconds)}"
-        what = without_name(account.title, incident.title_during(outage))
-        label = "Alert" if incident.severity == "page" else "Warning"
-        yield label, f"{what} ({when})" + "".join(f" “{note}”" for note in incident.notes)
-    if rest := account.others[most:]:
-        yield "Also", wording.counted(len(rest), "more incident")
 
 
 def sla_figures_by_source(report: Report) -> list[tuple[str, list[AvailabilityFigure]]]:

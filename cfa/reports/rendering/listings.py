@@ -1,16 +1,16 @@
-"""Word the internal report's lists: the outlook, exclusions, parts' recorded downtime and other notes (pure)."""
+"""Word the internal report's lists: the outlook, exclusions, incidents without downtime and other notes (pure)."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from typing import NamedTuple
 
-from cfa.reports.model.report import Report, ReportedDowntime
+from cfa.reports.model.report import Report
 from cfa.reports.rendering import trend_wording, wording
+from cfa.reports.rendering.accounts import Account
 from cfa.reports.rendering.heartbeats import job_lines
-from cfa.reports.rendering.part_lines import named_parts_lines, some_parts
+from cfa.reports.rendering.part_lines import named_parts_lines
 from cfa.uptime.timeline import ExclusionRow
-from fivenines_core.model.part_wording import common_label, plural_label
+from fivenines_core.wire.title import without_name
 
 
 class Listing(NamedTuple):
@@ -20,22 +20,33 @@ class Listing(NamedTuple):
     lines: Sequence[tuple[str, str]]
 
 
-def build_listings(report: Report, most: int) -> list[Listing]:
+def build_listings(report: Report, accounts: Sequence[Account], most: int) -> list[Listing]:
     """Return the lists that have any lines. One that is cut ends with where to find the rest."""
-    exclusions = [_exclusion(row, report) for row in report.exclusions[:most]]
-    if more := len(report.exclusions) - len(exclusions):
-        exclusions.append((f"{more:,} more", "see the table “exclusions”."))
-    recorded = list(_recorded_for_parts(report))
-    if more := len(recorded[most:]):
-        recorded[most:] = [(f"{more:,} more", "see the table “outages”.")]
-    parts = plural_label(wording.part_noun(common_label(line.label for line in report.parts)))
+    hit_hardest = [(account.title, account.hit_hardest) for account in accounts if account.hit_hardest]
+    exclusions = [_exclusion(row, report) for row in report.exclusions]
     listings = (
-        Listing(f"Downtime recorded for single {parts}", recorded),
-        Listing("Excluded, and not counted", exclusions),
+        Listing("Hit harder than average", _cut(hit_hardest, most, "parts")),
+        Listing("Incidents without downtime", _cut(list(_without_downtime(accounts, report)), most, "outages")),
+        Listing("Excluded, and not counted", _cut(exclusions, most, "exclusions")),
         Listing("Also of note", [(label, text) for label, text in _notes(report) if text]),
         Listing("Outlook", list(_outlook(report))[:most]),
     )
     return [listing for listing in listings if listing.lines]
+
+
+def _cut(lines: list[tuple[str, str]], most: int, table: str) -> list[tuple[str, str]]:
+    if rest := lines[most:]:
+        return [*lines[:most], (f"{len(rest):,} more", f"see the table “{table}”.")]
+    return lines
+
+
+def _without_downtime(accounts: Sequence[Account], report: Report) -> Iterator[tuple[str, str]]:
+    for account in accounts:
+        for incident, outage in account.others:
+            when = f"{report.span.format_time(outage.began_at)}, {wording.duration(outage.duration_seconds)}"
+            what = without_name(account.title, incident.title_during(outage))
+            kind = "alert" if incident.severity == "page" else "warning"
+            yield f"{account.title}, {kind}", f"{what} ({when})" + "".join(f" “{note}”" for note in incident.notes)
 
 
 def _notes(report: Report) -> Iterator[tuple[str, str]]:
@@ -61,31 +72,17 @@ def _outlook(report: Report) -> Iterator[tuple[str, str]]:
     """Yield the services whose allowed downtime of 30 days is running out, or that fail at the same hour every week."""
     if (trends := report.trends) is None:
         return
+    titles = defaultdict(list)  # services that have had the same outage have the same outlook, and share a line
     for trend in trends.services:
         if trend.removed:
             continue
         if trend.shown_budget.state in ("runs_out", "spent"):
             allowance = "downtime" if trend.has_uptime else "failures"
-            yield f"{trend.title}, {allowance} still allowed", trend_wording.forecast(trend, trends)
+            titles[f"{allowance} still allowed", trend_wording.forecast(trend, trends)].append(trend.title)
         if hours := trend_wording.recurring_hours(trend):
-            yield f"{trend.title}, when it fails", hours
-
-
-def _recorded_for_parts(report: Report) -> Iterator[tuple[str, str]]:
-    """Yield lines on the downtime that operators have recorded for single parts, which is in no service's figures.
-
-    If one record cost several parts the same downtime, they share a line.
-    """
-    with_own_rows = {line.service for line in report.uptime}
-    parts: dict[ReportedDowntime, list[str]] = defaultdict(list)
-    for row in report.downtime:
-        if row.service not in with_own_rows and row.downtime_seconds:
-            # Without the part's name and its own failures, the rows of such parts are equal, and so are one key.
-            of_service = replace(row, service=row.about.service, failed_requests=None)
-            parts[of_service].append(row.about.name)
-    for row in sorted(parts, key=lambda row: row.began_at):
-        text = f"{wording.exact(row.downtime_seconds)} for {some_parts(row.service, parts[row], report)}, {row.summary}"
-        yield _labelled(row, text, report)
+            titles["when it fails", hours].append(trend.title)
+    for (topic, text), of_services in titles.items():
+        yield f"{wording.some(of_services)}, {topic}", text
 
 
 def _exclusion(row: ExclusionRow, report: Report) -> tuple[str, str]:
@@ -96,10 +93,6 @@ def _exclusion(row: ExclusionRow, report: Report) -> tuple[str, str]:
         text += f", excluded by {row.by}"
     if row.reason:
         text += f": “{row.reason}”"
-    return _labelled(row, text, report)
-
-
-def _labelled(row: ReportedDowntime | ExclusionRow, text: str, report: Report) -> tuple[str, str]:
     if row.public_reason:
         text += f" (customers read “{row.public_reason}”)"
     return f"{report.title_of(row.service)}, {report.span.format_time(row.began_at)}", text

@@ -1,9 +1,13 @@
-"""Word the summary with which the mail, the page and the PDF begin: what was missed, its cost, and what is unknown (pure)."""
+"""Word the summary with which the mail, the page and the PDF begin: the cost, what was missed, and what is unknown (pure).
+
+The templates put the largest events (:mod:`cfa.reports.rendering.events`) between its headline and these answers.
+"""
 
 from collections.abc import Iterator, Sequence
+from math import floor
 from typing import NamedTuple
 
-from cfa.reports.model.report import Report, ServiceUptime, TotalLine
+from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.customer_tables import (
     credit_lines,
@@ -17,8 +21,9 @@ from cfa.reports.rendering.tables import Tone
 from cfa.reports.rendering.wording import MAX_PHRASES, some
 from cfa.uptime.service_gaps import could_miss
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.formatting import join_names, list_first
 
+MAX_MISSED = 5
 NOTABLE_UNWATCHED_SECONDS = 60
 """Every restart leaves a few seconds unwatched. They are named only if they could change a verdict."""
 
@@ -46,8 +51,8 @@ def build_overview(report: Report) -> Overview:
     unknown = list(_unknown(services, report))
     nothing_missed = "Nothing, as far as is known." if unknown else "Nothing."
     answers = (
-        Answer("What was missed", missed or [("", nothing_missed)], _tone_of_misses(missed, unknown)),
         Answer("What it cost", costs, "unobserved"),
+        Answer("What was missed", missed or [("", nothing_missed)], _tone_of_misses(missed, unknown)),
         Answer(
             "What is unknown",
             unknown or [("", "Nothing that could change a service's result.")],
@@ -75,15 +80,19 @@ def _headline(services: Sequence[ServiceUptime], report: Report) -> str:
 
 def _missed(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple[str, str]]:
     missed = [line for line in services if line.uptime_verdict == "missed"]
-    for line in missed[:MAX_PHRASES]:
-        figure = wording.uptime(line, line.objective)
-        if not line.has_only_failures:
-            figure += " uptime"
-        yield report.title_of(line.service), f"{figure}; its objective is {wording.percent(line.objective)}."
-    if more := missed[MAX_PHRASES:]:
-        yield "Also missed", f"{some(report.title_of(line.service) for line in more)}."
+    if len(missed) > MAX_PHRASES:
+        yield (
+            "Our own uptime objectives",
+            f"{list_first([report.title_of(line.service) for line in missed], MAX_MISSED)}.",
+        )
+    else:
+        for line in missed:
+            figure = wording.uptime(line, line.objective)
+            if not line.has_only_failures:
+                figure += " uptime"
+            yield report.title_of(line.service), f"{figure}; its objective is {wording.percent(line.objective)}."
 
-    if breached := [line for line in _judged_by_requests(report) if line.verdict == "breach"]:
+    if breached := [line for line in layout.judged_by_requests(report) if line.verdict == "breach"]:
         yield "Too many failed requests", f"{some(report.title_of(line.scope) for line in breached)}."
     yield from missed_parts_lines(report, explained=[line.service for line in missed])
     yield from missed_customer_lines(report)
@@ -96,14 +105,12 @@ def _missed(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple
         yield "Scheduled jobs", f"{some(jobs)}."
 
 
-def _judged_by_requests(report: Report) -> list[TotalLine]:
-    """Return the totals of the services and tables that have no uptime."""
-    return [*layout.ranked_totals(report, "service"), *layout.ranked_totals(report, "table")]
-
-
 def _costs(report: Report) -> Iterator[tuple[str, str]]:
-    if down := [_downtime(line, report) for line in report.uptime if line.downtime_seconds]:
-        yield "Downtime", f"{some(down)}."
+    down = [line for line in report.uptime if line.downtime_seconds]
+    if len(down) > MAX_PHRASES:
+        yield "Downtime", _downtime_of_many(down, report)
+    elif down:
+        yield "Downtime", f"{some(_downtime(line, report) for line in down)}."
     elif any(line.downtime_seconds for line in report.parts):
         yield "Downtime", "none for a service as a whole."
     elif any(line.watched_seconds for line in report.uptime):
@@ -114,7 +121,7 @@ def _costs(report: Report) -> Iterator[tuple[str, str]]:
         )
         yield "Excluded", f"{some(phrases)}, which is not counted."
 
-    totals = _judged_by_requests(report)
+    totals = layout.judged_by_requests(report)
     if failed := [f"{report.title_of(line.scope)} {line.bad:,} of {line.n:,}" for line in totals if line.bad]:
         yield "Failed requests", f"{some(failed)}."
     yield from credit_lines(report)
@@ -123,6 +130,23 @@ def _costs(report: Report) -> Iterator[tuple[str, str]]:
 def _downtime(line: ServiceUptime, report: Report) -> str:
     remark = "since removed" if line.removed else f"{wording.allowed(line)} allowed"
     return f"{report.title_of(line.service)} {wording.downtime_in_brief(line)} ({remark})"
+
+
+def _downtime_of_many(down: Sequence[ServiceUptime], report: Report) -> str:
+    """Sum up the services that missed, which may all have had the same outage, and count the others."""
+    missed = [line for line in down if line.uptime_verdict == "missed" and not line.removed]
+    if len(missed) > MAX_PHRASES:
+        seconds = wording.seconds_between(round(line.downtime_seconds or 0) for line in missed)
+        allowed = wording.seconds_between(floor(line.downtime_allowed_seconds or 0) for line in missed)
+        text = f"{seconds} for each of {len(missed):,} services ({allowed} allowed)."
+        others = [line for line in down if line.uptime_verdict != "missed" or line.removed]
+    else:
+        text = f"{some(_downtime(line, report) for line in down[:MAX_PHRASES])}."
+        others = list(down[MAX_PHRASES:])
+    if not others:
+        return text
+    longest = wording.downtime_in_brief(max(others, key=lambda line: line.downtime_seconds or 0))
+    return f"{text} {wording.counted(len(others), 'other service')} had up to {longest}."
 
 
 def _unknown(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple[str, str]]:
@@ -164,7 +188,7 @@ def _estimate(line: ServiceUptime, report: Report) -> str:
 
 
 def _unknown_by_requests(report: Report) -> Iterator[tuple[str, str]]:
-    totals = _judged_by_requests(report)
+    totals = layout.judged_by_requests(report)
     if unjudged := [report.title_of(line.scope) for line in totals if line.verdict not in ("ok", "breach")]:
         yield "Too few requests for a verdict", f"{some(unjudged)}."
     pages = [page for page in layout.build_headlines(report) if page.figure.coverage < 1]

@@ -13,8 +13,9 @@ import numpy as np
 from cfa.reports.figures.strip import SHADES, merge_runs, shade, strip, strip_title
 from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, route_wording, trend_wording, wording
-from cfa.reports.rendering.accounts import build_accounts, services_table
+from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.customer_tables import customer_tables
+from cfa.reports.rendering.events import build_events
 from cfa.reports.rendering.gaps import gap_lines
 from cfa.reports.rendering.heartbeats import job_lines
 from cfa.reports.rendering.listings import build_listings
@@ -22,6 +23,7 @@ from cfa.reports.rendering.overview import build_overview
 from cfa.reports.rendering.part_lines import parts_line
 from cfa.reports.rendering.public_document import build_document
 from cfa.reports.rendering.public_page import public_html, public_text
+from cfa.reports.rendering.services_table import services_table
 from cfa.reports.rendering.source_chart import STROKES, source_chart
 from cfa.reports.rendering.tenants import recorded_lines, tenant_rows, tenants_outcome
 from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
@@ -149,7 +151,6 @@ def _environment(report: Report) -> jinja2.Environment:
         "service_title": report.title_of,
         "off_seconds": lambda outage: layout.off_seconds(outage, report),
         "parts_line": lambda service: parts_line(report, service),
-        "remarks": lambda account, most: layout.remarks(account, most, report),
         "strip_of_source": lambda source: _render_source_strip(report, source),
         "in_time": wording.in_time,
         "facts": lambda page: layout.mail_facts(page, report),
@@ -167,6 +168,8 @@ def _environment(report: Report) -> jinja2.Environment:
 
 def _render_template(template: str, report: Report, **values: Any) -> str:
     accounts = build_accounts(report)
+    events = build_events(report, accounts, values["most"])
+    untold = {row for rows in events.left_out for row in rows}
     text = (
         _environment(report)
         .get_template(template)
@@ -174,11 +177,11 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
             report=report,
             title=layout.report_title(report),
             accounts=accounts,
-            eventful=[one for one in accounts if one.has_events],
+            events=events,
             overview=build_overview(report),
             customer_tables=customer_tables(report),
-            services=services_table(report),
-            listings=build_listings(report, values["most"]),
+            services=services_table(report, accounts, untold, values["most"]),
+            listings=build_listings(report, accounts, values["most"]),
             jobs=job_lines(report),
             sample_note=sample_note(report.sample_until, report.time_zone),
             counted_until=layout.counted_until(report),

@@ -16,6 +16,8 @@ class TableRow(NamedTuple):
     remark: str
     figures: tuple[str, ...]
     tone: Tone = "unobserved"
+    is_heading: bool = False
+    """True for a group, whose services follow it."""
 
 
 class Table(NamedTuple):
@@ -25,11 +27,17 @@ class Table(NamedTuple):
     columns: tuple[str, ...]
     rows: Sequence[TableRow]
     tone: Tone = "unobserved"
+    left_out: int = 0
+    """The number of further rows."""
 
-    def as_text(self, most: int) -> list[str]:
+    def as_text(self, most: int | None = None) -> list[str]:
         """Return the headings and the first rows as lines with aligned columns. A row's remark ends its line."""
         rows = self.rows[:most]
-        cells = [self.columns, *((one_line(row.name), *row.figures) for row in rows)]
+        indent = "  " if any(row.is_heading for row in rows) else ""
+        cells = [
+            self.columns,
+            *((("" if row.is_heading else indent) + one_line(row.name), *row.figures) for row in rows),
+        ]
         widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
         remarks = ["", *(row.remark for row in rows)]
         lines = []

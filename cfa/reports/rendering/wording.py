@@ -6,7 +6,15 @@ from math import floor
 
 from cfa.reports.model.incidents import Cost, Outage
 from cfa.reports.model.period import Period
-from cfa.reports.model.report import AvailabilityFigure, LatencyLine, LocationLine, Report, ServiceUptime, TotalLine
+from cfa.reports.model.report import (
+    AvailabilityFigure,
+    GroupUptime,
+    LatencyLine,
+    LocationLine,
+    Report,
+    ServiceUptime,
+    TotalLine,
+)
 from cfa.uptime.timeline import MIN_WATCHED, Uptime
 from fivenines_core.model import formatting, uptime_wording
 from fivenines_core.model.uptime_wording import Figures
@@ -39,6 +47,7 @@ ABOUT_SERVICES = (
     "“Allowed” is the most downtime that still meets the objective. A request is one use of a service. If only some "
     "fail, only that share of the time counts."
 )
+ABOUT_GROUPS = "A group is down while any of its services is, so outages at the same time count once."
 ABOUT_CUSTOMERS = (
     "A target is the uptime that a contract promises, and a credit is what the customer gets back if it is missed. "
     "The figures are for each contract's own period, up to the end of this report, so a credit may still grow. "
@@ -95,6 +104,12 @@ def exact(seconds: float | None) -> str:
     whole = round(seconds)
     parts = ((whole // 3600, "h"), (whole // 60 % 60, "min"), (whole % 60, "s"))
     return " ".join(f"{count} {unit}" for count, unit in parts if count) or "0 s"
+
+
+def seconds_between(seconds: Iterable[int]) -> str:
+    """Format several durations as their range, such as ``54 min to 55 min 10 s``, or as one if all are equal."""
+    ordered = sorted(seconds)
+    return " to ".join(dict.fromkeys(map(exact, (ordered[0], ordered[-1]))))
 
 
 def period_name(period: Period) -> str:
@@ -172,21 +187,9 @@ def allowed(line: ServiceUptime) -> str:
     return "–" if line.removed else exact(floor(line.downtime_allowed_seconds or 0))
 
 
-def downtime_in_brief(line: ServiceUptime) -> str:
+def downtime_in_brief(line: ServiceUptime | GroupUptime) -> str:
     """Format a downtime to the second. A few failed requests may cost less, which must not look like none."""
     return "under 1 s" if 0 < (line.downtime_seconds or 0) < 1 else exact(line.downtime_seconds)
-
-
-def downtime(line: ServiceUptime) -> str:
-    """Return text such as ``down 17 min 10 s with 1,200 failed requests``."""
-    if line.downtime_seconds is None:
-        return "downtime not known"
-    down = f"down {downtime_in_brief(line)}"
-    if line.uptime_estimated:
-        down += f" ({uptime_wording.estimated(line.estimated_downtime_seconds, line.downtime_seconds)})"
-    if line.failed_requests and not line.has_only_failures:
-        down += f" with {uptime_wording.failed_requests(line.failed_requests)}"
-    return down
 
 
 def share_in_time(line: LatencyLine) -> str:

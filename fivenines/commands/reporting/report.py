@@ -33,6 +33,10 @@ from fivenines_core.model.plain_text import one_line
 ServicesOption = Annotated[
     list[str] | None, names_option("--service", "Limit the report to these services, or to parts such as api/acme.")
 ]
+GroupOption = Annotated[
+    str | None,
+    typer.Option("--group", metavar="TITLE", help="Limit the report to a group's services, as at the period's end."),
+]
 PublicOption = Annotated[
     bool,
     typer.Option("--public", help="With --service, write a report for customers: no notes, responses or addresses."),
@@ -54,6 +58,7 @@ def report(
     first_day: period_options.FromOption = None,
     last_day: period_options.ToOption = None,
     services: ServicesOption = None,
+    group: GroupOption = None,
     public: PublicOption = False,
     choice: ChoiceOption = None,
     formats: Annotated[
@@ -130,6 +135,8 @@ def report(
         idle=idle,
         time_zone=time_zone,
     )
+    if group is not None and any((services, public, choice, send, log)):
+        fail("fivenines report: --group cannot be combined with --service, --public, --report, --send or --log")
     if log:
         if any((services, public, choice, history, send)):
             fail(
@@ -143,7 +150,9 @@ def report(
     if is_on_demand and (send or choice is not None):
         fail("fivenines report: --report and --send are for configured reports; leave out --service and --public")
     try:
-        if is_on_demand:
+        if group is not None:
+            chosen = settings.cfa.default_report.model_copy(update={"group": group})
+        elif is_on_demand:
             chosen = _report_on_demand(settings.cfa, services or [], public=public)
         else:
             chosen = _choose_report(settings.cfa, choice, send=send)
@@ -239,7 +248,7 @@ def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportC
         raise ValueError("--send needs receivers. Add report: {to: [boss@example.org]} to the configuration.")
     if len(found) != 1:
         lines = "".join(
-            f"\n  --report {number}  {each.title or ', '.join(each.only) or 'all services'}, every {each.every}"
+            f"\n  --report {number}  {each.heading or ', '.join(each.only) or 'all services'}, every {each.every}"
             for number, each in numbered.items()
         )
         raise ValueError(f"choose one report:{lines}" if lines else "no report is configured; leave out --report")
@@ -247,7 +256,7 @@ def _choose_report(cfa: CfaConfig, choice: str | None, *, send: bool) -> ReportC
 
 
 def _has_title(report: ReportConfig, title: str) -> bool:
-    return bool(title) and report.title.casefold() == title.casefold()
+    return bool(title) and report.heading.casefold() == title.casefold()
 
 
 def _last_final_period(chosen: ReportConfig) -> Period:
@@ -278,19 +287,25 @@ def _load_report(
 
 def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services: list[str]) -> Report:
     """Fetch the report of the ``services`` as they were typed, or else the chosen one."""
-    from cfa.reports.generating.fetching import fetch_report  # noqa: PLC0415
+    from cfa.reports.generating.fetching import Query, fetch_report  # noqa: PLC0415
     from fivenines.clients.alarm_engine import AlarmEngineClient  # noqa: PLC0415
 
     url, headers = listener_url(cfa.host, cfa.port), AlarmEngineClient.from_config(cfa).headers
-    if not services:
+    is_configured = chosen in cfa.all_reports
+    query: Query
+    if services:
+        query = {"service": services, "public": "true" if chosen.public else "false"}
+    elif chosen.group is not None and not is_configured:
+        query = {"group": chosen.group}
+    else:
         # "week" is the id of the default report, which has all services.
         path = "/v1/report" if chosen.id == "week" else f"/v1/report/scheduled/{chosen.id}"
         return asyncio.run(fetch_report(url, period.name, headers, path=path))
-    query = {"service": services, "public": "true" if chosen.public else "false"}
     content = asyncio.run(fetch_report(url, period.name, headers, query=query))
     # An older engine ignores the parameters and returns the full report, which a customer must not get.
     if not content.services:
-        raise ValueError(f"the alarm engine at {url} is too old for --service; upgrade and restart it")
+        option = "--service" if services else "--group"
+        raise ValueError(f"the alarm engine at {url} is too old for {option}; upgrade and restart it")
     return content
 
 

@@ -1,0 +1,23 @@
+"""Work out which services a report covers in one period, given its settings (pure)."""
+
+from cfa.config import CfaConfig
+from cfa.config.report import ReportConfig
+from cfa.reports.model.audience import Audience
+from cfa.reports.model.period import Period
+from cfa.uptime.calculator import UptimeRecord
+from cfa.uptime.terms import TermsHistory
+
+NEWER_GROUP = "The group had no services at the end of this period, so the report has its present ones."
+
+
+def audience_of(report: ReportConfig, period: Period, config: CfaConfig, record: UptimeRecord) -> Audience:
+    """Return the readers of one edition. Raise ``ValueError`` for a group that exists neither now nor did then."""
+    if report.group is None:
+        return Audience(report.title, tuple(dict.fromkeys(report.only)), report.public)
+    then = TermsHistory(record.terms, config.inventory.renames).config_at(config, period.end)
+    if members := then.inventory.groups().get(report.group):
+        return Audience(report.heading, tuple(members))
+    # A group that got a new title on Monday morning must still get last week's report.
+    if members := config.inventory.groups().get(report.group):
+        return Audience(report.heading, tuple(members), note=NEWER_GROUP)
+    raise ValueError(config.inventory.unknown_group(report.group))

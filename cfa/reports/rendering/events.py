@@ -1,0 +1,205 @@
+"""Tell each event once, however many services it hit: when, what, whom, and how it showed (pure)."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from cfa.reports.figures.events import events_of
+from cfa.reports.model.report import Report, ReportedDowntime
+from cfa.reports.rendering import wording
+from cfa.reports.rendering.accounts import Account, is_partial, public_notes
+from cfa.reports.rendering.part_lines import some_parts
+from fivenines_core.model import uptime_wording
+from fivenines_core.model.formatting import join_names, list_first
+from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.spans import length, union
+from fivenines_core.wire.part import parse_name
+
+SUMMARY_EVENTS = 3
+MAX_NAMES = 10
+"""An event names so many groups, and so many services of each."""
+_WITHOUT_RECORD = {"estimated": "estimated from our failed tests", "counted": "requests failed"}
+_Rows = Sequence[ReportedDowntime]
+
+
+class Event(NamedTuple):
+    """One event as people read it. ``notes`` are what operators have written about it."""
+
+    when: str
+    what: str
+    lines: Sequence[str]
+    notes: Sequence[str]
+
+
+class Events(NamedTuple):
+    """The ``largest`` events, which stand in the summary, and the ``smaller`` ones. Both are in order of time.
+
+    ``left_out`` has the rows of each further event.
+    """
+
+    largest: Sequence[Event]
+    smaller: Sequence[Event]
+    left_out: Sequence[_Rows]
+
+    @property
+    def more(self) -> str:
+        """The sentence with which the summary points to the smaller events."""
+        count = wording.counted(len(self.smaller) + len(self.left_out), "smaller outage")
+        return f"Also {count}; {f'the largest {len(self.smaller):,} are' if self.left_out else 'see'} below."
+
+
+def build_events(report: Report, accounts: Sequence[Account], most: int) -> Events:
+    """Word the ``most`` largest events."""
+    seconds = {row: whole for account in accounts for row, whole in account.outages.items()}
+    # Downtime that was recorded for a single part is in no service's account.
+    with_account = {account.line.service for account in accounts}
+    of_parts = [row for row in report.downtime if row.service not in with_account and row.downtime_seconds]
+    teller = _Teller(report, seconds)
+    by_size = sorted(events_of([*seconds, *of_parts]), key=teller.size, reverse=True)
+
+    def told(events: Sequence[_Rows]) -> list[Event]:
+        return [teller.event(rows) for rows in sorted(events, key=lambda rows: rows[0].began_at)]
+
+    shown = by_size[:most]
+    return Events(told(shown[:SUMMARY_EVENTS]), told(shown[SUMMARY_EVENTS:]), by_size[most:])
+
+
+class _Teller:
+    """Words events, given the whole seconds for which each row counts in the table of services."""
+
+    def __init__(self, report: Report, seconds: Mapping[ReportedDowntime, int]) -> None:
+        self._report = report
+        self._seconds = seconds
+        self._incidents = {incident.id: incident for incident in report.incidents}
+        self._group_of = {name: group.title for group in report.groups for name in group.services}
+
+    def size(self, rows: _Rows) -> float:
+        """Return the key by which events are ranked. An hour for one tenant is an hour, however small the tenant."""
+        return sum(row.ended_at - row.began_at if row.parts else row.downtime_seconds for row in rows)
+
+    def event(self, rows: _Rows) -> Event:
+        down = Counter[str]()
+        for row in rows:
+            if row in self._seconds:
+                down[row.service] += self._seconds[row]
+        lines = [*self._services(rows, down), *self._who(rows, down), self._details(rows)]
+        notes = dict.fromkeys(note for row in rows for note in self._notes(row))
+        return Event(self._when(rows), self._what(rows, down), lines, list(notes))
+
+    def _when(self, rows: _Rows) -> str:
+        began = self._report.span.local(rows[0].began_at)
+        ended = self._report.span.local(max(row.ended_at for row in rows))
+        start = f"{began:%a} {began.day} {began:%b %H:%M}"
+        if any(row.is_ongoing for row in rows):
+            return f"Since {start}, and still failing"
+        if ended.date() != began.date():
+            return f"{start} to {ended:%a} {ended.day} {ended:%b %H:%M}"
+        return start if f"{ended:%H:%M}" == f"{began:%H:%M}" else f"{start} to {ended:%H:%M}"
+
+    def _name(self, row: ReportedDowntime) -> str:
+        """Return the row's service, or its part if the report lists that like a service."""
+        return row.service if row in self._seconds else row.about.service
+
+    def _parts(self, row: ReportedDowntime) -> tuple[str, ...]:
+        """Return the tenants or routes that a row hit, or nothing if it hit its whole service."""
+        return row.parts if row in self._seconds else (row.about.name,)
+
+    def _what(self, rows: _Rows, down: Mapping[str, int]) -> str:
+        names = list(dict.fromkeys(map(self._name, rows)))
+        who = self._with_group(names[0]) if len(names) == 1 else f"{len(names):,} services"
+        if all(map(self._parts, rows)):
+            what = f"{who} failed {self._how_long(rows)} for {self._named_parts(rows)}"
+            return what if what.endswith(".") else f"{what}."  # a title may end with "Inc."
+        if is_partial(max(rows, key=lambda row: row.downtime_seconds)):
+            counted = wording.seconds_between(down.values())
+            return f"{who} partly failed {self._how_long(rows)}, which counts as {counted} of downtime."
+        return f"{who} {'was' if len(names) == 1 else 'were'} down for {wording.seconds_between(down.values())}."
+
+    def _how_long(self, rows: _Rows) -> str:
+        lasted = wording.duration(length(union((row.began_at, row.ended_at) for row in rows)))
+        # Such a row may begin and end with other failures.
+        return f"for up to {lasted}" if any(row.kind == "counted" for row in rows) else f"for {lasted}"
+
+    def _with_group(self, name: str) -> str:
+        title = self._report.title_of(name)
+        return f"{title} (in {self._group_of[name]})" if name in self._group_of else title
+
+    def _named_parts(self, rows: _Rows) -> str:
+        by_service = defaultdict(list)
+        for row in rows:
+            by_service[row.about.service] += self._parts(row)
+        phrases = (some_parts(name, list(dict.fromkeys(parts)), self._report) for name, parts in by_service.items())
+        return wording.some(dict.fromkeys(phrases))
+
+    def _services(self, rows: _Rows, down: Mapping[str, int]) -> Iterator[str]:
+        """Yield a line for each group that was hit, if there were several services."""
+        names = dict.fromkeys(map(self._name, rows))
+        if len(names) == 1:
+            return
+        differ = len(set(down.values())) > 1
+
+        def listed(hit: Sequence[str]) -> str:
+            titles = [self._report.title_of(name) for name in hit]
+            if differ:
+                titles = [f"{title} ({wording.exact(down[name])})" for title, name in zip(titles, hit, strict=True)]
+            return list_first(titles, MAX_NAMES)
+
+        by_group = {group.title: [name for name in group.services if name in names] for group in self._report.groups}
+        groups = [title for title, hit in by_group.items() if hit]
+        for title in groups[:MAX_NAMES]:
+            yield f"In {title}: {listed(by_group[title])}"
+        if more := groups[MAX_NAMES:]:
+            yield f"Also in {wording.some(more)}"
+        if others := [name for name in names if name not in self._group_of]:
+            yield f"{'Other services' if groups else 'Services'}: {listed(others)}"
+
+    def _who(self, rows: _Rows, down: Mapping[str, int]) -> Iterator[str]:
+        """Yield lines on whom it hit, as far as the report knows of customers or parts."""
+        of_everybody = [row for row in rows if not self._parts(row)]
+        if not of_everybody:
+            counted = f"{wording.seconds_between(down.values())} of" if down else "no"
+            yield f"It hit few other users, if any, and so counts as {counted} downtime for the service as a whole."
+            return
+        services = {row.service for row in of_everybody}
+        used = ({parse_name(name).service for name in customer.services} for customer in self._report.customers)
+        if count := sum(not services.isdisjoint(each) for each in used):
+            customers = f"{wording.counted(count, 'customer')} with a contract"
+            is_total = not any(map(is_partial, of_everybody))
+            yield f"It hit all users, including {customers}." if is_total else f"It may have hit {customers}."
+        if of_some := [row for row in rows if self._parts(row)]:
+            titles = dict.fromkeys(self._report.title_of(self._name(row)) for row in of_some)
+            yield f"In {wording.some(titles)}, it hit {self._named_parts(of_some)}."
+
+    def _details(self, rows: _Rows) -> str:
+        by_cause: dict[str, dict[str, None]] = defaultdict(dict)
+        for row in rows:
+            by_cause[self._cause(row)][self._report.title_of(self._name(row))] = None
+        causes = list(by_cause)
+        if len({title for titles in by_cause.values() for title in titles}) > 1 and len(causes) > 1:
+            causes = [f"for {wording.some(titles)}, {cause}" for cause, titles in by_cause.items()]
+        text = "; ".join(causes[: wording.MAX_PHRASES])
+        if causes[wording.MAX_PHRASES :]:
+            text += "; and others"
+        failed = sum(row.failed_requests or 0 for row in rows)
+        estimated = sum(row.estimated_downtime_seconds for row in rows)
+        remarks = uptime_wording.basis(failed, estimated, sum(row.downtime_seconds for row in rows))
+        if excluded := round(max(row.excluded_downtime_seconds for row in rows)):
+            remarks.append(f"another {wording.exact(excluded)} excluded")
+        if remarks:
+            text += f" ({'; '.join(remarks)})"
+        # The text of recorded downtime begins with "recorded by".
+        is_one_record = len(causes) == 1 and rows[0].kind == "recorded"
+        return f"Cause {text}" if is_one_record else f"Details: {text}"
+
+    def _cause(self, row: ReportedDowntime) -> str:
+        if row.caused_by and row.kind != "recorded":  # the operator has given the cause
+            needed = join_names(map(self._report.title_of, row.caused_by))
+            return f"{needed} {'were' if len(row.caused_by) > 1 else 'was'} down"
+        if row.summary and row.seen_by == ("checks",):  # "HTTP 503 on GET /health" alone tells a manager nothing
+            return f"our tests of the service failed (for engineers: {one_line(row.summary)})"
+        cause = one_line(row.summary) or _WITHOUT_RECORD.get(row.kind, "outage")
+        return f"among all users, {cause}" if row.parts and row.summary else cause
+
+    def _notes(self, row: ReportedDowntime) -> tuple[str, ...]:
+        incident = self._incidents.get(row.incident or "")
+        return (incident.own_notes if incident else ()) or public_notes(row)
