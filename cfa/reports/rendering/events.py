@@ -164,7 +164,7 @@ class _Teller:
         used = ({parse_name(name).service for name in customer.services} for customer in self._report.customers)
         if count := sum(not services.isdisjoint(each) for each in used):
             customers = f"{wording.counted(count, 'customer')} with a contract"
-            is_total = not any(map(is_partial, of_everybody))
+            is_total = all(row.is_recorded and not is_partial(row) for row in of_everybody)
             yield f"It hit all users, including {customers}." if is_total else f"It may have hit {customers}."
         if of_some := [row for row in rows if self._parts(row)]:
             titles = dict.fromkeys(self._report.title_of(self._name(row)) for row in of_some)

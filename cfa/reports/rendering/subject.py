@@ -1,6 +1,5 @@
 """Word the subject of a report's mail: its title, its dates and its verdict, in a length that a mailbox shows (pure)."""
 
-from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.reports.rendering import layout, wording
 from cfa.reports.rendering.customer_tables import customers_outcome
@@ -14,27 +13,13 @@ MAX_CHARS = 80
 def mail_subject(report: Report) -> str:
     """Return the whole summary if it fits, or else a brief one. A long title is cut, and never the verdict."""
     title = one_line(report.title) or "Availability"
-    dates = _dates(report.span)
+    dates = wording.period_dates(report.span)
     whole = one_line(f"{title}, {dates}: {layout.one_line_summary(report)}")
     if len(whole) <= MAX_CHARS:
         return whole
     rest = f"{dates}: {'; '.join(filter(None, (_brief_verdict(report), _worst_news(report))))}"
     room = MAX_CHARS - len(f", {rest}")
     return f"{shorten(title, room)}, {rest}" if room > 1 else shorten(rest, MAX_CHARS)
-
-
-def _dates(period: Period) -> str:
-    """Return ``7 to 13 Dec 2026`` for a week or a range, and the name of any other period."""
-    if period.unit not in ("week", "range"):
-        return wording.period_name(period)
-    first = period.local(period.start)
-    last = period.local(period.end - 1)
-    first_day = str(first.day)
-    if (first.year, first.month) != (last.year, last.month):
-        first_day += f" {first:%b}"
-    if first.year != last.year and period.unit == "range":
-        first_day += f" {first.year}"
-    return f"{first_day} to {last.day} {last:%b %Y}"
 
 
 def _brief_verdict(report: Report) -> str:

@@ -128,6 +128,20 @@ def period_name(period: Period) -> str:
     return names[period.unit]
 
 
+def period_dates(period: Period) -> str:
+    """Return ``7 to 13 Dec 2026`` for a week or a range, and the name of any other period."""
+    if period.unit not in ("week", "range"):
+        return period_name(period)
+    first = period.local(period.start)
+    last = period.local(period.end - 1)
+    first_day = str(first.day)
+    if (first.year, first.month) != (last.year, last.month):
+        first_day += f" {first:%b}"
+    if first.year != last.year and period.unit == "range":
+        first_day += f" {first.year}"
+    return f"{first_day} to {last.day} {last:%b %Y}"
+
+
 def period_and_days(period: Period) -> str:
     """Return text such as ``Week 47 of 2026, Mon 16 Nov to Sun 22 Nov 2026 (UTC)``."""
     return period.days_text if period.unit in ("day", "range") else f"{period_name(period)}, {period.days_text}"

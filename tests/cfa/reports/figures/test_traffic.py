@@ -10,6 +10,7 @@ from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.public import public_report
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.accounts import build_accounts
+from cfa.reports.rendering.events import build_events
 from cfa.reports.rendering.layout import build_headlines, verdicts
 from cfa.uptime.calculator import UptimeRecord
 from tests.cfa.reports.as_read import render
@@ -28,17 +29,18 @@ def test_an_outage_names_its_sources_and_scattered_failures_are_one_line():
     outages = [outage(source, 0, 3600, 0.05) for source in ("servers", "clients")]
     during = [servers(interval, 950, 50) for interval in range(12)]
     afterwards = [servers(interval, 999, 1) for interval in range(14, 24, 2)]
-    (account,) = build_accounts(report_of(during + afterwards, outages))
-    (row,), rest = account.rows(4)
-    assert row.seconds == 180
-    assert row.why == "5 % of requests failed (600 failed requests; it lasted 1 h, but counts only in part)"
-    assert rest == "and 2 s in occasional errors"
+    report = report_of(during + afterwards, outages)
+    (account,) = build_accounts(report)
+    (event,) = build_events(report, [account], most=4).largest
+    assert event.what == "shop partly failed for 1 h, which counts as 3 min of downtime."
+    assert event.lines == ["Details: 5 % of requests failed (600 failed requests)"]
+    assert account.rest(untold=()) == "2 s in occasional errors"
 
 
 def test_outages_that_round_to_nothing_get_no_line():
     (account,) = build_accounts(report_of([], [outage("servers", 0, 100), outage("servers", 900, 910, 0.01)]))
-    (row,), rest = account.rows(1)
-    assert (row.seconds, rest) == (100, "")
+    (_, seconds), (shorter, _) = account.outages.items()
+    assert (seconds, account.rest(untold=[shorter])) == (100, "")
 
 
 def test_a_tenant_gets_no_verdict_and_is_not_published():

@@ -35,23 +35,28 @@ TERMS = ReportTerms(region="local", objective=0.999, resources={}, inventory=INV
 SUMMARY = """\
 Online shop missed its objective.
 
-What was missed
-- Online shop: 99.8296 % uptime; its objective is 99.9 %.
-- Scheduled jobs: backup (6 of 7 runs on time).
+What happened
+- Tue 8 Dec 09:12 to 09:14: Calendar was down for 2 min 10 s.
+  Details: our tests of the service failed (for engineers: HTTP 502 on GET /health)
+  “Restarted. (on-call)”
+- Sat 12 Dec 18:05 to 18:19: 2 services were down for 14 min.
+  Services: Online shop, Database
+  Details: for Online shop, Database was down; \
+for Database, our tests of the service failed (for engineers: HTTP 503 on GET /health)
+  “Disk full; alert added. (on-call)”
+- Sat 12 Dec 18:40 to 18:43: Online shop was down for 3 min.
+  Details: our tests of the service failed (for engineers: HTTP 500 on POST /login)
 
 What it cost
 - Downtime: Online shop 17 min 10 s (10 min 4 s allowed), Database 14 min (50 min 24 s allowed), \
 Calendar 2 min 10 s (10 min 4 s allowed).
 
+What was missed
+- Online shop: 99.8296 % uptime; its objective is 99.9 %.
+- Scheduled jobs: backup (6 of 7 runs on time).
+
 What is unknown
 - Nothing that could change a service's result.
-
-What happened
-Online shop: down 17 min 10 s
-  Sat 18:05   14 min   Database was down
-    “Disk full; alert added. (on-call)”
-  Sat 18:40   3 min   our tests of the service failed (for engineers: HTTP 500 on POST /login)
-  and 10 s in 1 brief interruption
 """
 
 
@@ -81,6 +86,7 @@ async def test_mail_page_and_a_pdf_of_at_most_two_pages_begin_with_the_same_summ
     assert len(pages) <= 2
     for shown in (html, render(report), pages[0]):
         assert "".join(SUMMARY.replace("\n- ", "").split()) in re.sub(r"<[^>]+>|\s", "", unescape(shown))
+    assert "includes 10 s in 1 brief interruption" in text
     assert "Planned work: 1 h from Sun 02:00 (Online shop)" in text
     assert "not counted: Online shop 20 min" in " ".join("".join(pages).split())
     assert msgspec.json.decode(msgspec.json.encode(report), type=Report) == report
@@ -120,14 +126,16 @@ async def test_a_teams_report_has_only_its_services(tmp_path):
 def test_the_rows_shown_add_up_although_they_are_rounded_and_cut_off(seed):
     chance = random.Random(seed)
     outages = [down(at(0, 5 * n), chance.randint(1, 9000), chance.random(), is_blip=n % 4 == 0) for n in range(30)]
-    blocks = re.findall(r"(?m)^shop: down (.*)\n((?:  .*\n)+)", mail(report_of(*outages)))
+    text = mail(report_of(*outages))
+    events = re.findall(r"(?:was down for|which counts as) (.*)", text)
+    ((total, rest),) = re.findall(r"(?m)^shop .* %  +(.*?)   .*; includes (.*)", text)
 
     def seconds(text):
         units = re.findall(r"(\d+) (h|min|s)\b", re.sub(r"\(.*\)", "", text))
         return sum(int(count) * {"h": 3600, "min": 60, "s": 1}[unit] for count, unit in units)
 
     truth = round(sum(one.stretches[0].seconds for one in outages))
-    assert [(seconds(total), seconds(lines)) for total, lines in blocks] == [(truth, truth)]
+    assert (len(events), seconds(total), seconds(" ".join([*events, rest]))) == (10, truth, truth)
 
 
 def test_the_table_of_outages_adds_up_with_returns_folded_incidents_and_estimates(tmp_path):
@@ -158,7 +166,7 @@ def test_a_month_has_its_true_length_and_its_own_part_of_outages_at_midnight(mon
     shop = report.uptime[0]
     assert (shop.downtime_seconds, shop.uptime) == (50, 1 - 50 / (hours * 3600))
     assert shop.downtime_allowed_seconds == pytest.approx(hours * 3.6)
-    assert re.search(r" 202\d, .*\n\n2 of 2 (?s:.*)01 \w+ 00:00   30 s.*\n.* 23:59   20 s", mail(report))
+    assert re.search(r" 202\d, .*\n\n2 of 2 (?s:.*) 1 \w+ 00:00: .* 30 s.\n.*\n.* 23:59 to .* 20 s", mail(report))
 
 
 @pytest.mark.slow
@@ -176,7 +184,8 @@ def test_each_service_of_a_group_has_the_downtime_that_the_detector_recorded():
         ("db", 200, 200), ("shop", 30, 30),
     ]  # fmt: skip
     text, html = render_mail_body(report, "")
-    assert "30 s   <b>Läden was down" in text
+    assert "Services: <b>Läden (3 min 20 s), shop (30 s)" in text
+    assert "for shop, <b>Läden was down" in text
     assert all("&lt;b&gt;Läden" in body and "<b>Läden" not in body for body in (html, render(report)))
 
 
@@ -207,13 +216,13 @@ def test_a_running_week_is_not_said_to_be_poorly_watched():
     assert "watched for only 1 day" in mail(report_of(watched=(at(3, 0), friday), now=friday))
 
 
-def test_a_long_cause_stays_out_of_the_summary_and_cuts_no_name():
+def test_a_long_cause_stays_out_of_an_events_first_line_and_cuts_no_name():
     hosts = tuple(f"customer-portal.eu-west.hosting.shop{number}.example.com" for number in range(3))
     report = report_of(down(at(1, 9), 36_000))
     rows = tuple(replace(row, summary="word " * 50, parts=hosts, is_ongoing=True) for row in report.downtime)
-    text = next(line for line in mail(replace(report, downtime=rows)).splitlines() if "word" in line)
-    assert f"{hosts[0]}, {hosts[1]} and {hosts[2]}; still failing" in text
-    assert "word" not in mail(replace(report, downtime=rows)).partition("What happened")[0]
+    line = next(line for line in mail(replace(report, downtime=rows)).splitlines() if "still failing" in line)
+    assert line.endswith(f"{hosts[0]}, {hosts[1]} and {hosts[2]}.")
+    assert "word" not in line
 
 
 @pytest.mark.slow
@@ -236,7 +245,7 @@ def test_a_source_that_began_late_names_its_own_time():
 
 def test_a_live_outage_counts_up_to_now():
     report = report_of(down(at(1, 9), 42, is_ongoing=True), watched=(at(1, 9), at(1, 10)), now=at(1, 9) + 42)
-    assert "42 s   outage; still failing" in mail(report)
+    assert "Since Tue 8 Dec 09:00, and still failing: shop was down for 42 s." in mail(report)
     assert "Nothing was observed" not in render(report)
 
 
@@ -252,6 +261,6 @@ def test_a_ticket_for_slow_responses_is_neither_failure_nor_downtime():
     report = report_of(incidents=[replace(slow, category="latency", severity="ticket", paged_at=None)])
     page = render(report)
     assert [one.downtime_seconds for one in (report.uptime[0], *report.outages)] == [0, 0]
-    assert all(phrase in page for phrase in ("Warning:", "&lt;b&gt;Reindexing"))
+    assert all(phrase in page for phrase in ("shop, warning:", "&lt;b&gt;Reindexing"))
     assert "requests failed" not in page
     assert page.count("one interval late") == 1

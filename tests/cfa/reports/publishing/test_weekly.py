@@ -5,9 +5,11 @@ import contextlib
 import datetime as dt
 import json
 import random
+import re
 import sys
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass, field
+from email.message import EmailMessage
 from pathlib import Path
 from typing import Any
 
@@ -56,6 +58,12 @@ def utc(text: str) -> float:
 
 class SwitchedOff(Exception):
     """The virtual clock has reached the end of a run."""
+
+
+def _week_of(mail: EmailMessage) -> str:
+    """The week's number, such as ``W43``, from its last day in the subject."""
+    (last_day,) = re.findall(r"to (\d+ \w+ \d+):", mail["Subject"])
+    return f"{dt.datetime.strptime(last_day, '%d %b %Y').replace(tzinfo=dt.UTC):W%V}"
 
 
 @dataclass
@@ -113,7 +121,7 @@ class Site:
     @property
     def mails(self) -> list[tuple[str, str]]:
         """The week of each mail, and when it was sent (UTC)."""
-        return [(one["Subject"][18:21], f"{one['Date'].datetime:%m-%dT%H:%M:%S}") for one in self.mailbox.mails]
+        return [(_week_of(one), f"{one['Date'].datetime:%m-%dT%H:%M:%S}") for one in self.mailbox.mails]
 
 
 @pytest.fixture
@@ -214,7 +222,7 @@ async def test_a_tenants_quarterly_report_is_mailed_once(site: Site) -> None:
         await site.run("09-30T12:00", "10-02T00:00", entries=entries)
         await site.run("11-01T00:00", "11-02T00:00", entries=entries)
     (mail,) = site.mailbox.mails
-    assert mail["Subject"] == "Acme 2026-Q3: shop was not watched; no requests to shop were counted"
+    assert mail["Subject"] == "Acme, Q3 2026: shop was not watched; no requests to shop were counted"
 
 
 @pytest.mark.slow
@@ -245,7 +253,7 @@ async def test_a_report_that_becomes_public_before_it_is_sent_is_made_again(site
     assert [mail["To"] for mail in mails] == [BOSS, *customers, *customers]
     for mail in mails[1:]:
         text = str(mail.items()) + "".join(mail.get_body((kind,)).get_content() for kind in ("plain", "html"))
-        assert mail["Subject"].startswith("Shop 2026-0")
+        assert re.match(r"Shop, [A-Z][a-z]+ 2026: ", mail["Subject"])
         assert "Internal" not in text
         assert "127." not in text
     assert {path.name for path in out.glob("*2026-09*")} == {*listed[0]["files"], *listed[1]["files"]}

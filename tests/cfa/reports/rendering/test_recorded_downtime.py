@@ -28,7 +28,8 @@ async def test_the_weekly_report_says_who_recorded_it_and_why(tmp_path):
     report = await report_of(recorded=[downtime_of("api")])
     texts = texts_of(report, tmp_path, "html", "pdf")
     for name in ("html", "pdf", "mail.txt", "mail.html"):
-        assert f"1 h 25 min {WHO_AND_WHY} “{PUBLIC_REASON}”" in texts[name], name
+        assert "Orders API was down for 1 h 25 min." in texts[name], name
+        assert f"Cause {WHO_AND_WHY} “{PUBLIC_REASON}”" in texts[name], name
         assert "a gap" not in texts[name]
     assert "It also has the recorded downtime, which is in none of them." in texts["html"]
     assert outages_of(report) == [("api", "recorded", WHO_AND_WHY, PUBLIC_REASON)]
@@ -37,8 +38,8 @@ async def test_the_weekly_report_says_who_recorded_it_and_why(tmp_path):
 @pytest.mark.slow
 async def test_what_was_recorded_for_some_tenants_is_listed_once_for_the_operator():
     report = await report_of(recorded=[downtime_of("api/elm"), downtime_of("api/fir")])
-    line = f"1 h 25 min for customers elm and fir, {WHO_AND_WHY} (customers read “{PUBLIC_REASON}”)"
-    assert mail_of(report).count(line) == 1
+    for phrase in ("Orders API failed for 1 h 25 min for customers elm and fir.", WHO_AND_WHY, f"“{PUBLIC_REASON}”"):
+        assert mail_of(report).count(phrase) == 1
     assert outages_of(report) == [(name, "recorded", WHO_AND_WHY, PUBLIC_REASON) for name in ("api/elm", "api/fir")]
     assert report.uptime[0].downtime_seconds == 0
 
