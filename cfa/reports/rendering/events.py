@@ -125,7 +125,7 @@ class _Teller:
         return f"{title} (in {self._group_of[name]})" if name in self._group_of else title
 
     def _named_parts(self, rows: _Rows) -> str:
-        by_service = defaultdict(list)
+        by_service: dict[str, list[str]] = defaultdict(list)
         for row in rows:
             by_service[row.about.service] += self._parts(row)
         phrases = (some_parts(name, list(dict.fromkeys(parts)), self._report) for name, parts in by_service.items())
