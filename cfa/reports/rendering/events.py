@@ -18,6 +18,8 @@ from fivenines_core.wire.part import parse_name
 SUMMARY_EVENTS = 3
 MAX_NAMES = 10
 """An event names so many groups, and so many services of each."""
+SIMILAR_FRACTION = 0.8
+"""Each service of an event is listed with its own downtime only if the shortest is below this fraction of the longest."""
 _WITHOUT_RECORD = {"estimated": "estimated from our failed tests", "counted": "requests failed"}
 _Rows = Sequence[ReportedDowntime]
 
@@ -136,7 +138,7 @@ class _Teller:
         names = dict.fromkeys(map(self._name, rows))
         if len(names) == 1:
             return
-        differ = len(set(down.values())) > 1
+        differ = min(down.values(), default=0) < SIMILAR_FRACTION * max(down.values(), default=0)
 
         def listed(hit: Sequence[str]) -> str:
             titles = [self._report.title_of(name) for name in hit]
@@ -197,7 +199,7 @@ class _Teller:
             return f"{needed} {'were' if len(row.caused_by) > 1 else 'was'} down"
         if row.summary and row.seen_by == ("checks",):  # "HTTP 503 on GET /health" alone tells a manager nothing
             return f"our tests of the service failed (for engineers: {one_line(row.summary)})"
-        cause = one_line(row.summary) or _WITHOUT_RECORD.get(row.kind, "outage")
+        cause = one_line(row.summary) or _WITHOUT_RECORD.get(row.kind, "no cause is on record")
         return f"among all users, {cause}" if row.parts and row.summary else cause
 
     def _notes(self, row: ReportedDowntime) -> tuple[str, ...]:

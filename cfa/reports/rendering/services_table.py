@@ -28,9 +28,9 @@ def services_table(
 def _under_groups(rows: dict[str, TableRow], report: Report, most: int) -> list[TableRow]:
     verdicts = {line.service: line.uptime_verdict for line in report.uptime}
     listed = []
-    for group in report.groups:
+    for number, group in enumerate(report.groups):
         members = [rows[name] for name in group.services if name in rows]
-        if members or len(report.groups) <= most:
+        if members or number < most:
             listed += [_group_row(group, Counter(verdicts[name] for name in group.services)), *members]
     grouped = {name for group in report.groups for name in group.services}
     if others := [row for name, row in rows.items() if name not in grouped]:
