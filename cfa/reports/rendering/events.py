@@ -24,7 +24,7 @@ _WITHOUT_RECORD = {"estimated": "estimated from our failed tests", "counted": "r
 _Rows = Sequence[ReportedDowntime]
 
 
-class Event(NamedTuple):
+class ToldEvent(NamedTuple):
     """One event as people read it. ``notes`` are what operators have written about it."""
 
     when: str
@@ -39,8 +39,8 @@ class Events(NamedTuple):
     ``left_out`` has the rows of each further event.
     """
 
-    largest: Sequence[Event]
-    smaller: Sequence[Event]
+    largest: Sequence[ToldEvent]
+    smaller: Sequence[ToldEvent]
     left_out: Sequence[_Rows]
 
     @property
@@ -59,7 +59,7 @@ def build_events(report: Report, accounts: Sequence[Account], most: int) -> Even
     teller = _Teller(report, seconds)
     by_size = sorted(events_of([*seconds, *of_parts]), key=teller.size, reverse=True)
 
-    def told(events: Sequence[_Rows]) -> list[Event]:
+    def told(events: Sequence[_Rows]) -> list[ToldEvent]:
         return [teller.event(rows) for rows in sorted(events, key=lambda rows: rows[0].began_at)]
 
     shown = by_size[:most]
@@ -79,14 +79,14 @@ class _Teller:
         """Return the key by which events are ranked. An hour for one tenant is an hour, however small the tenant."""
         return sum(row.ended_at - row.began_at if row.parts else row.downtime_seconds for row in rows)
 
-    def event(self, rows: _Rows) -> Event:
+    def event(self, rows: _Rows) -> ToldEvent:
         down = Counter[str]()
         for row in rows:
             if row in self._seconds:
                 down[row.service] += self._seconds[row]
         lines = [*self._services(rows, down), *self._who(rows, down), self._details(rows)]
         notes = dict.fromkeys(note for row in rows for note in self._notes(row))
-        return Event(self._when(rows), self._what(rows, down), lines, list(notes))
+        return ToldEvent(self._when(rows), self._what(rows, down), lines, list(notes))
 
     def _when(self, rows: _Rows) -> str:
         began = self._report.span.local(rows[0].began_at)
