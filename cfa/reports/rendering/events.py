@@ -110,7 +110,8 @@ class _Teller:
         names = list(dict.fromkeys(map(self._name, rows)))
         who = self._with_group(names[0]) if len(names) == 1 else f"{len(names):,} services"
         if all(map(self._parts, rows)):
-            what = f"{who} failed {self._how_long(rows)} for {self._named_parts(rows)}"
+            # A row does not say which share of a part's own requests failed, so the part is not said to have been down.
+            what = f"{who} had failures {self._how_long(rows)}, which hit {self._named_parts(rows)}"
             return what if what.endswith(".") else f"{what}."  # a title may end with "Inc."
         if is_partial(max(rows, key=lambda row: row.downtime_seconds)):
             counted = wording.seconds_between(down.values())

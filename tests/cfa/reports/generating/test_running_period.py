@@ -91,5 +91,5 @@ async def test_a_week_below_its_objective_has_a_short_bar_that_is_not_green() ->
 
 @pytest.mark.slow
 async def test_an_outage_names_its_tenants_but_not_in_the_report_of_one_of_them() -> None:
-    assert "for customers acme and zebra" in render(await tenants_report(public=False))
+    assert "which hit customers acme and zebra" in render(await tenants_report(public=False))
     assert "zebra" not in render(await tenants_report("api/acme", public=False))

@@ -94,4 +94,4 @@ async def test_a_single_tenants_outage_is_an_event_however_small_the_tenant(tena
     log = QuietLog(requests, now=week.end + HOUR)
     config = parse("services: {api: {clients: {log: /var/log/access.log, part: tenant}}}", "fivenines.yaml").cfa
     told = what_happened(await compute_report(config, week, log.ledger, [], log.now, record=log.record))
-    assert told.count("for customer t0.") == told.count("- Tue") == is_event
+    assert told.count("which hit customer t0.") == told.count("- Tue") == is_event

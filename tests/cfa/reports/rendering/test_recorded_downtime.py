@@ -38,7 +38,7 @@ async def test_the_weekly_report_says_who_recorded_it_and_why(tmp_path):
 @pytest.mark.slow
 async def test_what_was_recorded_for_some_tenants_is_listed_once_for_the_operator():
     report = await report_of(recorded=[downtime_of("api/elm"), downtime_of("api/fir")])
-    for phrase in ("Orders API failed for 1 h 25 min for customers elm and fir.", WHO_AND_WHY, f"“{PUBLIC_REASON}”"):
+    for phrase in ("for 1 h 25 min, which hit customers elm and fir.", WHO_AND_WHY, f"“{PUBLIC_REASON}”"):
         assert mail_of(report).count(phrase) == 1
     assert outages_of(report) == [(name, "recorded", WHO_AND_WHY, PUBLIC_REASON) for name in ("api/elm", "api/fir")]
     assert report.uptime[0].downtime_seconds == 0

@@ -102,7 +102,7 @@ def test_an_outage_names_its_tenant_unless_the_others_failed_too():
     assert [row["parts"] for row in document["downtime"]] == [["acme"], []]
 
     page = Path(run(of_acme, "--part", "host", formats="html").stdout.strip()).read_text()
-    assert re.search(r"it mainly hit \w+ acme", page)
+    assert re.search(r"which hit \w+ acme", page)
     assert "alarm engine" not in page
 
 
