@@ -69,6 +69,14 @@ def end_of_contract(customer: Customer, zone: str) -> float:
     return Period.parse(customer.until.isoformat(), customer.sla.time_zone or zone).end
 
 
+def is_customer_in(customer: Customer, period: Period) -> bool:
+    """Return whether a customer's contract covers any of a period."""
+    zone = customer.sla.time_zone or period.zone
+    if customer.since and period.end <= Period.parse(customer.since.isoformat(), zone).start:
+        return False
+    return period.start < end_of_contract(customer, zone)
+
+
 def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -> ContractPeriod:
     """Return the week, month, quarter or year of a customer's contract that contains ``at``.
 

@@ -9,7 +9,7 @@ from cfa.config import CfaConfig
 from cfa.contracts.volumes import Volumes
 from cfa.reports.contracts.judging import empty_report, judged_by_contract
 from cfa.reports.contracts.lines import Lines
-from cfa.reports.contracts.periods import ContractPeriod, period_at, periods_for
+from cfa.reports.contracts.periods import ContractPeriod, is_customer_in, period_at, periods_for
 from cfa.reports.contracts.rows import customer_row, is_at_risk, worst_first
 from cfa.reports.figures.retention import without_expired
 from cfa.reports.generating.public import public_report
@@ -21,6 +21,7 @@ from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import add_part_counts, add_volumes
 from cfa.services.reading import read_shares
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
+from cfa.uptime.earlier_record import record_until
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
@@ -127,16 +128,17 @@ class CustomerFigures:
 
         A month that goes on after the period is judged as it stood then, so that later days do not change the report.
         """
-        history = self.history
+        at_the_end = replace(self, record=record_until(self.record, period.end), now=min(self.now, period.end))
+        history = at_the_end.history
+        customers = [customer for customer in self.config.customers if is_customer_in(customer, period)]
         contracts = {
             period_at(customer, history, at, self.config.report_zone)
-            for customer in self.config.customers
+            for customer in customers
             for at in (period.start, min(period.end - 1, self.now))
         }
         begun = [contract for contract in contracts if contract.has_begun]
         ended = [contract for contract in begun if contract.period.end <= period.end]
         going_on = [contract for contract in begun if contract.period.end > period.end]
-        at_the_end = replace(self, now=min(self.now, period.end))
         rows = [row async for row, _ in self.reports(ledger, ended)]
         rows += [row async for row, _ in at_the_end.reports(ledger, going_on)]
         return sorted(filter(is_at_risk, rows), key=lambda row: (worst_first(row), row.end))

@@ -56,6 +56,7 @@ def _record_between(record: UptimeRecord, since: float, until: float) -> tuple[o
     watched.keep(since, until)
     counted_until = {service: at for service, at in record.parts_counted_until.items() if at < until}
     windows = [window for window in record.windows if window.start < until]
+    by_operators = [each for each in record.recorded_times if each.start < until]
     recorded: list[RecordedOutage | FailingTime] = [
         each for by_id in record.outages.values() for each in by_id.values()
     ]
@@ -65,6 +66,7 @@ def _record_between(record: UptimeRecord, since: float, until: float) -> tuple[o
         record,
         watched=watched,
         windows=windows,
+        recorded_times=by_operators,
         outages={},
         failing_times={},
         job_runs={},
