@@ -15,6 +15,9 @@ from fivenines_core.wire.part import parse_name, parts_among
 from fivenines_core.wire.traffic import OTHER
 
 MAX_SERVICES = 3
+HARDER_FACTOR = 1.25
+HARDER_SECONDS = 60
+"""A part was hit clearly harder if its downtime exceeds that of its service both by the factor and by the seconds."""
 
 
 def parts_line(report: Report, service: str) -> str:
@@ -38,10 +41,30 @@ def some_parts(service: str, parts: Sequence[str], report: Report) -> str:
 
 
 def hit_hardest(report: Report, service: str) -> str:
-    """Name the parts of a service that missed its objective, with their downtime; empty if none did."""
-    missed = [line for line in report.parts if line.service == service and line.uptime_verdict == "missed"]
-    titles = _titles(service, [line.part for line in missed], report)
-    return some(f"{title} ({_loss(line)})" for title, line in zip(titles, missed, strict=True))
+    """Name the parts that missed the objective and were hit clearly harder than their whole service; empty if none."""
+    missed = _missed_parts(report, service)
+    if not missed:
+        return ""
+    whole = next(line for line in report.uptime if line.service == service)
+    return _with_losses(service, [line for line in missed if _was_hit_harder(line, whole)], report)
+
+
+def _missed_parts(report: Report, service: str) -> list[ReportedPart]:
+    return [line for line in report.parts if line.service == service and line.uptime_verdict == "missed"]
+
+
+def _was_hit_harder(part: ReportedPart, whole: ServiceUptime) -> bool:
+    if whole.has_only_failures:
+        return False
+    if part.has_only_failures:  # its few requests may amount to little downtime
+        return True
+    average = whole.downtime_seconds or 0.0
+    return (part.downtime_seconds or 0.0) >= max(HARDER_FACTOR * average, average + HARDER_SECONDS)
+
+
+def _with_losses(service: str, parts: Sequence[ReportedPart], report: Report) -> str:
+    titles = _titles(service, [line.part for line in parts], report)
+    return some(f"{title} ({_loss(line)})" for title, line in zip(titles, parts, strict=True))
 
 
 def _loss(line: ReportedPart) -> str:
@@ -96,6 +119,7 @@ def missed_parts_lines(report: Report, explained: Collection[str]) -> Iterator[t
     missed.sort(key=worst_first)
     services = list(dict.fromkeys(line.service for line in missed))
     for service in services[:MAX_SERVICES]:
-        yield report.title_of(service), f"its objective was missed only for {hit_hardest(report, service)}."
+        parts = _with_losses(service, _missed_parts(report, service), report)
+        yield report.title_of(service), f"its objective was missed only for {parts}."
     if more := services[MAX_SERVICES:]:
         yield "Also missed in part", f"{some(map(report.title_of, more))}."
