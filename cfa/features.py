@@ -60,6 +60,7 @@ class Features:
 
     ``store_name`` is the catch-all service for a database's tables. ``permit`` returns the seconds for which this
     engine remains the active one rather than a standby. ``call_hook`` replaces the real call of a mitigation hook.
+    ``stack`` is closed when the engine stops.
     """
 
     engine: Engine
@@ -73,6 +74,7 @@ class Features:
     call_hook: "CallHook | None"
     operators: OperatorApi
     terms: TermsHistory
+    stack: AsyncExitStack
     _has_drills: asyncio.Event = field(default_factory=asyncio.Event)
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -216,7 +218,9 @@ class Features:
     def _reports(self) -> "ReportsApi":
         from cfa.reports.routes import ReportsApi
 
-        return ReportsApi(self.engine.config, self.database, self.uptime, self.clock)
+        api = ReportsApi(self.engine.config, self.database, self.uptime, self.clock)
+        self.stack.push_async_callback(api.close)
+        return api
 
     def _schedule_reports(self) -> Work:
         config, database = self.engine.config, self.database

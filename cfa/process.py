@@ -277,6 +277,7 @@ async def build(
             call_hook=ports.call_hook,
             operators=api.operators,
             terms=terms,
+            stack=stack,
         )
         features.add_routes(app.router)
         if pair is not None:

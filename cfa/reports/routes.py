@@ -5,9 +5,10 @@ a fingerprint of its inputs (:mod:`cfa.reports.generating.fingerprint`), and is 
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Hashable
+from collections.abc import AsyncIterator, Callable, Collection, Hashable
 from contextlib import asynccontextmanager
 from math import inf
+from pathlib import Path
 from typing import NamedTuple
 
 import msgspec
@@ -22,8 +23,11 @@ from cfa.reports.generating.job_process import Output, ReportFailed, run_in_chil
 from cfa.reports.generating.order import Order, with_engine_state
 from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.period import Period
-from cfa.reports.publishing.edition import edition_name, list_editions, media_type
+from cfa.reports.publishing.edition import Edition, list_editions, media_type
 from cfa.reports.publishing.schedule import next_due_at
+from cfa.reports.rendering.wording import period_name
+from cfa.reports.revising.baseline import read_check
+from cfa.reports.revising.checker import EditionChecker
 from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
 from cfa.uptime.part_calculator import divided_services
@@ -66,6 +70,11 @@ class ReportsApi:
         self._listing = asyncio.Semaphore(MAX_LISTINGS)
         self._waiting = asyncio.Semaphore(MAX_WAITING)
         self._kept: dict[Hashable, _Kept] = {}
+        self._checker = EditionChecker(config, database, uptime, clock)
+
+    async def close(self) -> None:
+        """Cancel the work in the background."""
+        await self._checker.close()
 
     async def compute_report(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report?week=&service=&public=`` and ``GET /v1/report/scheduled/{id}?week=``."""
@@ -219,18 +228,42 @@ class ReportsApi:
             return json_response(await self._uptime.record(parse_timestamp(request, "since", 0.0)))
 
     async def list_reports(self, _: web.Request) -> web.Response:
-        """Serve ``GET /v1/reports``: the editions on disk, and when the next is due."""
+        """Serve ``GET /v1/reports``: the editions on disk, whether they have changed, and when the next is due."""
         next_at = min((next_due_at(report, self._clock()) for report in self._config.all_reports), default=None)
         editions = await asyncio.to_thread(list_editions, self._config.reports_dir)
-        return json_response({"next_at": next_at, "reports": editions, "teams": self._teams_with_services()})
+        await self._checker.refresh(editions)
+        # This is read before the checks, so that an edition whose check ends meanwhile never looks unchanged.
+        pending = set(self._checker.pending)
+        entries = await asyncio.to_thread(list, (self._entry(edition, pending) for edition in editions))
+        return json_response({"next_at": next_at, "reports": entries, "teams": self._teams_with_services()})
+
+    def _entry(self, edition: Edition, pending: Collection[Path]) -> dict[str, object]:
+        folder = self._checker.folder_of(edition)
+        check = read_check(folder)
+        return msgspec.structs.asdict(edition) | {
+            "dates": _dates_of(Period.parse(edition.period)),
+            "revision": check.revision if check else None,
+            "is_being_checked": folder in pending,
+        }
 
     async def get_file(self, request: web.Request) -> web.FileResponse:
-        """Serve one file of an edition."""
+        """Serve one file of an edition, or its revised page."""
         period = request.match_info["period"]
         name = request.match_info["file"]
-        root = self._config.reports_dir
-        for edition in await asyncio.to_thread(list_editions, root):
-            if edition.period == period and name in edition.files:
-                path = root / edition_name(period, edition.key) / name
-                return web.FileResponse(path, headers={"Content-Type": media_type(name)})
+        editions = await asyncio.to_thread(list_editions, self._config.reports_dir)
+        for edition in (each for each in editions if each.period == period):
+            folder = self._checker.folder_of(edition)
+            check = await asyncio.to_thread(read_check, folder)
+            is_revision = check and check.revision and check.revision.file == name
+            if name in edition.files or is_revision:
+                return web.FileResponse(folder / name, headers={"Content-Type": media_type(name)})
         raise web.HTTPNotFound(text="no such report or file: /v1/reports lists them")
+
+
+def _dates_of(period: Period) -> str:
+    """Return a period's name for people. Few know a week by its number."""
+    if period.unit != "week":
+        return period_name(period)
+    first = period.local(period.start)
+    last = period.local(period.end - 1)
+    return f"{first.day} {first:%b} to {last.day} {last:%b %Y}"

@@ -7,7 +7,7 @@ from aiohttp import web
 
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Unavailable
 from dashboards.console.rendering import Renderer, View, error_view, root_of, segment
-from fivenines_core.wire.api_reports import Reports
+from fivenines_core.wire.api_reports import Report, Reports
 
 DOWNLOAD_SECONDS = 300.0
 WEEKS = {"this-week": "This week so far", "last-week": "Last week"}
@@ -36,7 +36,11 @@ class ReportPages:
         return await self._engine.read("/v1/reports", Reports, LONG_TIMEOUT_SECONDS)
 
     async def _list(self, _request: web.Request) -> View:
-        return View("reports.html", {"found": await self._listed()})
+        found = await self._listed()
+        by_period: dict[str, list[Report]] = {}
+        for report in found.reports:
+            by_period.setdefault(report.period, []).append(report)
+        return View("reports.html", {"found": found, "periods": list(by_period.values())})
 
     async def _week(self, week: str, request: web.Request) -> web.Response:
         """Have a week's report computed. Readers who ask for it at the same time share one computation."""
@@ -96,7 +100,7 @@ class ReportPages:
     async def _resolve_path(self, period: str, name: str | None) -> str:
         """Return the path of a listed report file, by default the report's HTML page. Raises :class:`NotFound`."""
         listed = await self._listed()
-        files = [file for report in listed.reports if report.period == period for file in report.files]
+        files = [file for report in listed.reports if report.period == period for file in report.all_files]
         # The default is the HTML file with the shortest name, or the shortest of all names if there is no HTML file.
         name = name or min(files, key=lambda file: (not file.endswith(".html"), len(file)), default="")
         if name not in files:
