@@ -8,7 +8,7 @@ import msgspec
 from cfa.reports.generating.order import Order
 from cfa.reports.model.report import Report
 from cfa.reports.revising.corrections import corrections_of, digest_of
-from cfa.reports.revising.figures import Figures, figures_of
+from cfa.reports.revising.figures import StatedFigures, figures_of
 from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.wire.api_reports import Revision
 from fivenines_core.wire.exclusion import LedgerExclusion
@@ -37,11 +37,11 @@ def save_baseline(folder: Path, order: Order, exclusions: Iterable[LedgerExclusi
     save_check(folder, Check(time_zone=report.time_zone, corrections=corrections))
 
 
-def read_figures(folder: Path) -> Figures | None:
+def read_figures(folder: Path) -> StatedFigures | None:
     """Return what an edition stated. Releases up to 0.6.0 have that only in its JSON, and perhaps not at all."""
     for name in (FIGURES_FILE, f"fivenines-{folder.name}.json"):
         try:
-            return msgspec.json.decode((folder / name).read_bytes(), type=Figures)
+            return msgspec.json.decode((folder / name).read_bytes(), type=StatedFigures)
         except (OSError, msgspec.DecodeError):
             continue
     return None

@@ -8,7 +8,7 @@ import msgspec
 from cfa.reports.model.report import Report
 
 
-class Line(msgspec.Struct, frozen=True):
+class StatedLine(msgspec.Struct, frozen=True):
     """The downtime and the verdict of a service, or of one ``part`` of it."""
 
     service: str
@@ -17,26 +17,26 @@ class Line(msgspec.Struct, frozen=True):
     uptime_verdict: str | None = None
 
 
-class Figures(msgspec.Struct, frozen=True):
+class StatedFigures(msgspec.Struct, frozen=True):
     """What a report says of its own period."""
 
     time_zone: str = "UTC"
-    uptime: tuple[Line, ...] = ()
-    parts: tuple[Line, ...] = ()
+    uptime: tuple[StatedLine, ...] = ()
+    parts: tuple[StatedLine, ...] = ()
 
 
-def figures_of(report: Report) -> Figures:
+def figures_of(report: Report) -> StatedFigures:
     """Return the figures of a report."""
-    return msgspec.convert(report, Figures, from_attributes=True)
+    return msgspec.convert(report, StatedFigures, from_attributes=True)
 
 
-def have_changed(stated: Figures, present: Figures) -> bool:
+def have_changed(stated: StatedFigures, present: StatedFigures) -> bool:
     """Return whether any line differs by a second or in its verdict. A service that was added since is no change."""
     before = _results(stated)
     after = _results(present)
     return any(before[name] != after[name] for name in before.keys() & after.keys())
 
 
-def _results(figures: Figures) -> dict[tuple[str, str], tuple[int, str | None]]:
+def _results(figures: StatedFigures) -> dict[tuple[str, str], tuple[int, str | None]]:
     lines = (*figures.uptime, *figures.parts)
     return {(line.service, line.part): (round(line.downtime_seconds or 0.0), line.uptime_verdict) for line in lines}

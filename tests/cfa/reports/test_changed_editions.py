@@ -17,30 +17,40 @@ from cfa.reports.model.period import Period
 from cfa.reports.revising import checker
 from cfa.reports.revising.baseline import read_check, read_figures, save_baseline
 from cfa.reports.revising.corrections import corrections_of, digest_of
-from cfa.reports.revising.figures import Figures, Line, have_changed
+from cfa.reports.revising.figures import StatedFigures, StatedLine, have_changed
 from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.excuses import Excuse
-from cfa.uptime.record import WatchedTime
+from cfa.uptime.record import RecordedOutage, WatchedTime
 from collector.config import CollectorConfig
+from fivenines.config import parse
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from tests.cfa.api.running_engine import engine
-from tests.cfa.reports.generating.test_later_facts import outage
-from tests.cfa.reports.test_kept_reports import shop_config
+from tests.cfa.process_support import config_for
 from tests.cfa.uptime.quiet_weeks import recorded
 from tests.collector import samples
 from tests.collector.tenant_ledger import write_tenants
 from tests.ports import free_port
 
+SETTINGS = """
+services:
+  shop:
+    counters: {scrape: "127.0.0.1:PORT", total: requests_total, bad: 'code=~"5.."', part: tenant}
+"""
 HOUR = 3_600
 WEEK = Period.week_of(time.time() - 14 * 86_400)
 TOKEN = "0123456789abcdef" * 2
 PAGE = f"/v1/reports/{WEEK.name}/fivenines-{WEEK.name}.html"
 
 
+def outage(start, incident):
+    stretches = (Stretch(start, start + 60, 1.0),)
+    return RecordedOutage(id=incident, service="api", started_at=start, stretches=stretches, incident=incident)
+
+
 def digest(exclusions=(), **fields):
-    record = UptimeRecord(**fields).with_outages([outage(WEEK.start, WEEK.start + 60, incident="early")])
-    record = record.with_outages([outage(WEEK.end, WEEK.end + 60, incident="late")])
+    record = UptimeRecord(**fields).with_outages([outage(WEEK.start, "early"), outage(WEEK.end, "late")])
     return digest_of(corrections_of(record, exclusions, Renames()), WEEK)
 
 
@@ -64,11 +74,15 @@ def test_only_the_corrections_of_its_own_period_count():
 
 
 def test_a_new_service_or_a_fraction_of_a_second_is_no_change():
-    api = Line("api", downtime_seconds=10.1, uptime_verdict="met")
-    stated = Figures(uptime=(api,), parts=(Line("api", "elm", 0.0, "met"),))
-    assert not have_changed(stated, Figures(uptime=(structs.replace(api, downtime_seconds=10.2), Line("new", "", 99))))
-    assert have_changed(stated, Figures(uptime=(structs.replace(api, downtime_seconds=12),)))
-    assert have_changed(stated, Figures(uptime=(api,), parts=(Line("api", "elm", 0.0, "not_enough_watched"),)))
+    api = StatedLine("api", downtime_seconds=10.1, uptime_verdict="met")
+    stated = StatedFigures(uptime=(api,), parts=(StatedLine("api", "elm", 0.0, "met"),))
+    assert not have_changed(
+        stated, StatedFigures(uptime=(structs.replace(api, downtime_seconds=10.2), StatedLine("new", "", 99)))
+    )
+    assert have_changed(stated, StatedFigures(uptime=(structs.replace(api, downtime_seconds=12),)))
+    assert have_changed(
+        stated, StatedFigures(uptime=(api,), parts=(StatedLine("api", "elm", 0.0, "not_enough_watched"),))
+    )
 
 
 class Site:
@@ -81,9 +95,8 @@ class Site:
 
     async def publish(self, formats, *, has_baseline):
         """Make the edition. Releases up to 0.6.0 stored no baseline."""
-        record = msgspec.json.decode(await self.read("/v1/report/outages"), type=UptimeRecord)
         settings = self.config.default_report.model_copy(update={"formats": formats})
-        order = Order(self.config, settings, WEEK, time.time(), [], record)
+        order = Order(self.config, settings, WEEK, time.time(), [], UptimeRecord())
         async with open_collectors(self.config) as ledger:
             report = await order.compute(ledger)
         if has_baseline:
@@ -115,7 +128,9 @@ async def running_site(folder: Path):
     write_tenants(folder / "ledger", WEEK.start)
     (folder / "token").write_text(TOKEN)
     async with samples.running(CollectorConfig(port=free_port(), data_dir=folder / "ledger")) as client:
-        config = shop_config(folder, client).model_copy(update={"operator_token_file": folder / "token"})
+        inventory = parse(SETTINGS.replace("PORT", str(free_port())), "fivenines.yaml").cfa.inventory
+        config = config_for(folder, client.base, operator_token_file=folder / "token")
+        config = config.model_copy(update={"inventory": inventory})
         url = f"http://{config.host}:{config.port}"
         headers = {"Authorization": f"Bearer {TOKEN}"}
         async with engine(config), aiohttp.ClientSession(url, headers=headers, raise_for_status=True) as http:
@@ -150,7 +165,7 @@ async def test_recorded_downtime_gives_a_revision_until_it_is_undone(site, forma
 @pytest.mark.slow
 async def test_other_rules_and_later_downtime_compute_nothing_again(site):
     await site.publish(("json",), has_baseline=False)
-    by_older_rules = Figures(uptime=(Line("shop", downtime_seconds=999, uptime_verdict="missed"),))
+    by_older_rules = StatedFigures(uptime=(StatedLine("shop", downtime_seconds=999, uptime_verdict="missed"),))
     (site.folder / f"fivenines-{WEEK.name}.json").write_bytes(msgspec.json.encode(by_older_rules))
     assert (await site.checked())["revision"] is None
     check = read_check(site.folder)
