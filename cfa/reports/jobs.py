@@ -36,9 +36,11 @@ from cfa.reports.publishing.saving import save_files
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render, render_mail_body
 from cfa.reports.rendering.subject import mail_subject
+from cfa.reports.revising.baseline import save_baseline
 from cfa.services.ledgers import ObservedLedger
 from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
+from fivenines_core.wire.exclusion import LedgerExclusion
 
 NICENESS = 5
 ON_DEMAND = ("as_json", "as_html")
@@ -53,6 +55,11 @@ async def _load_and_compute(order: Order) -> tuple[Report, float]:
     async with open_collectors(order.config) as ledgers:
         ledger = ObservedLedger(ledgers)
         return await order.compute(ledger, counters), ledger.read_until
+
+
+async def _load_exclusions(order: Order) -> list[LedgerExclusion]:
+    async with open_collectors(order.config) as ledgers:
+        return await ledgers.excluded_times()
 
 
 def as_json(order: Order, extra_fields: dict[str, object]) -> None:
@@ -74,7 +81,9 @@ def publish(order: Order, folder: Path) -> None:
     tempfile.tempdir = str(folder)  # in a container only the data folder may be writable
     page = f"{order.period.name}/fivenines-{edition_name(order.period.name, order.report.key)}.html"
     link = "" if order.report.public else f"{order.config.console_url.rstrip('/')}/reports/{page}"
+    exclusions = asyncio.run(_load_exclusions(order))
     report, _ = asyncio.run(_load_and_compute(order))
+    save_baseline(folder, order, exclusions, report)
     save_edition(order.report, report, folder, link, logo_file=order.config.supplier.logo_file)
 
 

@@ -25,7 +25,7 @@ from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.period import Period
 from cfa.reports.publishing.edition import Edition, list_editions, media_type
 from cfa.reports.publishing.schedule import next_due_at
-from cfa.reports.rendering.wording import period_name
+from cfa.reports.rendering.wording import period_dates
 from cfa.reports.revising.baseline import read_check
 from cfa.reports.revising.checker import EditionChecker
 from cfa.services.live import LiveUptime
@@ -77,7 +77,7 @@ class ReportsApi:
         await self._checker.close()
 
     async def compute_report(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/report?week=&service=&public=`` and ``GET /v1/report/scheduled/{id}?week=``."""
+        """Serve ``GET /v1/report?week=&service=&group=&public=`` and ``GET /v1/report/scheduled/{id}?week=``."""
         wanted = request.match_info.get("id")
         report = self._scheduled(wanted) if wanted else self._on_demand(request)
         try:
@@ -101,18 +101,21 @@ class ReportsApi:
         )
 
     def _on_demand(self, request: web.Request) -> ReportConfig:
-        """Return the full report, or that of the services and parts in the query."""
+        """Return the full report, or that of the group or the services and parts in the query."""
         names = tuple(map(typed_name, request.query.getall("service", [])))
         public = request.query.get("public", "false")
         if public not in ("true", "false"):
             raise web.HTTPBadRequest(text="public must be true or false")
+        group = request.query.get("group")
+        if group is not None and (names or public == "true"):
+            raise web.HTTPBadRequest(text="group cannot be combined with service or public")
         if public == "true" and not names:
             raise web.HTTPBadRequest(text="a public report must name what its readers may see; add service=NAME")
         for name in names:
             if not self._can_report(name):
                 raise web.HTTPBadRequest(text=f"{str(name)!r} is not a service or part in the running configuration")
         return self._config.default_report.model_copy(
-            update={"only": tuple(map(str, names)), "public": public == "true"}
+            update={"only": tuple(map(str, names)), "group": group, "public": public == "true"}
         )
 
     def _can_report(self, name: ServiceOrPart) -> bool:
@@ -122,18 +125,20 @@ class ReportsApi:
         return name.service in divided_services(inventory) and name.name not in (SUM_OF_PARTS, OTHER)
 
     async def this_week(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/report/this-week?team=``: the page of the running week, for all services or a team's."""
+        """Serve ``GET /v1/report/this-week?team=&group=``: the running week's page, for all services or some."""
         return await self._page(request, Period.week_of(self._clock(), self._config.default_report.time_zone))
 
     async def last_week(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/report/last-week?team=``: the same for the week before."""
+        """Serve ``GET /v1/report/last-week?team=&group=``: the same for the week before."""
         zone = self._config.default_report.time_zone
         this_week = Period.week_of(self._clock(), zone)
         return await self._page(request, Period.week_of(this_week.start - 1, zone))
 
     async def _page(self, request: web.Request, week: Period) -> web.Response:
-        report = self._config.default_report
+        report = self._config.default_report.model_copy(update={"group": request.query.get("group")})
         if team := request.query.get("team"):
+            if report.group is not None:
+                raise web.HTTPBadRequest(text="name either a team or a group")
             teams = self._teams_with_services()
             if team not in teams:
                 raise web.HTTPBadRequest(text="that team is unknown or owns no service; /v1/reports lists the teams")
@@ -192,7 +197,12 @@ class ReportsApi:
 
     async def _order(self, report: ReportConfig, period: Period) -> Order:
         order = Order(self._config, report, period, self._clock())
-        return await with_engine_state(order, self._database, self._uptime.record)
+        order = await with_engine_state(order, self._database, self._uptime.record)
+        try:
+            order.audience()  # only the record knows the groups of the past
+        except ValueError as error:
+            raise web.HTTPBadRequest(text=str(error)) from error
+        return order
 
     def _keep(self, key: Hashable, kept: _Kept) -> None:
         self._kept[key] = kept
@@ -241,7 +251,7 @@ class ReportsApi:
         folder = self._checker.folder_of(edition)
         check = read_check(folder)
         return msgspec.structs.asdict(edition) | {
-            "dates": _dates_of(Period.parse(edition.period)),
+            "dates": period_dates(Period.parse(edition.period)),
             "revision": check.revision if check else None,
             "is_being_checked": folder in pending,
         }
@@ -258,12 +268,3 @@ class ReportsApi:
             if name in edition.files or is_revision:
                 return web.FileResponse(folder / name, headers={"Content-Type": media_type(name)})
         raise web.HTTPNotFound(text="no such report or file: /v1/reports lists them")
-
-
-def _dates_of(period: Period) -> str:
-    """Return a period's name for people. Few know a week by its number."""
-    if period.unit != "week":
-        return period_name(period)
-    first = period.local(period.start)
-    last = period.local(period.end - 1)
-    return f"{first.day} {first:%b} to {last.day} {last:%b %Y}"

@@ -1,5 +1,6 @@
 """The console's report pages: list the availability reports, and stream their files from the alarm engine (shell)."""
 
+from collections.abc import Mapping
 from functools import partial
 from urllib.parse import urlencode
 
@@ -48,7 +49,7 @@ class ReportPages:
         if is_browser and "wait" not in request.query:
             return self._preparing(week, request)
         try:
-            path = await self._week_path(week, request.query.get("team"))
+            path = await self._week_path(week, request.query)
         except Unavailable as error:
             return self._renderer.respond(error_view(error, request), request)
         response = await self._engine.get(path, DOWNLOAD_SECONDS)
@@ -67,14 +68,17 @@ class ReportPages:
         response.headers["Refresh"] = f"0; url={address}"
         return response
 
-    async def _week_path(self, week: str, team: str | None) -> str:
+    async def _week_path(self, week: str, query: Mapping[str, str]) -> str:
         """Return the engine's path for a week. Raises :class:`Unavailable`, also at a standby."""
         listed = await self._listed()
-        if not team:
-            return f"/v1/report/{week}"
-        if team not in listed.teams:
-            raise NotFound(f"No team {team} owns a service")
-        return f"/v1/report/{week}?{urlencode({'team': team})}"
+        chosen = {}
+        if team := query.get("team"):
+            if team not in listed.teams:
+                raise NotFound(f"No team {team} owns a service")
+            chosen["team"] = team
+        if "group" in query:  # the engine checks it, since it may be a group of last week
+            chosen["group"] = query["group"]
+        return f"/v1/report/{week}?{urlencode(chosen)}" if chosen else f"/v1/report/{week}"
 
     async def _file(self, request: web.Request) -> web.StreamResponse:
         response = web.StreamResponse(headers={"Content-Security-Policy": POLICY})

@@ -26,7 +26,7 @@ from msgspec import structs
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.contracts.judging import judged_by_contract
-from cfa.reports.contracts.periods import contract_of_report, end_of_contract
+from cfa.reports.contracts.periods import contract_of_report, is_customer_in
 from cfa.reports.figures.aggregate import IntervalAggregator
 from cfa.reports.figures.groups import group_uptimes
 from cfa.reports.figures.named_parts import add_named_parts
@@ -107,8 +107,8 @@ async def compute_report(
         return public_report(report, config.supplier)
     if config.customers and not audience.services:
         at_risk = await CustomerFigures(config, record, now).at_risk(ledger, period)
-        remaining = [each for each in config.customers if period.start < end_of_contract(each, period.zone)]
-        customers = (NamedCustomer(each.title, each.services) for each in remaining)
+        of_period = [history.customer_at(each, period.end) for each in config.customers if is_customer_in(each, period)]
+        customers = (NamedCustomer(each.title, each.services) for each in of_period)
         return replace(report, customers_at_risk=tuple(at_risk), customers=tuple(customers))
     return report
 

@@ -33,8 +33,9 @@ def parts_line(report: Report, service: str) -> str:
 def some_parts(service: str, parts: Sequence[str], report: Report) -> str:
     """Return text such as ``customer Acme Inc.`` or ``routes cart, login, search and 2 more``."""
     label = common_label(line.label for line in report.parts if line.service == service and line.part in parts)
-    noun = part_noun(label)
     names = _titles(service, parts[:MAX_NAMED], report)
+    has_customers_titles = {customer.title for customer in report.customers}.issuperset(names)
+    noun = "customer" if has_customers_titles else part_noun(label)
     if more := parts[MAX_NAMED:]:
         names.append(f"{len(more):,} more")
     return f"{noun if len(names) == 1 else plural_label(noun)} {join_names(names)}"

@@ -11,11 +11,12 @@ import pytest
 from msgspec import structs
 
 from cfa.reports.generating.collectors import open_collectors
+from cfa.reports.generating.job_process import run_in_child
 from cfa.reports.generating.order import Order
 from cfa.reports.jobs import save_edition
 from cfa.reports.model.period import Period
 from cfa.reports.revising import checker
-from cfa.reports.revising.baseline import read_check, read_figures, save_baseline
+from cfa.reports.revising.baseline import read_check, read_figures
 from cfa.reports.revising.corrections import corrections_of, digest_of
 from cfa.reports.revising.figures import StatedFigures, StatedLine, have_changed
 from cfa.uptime.calculator import UptimeRecord
@@ -97,11 +98,11 @@ class Site:
         """Make the edition. Releases up to 0.6.0 stored no baseline."""
         settings = self.config.default_report.model_copy(update={"formats": formats})
         order = Order(self.config, settings, WEEK, time.time(), [], UptimeRecord())
-        async with open_collectors(self.config) as ledger:
-            report = await order.compute(ledger)
         if has_baseline:
-            save_baseline(self.folder, order, [], report)
-        save_edition(settings, report, self.folder)
+            await run_in_child("publish", order, self.folder)
+            return
+        async with open_collectors(self.config) as ledger:
+            save_edition(settings, await order.compute(ledger), self.folder)
 
     async def read(self, path):
         """Return the body of a response."""

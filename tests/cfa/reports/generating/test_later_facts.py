@@ -130,9 +130,10 @@ def test_a_customer_belongs_to_the_weeks_of_their_contract(days, expected):
 
 
 @pytest.mark.slow
-async def test_a_customer_who_had_left_or_not_yet_joined_is_not_at_risk():
+async def test_a_customer_who_had_left_or_not_yet_joined_is_not_named():
     contracts = CONTRACTS.replace("{sla: own,", "{sla: own, until: 2026-02-01,")
     contracts = contracts.replace("{sla: minutes,", "{sla: minutes, since: 2026-02-09,")
     config = parse(sample.SETTINGS + contracts, "fivenines.yaml").cfa
     report = await week_of(record_with(outage(MONTH.start, MONTH.start + HOUR), outage(LATER, LATER + HOUR)), config)
     assert {row.name for row in report.customers_at_risk} == {"together", "quarter"}
+    assert {customer.title for customer in report.customers} == {"together", "quarter"}
