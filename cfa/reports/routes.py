@@ -235,7 +235,10 @@ class ReportsApi:
     async def get_record(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report/outages?since=``: the outages, watched time and planned work behind every uptime."""
         async with self._turn(request, self._listing):
-            return json_response(await self._uptime.record(parse_timestamp(request, "since", 0.0)))
+            record = await self._uptime.record(parse_timestamp(request, "since", 0.0))
+        # JSON has no infinity, and a service without an entry has the same meaning.
+        counted_until = {service: at for service, at in record.parts_counted_until.items() if at < inf}
+        return json_response(msgspec.structs.replace(record, parts_counted_until=counted_until))
 
     async def list_reports(self, _: web.Request) -> web.Response:
         """Serve ``GET /v1/reports``: the editions on disk, whether they have changed, and when the next is due."""

@@ -283,6 +283,7 @@ class OperatorPages:
             "notices": notices.notices,
             "names": sorted(row.name for row in response.services if row.kind == "service"),
             "teams": response.teams,
+            "groups": [group.title for group in response.groups or ()],
             "zones": await asyncio.to_thread(_time_zones),
         }
         return View("maintenance.html", {"windows": windows.maintenance, "silences": silences.silences, **choices})

@@ -81,6 +81,7 @@ _HISTORY = {
     "start": Time,
     "end": Time,
     "by": Literal["location"],
+    "only": Literal["uptime"],
 }
 _BY_LOCATION = {"service": str, "range": Literal["1h", "1d", "30d"]}
 _GATE = {each.name: each.type for each in fields(GateQuery)} | {"since": Time}

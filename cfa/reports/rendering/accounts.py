@@ -29,7 +29,7 @@ class Account:
     others: Sequence[tuple[ReportedIncident, Outage]]
     sources: Sequence[SourceHistory]
     hit_hardest: str
-    """Its tenants or routes that missed its objective, if any."""
+    """Its tenants or routes that were hit clearly harder than the service, if any."""
 
     def own_period(self, source: SourceHistory) -> str:
         """Return the words to append to a source's figure if it covers less time than the service's."""

@@ -10,6 +10,19 @@ export async function loadChoices(form, path, query) {
   form.querySelector(".error").textContent = ""; // it may ask for a choice that the list has now made
 }
 
+// A group's button ticks its services as clicks would, so that the form reacts in the same way.
+document.addEventListener("click", ({ target }) => {
+  const button = target.closest(".group-buttons button");
+  if (!button) return;
+  const members = JSON.parse(button.dataset.members);
+  for (const box of button.form.querySelectorAll(".checklist [type=checkbox]")) {
+    if (members.includes(box.value) && !box.checked) {
+      box.closest("label").hidden = false; // the filter may have hidden it
+      box.click();
+    }
+  }
+});
+
 export function whomAndWhy(form) {
   const data = new FormData(form);
   const services = data.getAll("service").map((name) => name.trim()).filter(Boolean);
