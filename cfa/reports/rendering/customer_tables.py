@@ -55,9 +55,9 @@ def customers_outcome(report: Report) -> str:
 def missed_customer_lines(report: Report) -> Iterator[tuple[str, str]]:
     """Yield the summary's lines on the customers who have missed, and on those at risk."""
     if missed := _entries(report, "missed"):
-        yield "Contracts", f"we missed the uptime promised to {_count(missed)} for {_periods(missed)}."
+        yield "Contracts", f"we missed the uptime promised to {_whom(missed)} for {_periods(missed)}."
     if at_risk := _entries(report, "at_risk"):
-        yield "At risk", f"for {_count(at_risk)}, little of the downtime allowed in {_periods(at_risk)} is left."
+        yield "At risk", f"for {_whom(at_risk)}, little of the downtime allowed in {_periods(at_risk)} is left."
 
 
 def credit_lines(report: Report) -> Iterator[tuple[str, str]]:
@@ -68,9 +68,10 @@ def credit_lines(report: Report) -> Iterator[tuple[str, str]]:
             unit = "the fee" if entry.line.credit_days is None else "service"
             by_period[entry.period][f"{wording.credit(entry.line)} of {unit}"].append(entry)
     for period, by_credit in by_period.items():
-        yield f"Credits owed for {period}", f"{join_names(_credits(by_credit))}."
-    if report.customers and not by_period:
-        yield "Credits owed to customers", "none so far."
+        yield f"Credits owed for {period}", wording.with_full_stop("; ".join(_credits(by_credit)))
+    credited = {entry.customer.name for entry in _entries(report, "missed") if entry.line.credit}
+    if len(report.customers) > len(credited):
+        yield "Credits owed to other customers" if credited else "Credits owed to customers", "none so far."
 
 
 def _credits(by_credit: Mapping[str, Sequence[CustomerEntry]]) -> Iterator[str]:
@@ -82,7 +83,7 @@ def _credits(by_credit: Mapping[str, Sequence[CustomerEntry]]) -> Iterator[str]:
     # A single further credit is named too, since "other credits" would take the same room.
     named = len(groups) if len(groups) <= wording.MAX_PHRASES + 1 else wording.MAX_PHRASES
     for credit, entries in groups[:named]:
-        yield f"{credit} to {_count(entries)}"
+        yield f"{credit} to {_whom(entries)}"
     if others := [entry for _, entries in groups[named:] for entry in entries]:
         yield f"other credits to {_count(others)}"
 
@@ -99,7 +100,7 @@ def customer_doubt_lines(report: Report) -> Iterator[tuple[str, str]]:
         label = "No counted requests" if any(entry.line.left_out_gaps for entry in affected) else "No requests"
         yield label, f"{times}. If that was an outage, it could change the result for {_count(affected)} below."
     if estimated := [entry for entry in entries if entry.line.uptime_estimated]:
-        yield "Estimated", f"some of the downtime of {_count(estimated)} below."
+        yield "Estimated", wording.with_full_stop(f"some of the downtime of {_whom(estimated)}")
 
 
 def _entries(report: Report, standing: Standing) -> list[CustomerEntry]:
@@ -120,6 +121,12 @@ def _standing(entry: CustomerEntry, report: Report) -> Standing | None:
 
 def _count(entries: Iterable[CustomerEntry]) -> str:
     return wording.counted(len({entry.customer.name for entry in entries}), "customer")
+
+
+def _whom(entries: Sequence[CustomerEntry]) -> str:
+    """Name a few customers, or count many."""
+    titles = {entry.customer.name: entry.customer.title for entry in entries}
+    return join_names(titles.values()) if len(titles) <= wording.MAX_PHRASES else _count(entries)
 
 
 def _periods(entries: Iterable[CustomerEntry]) -> str:

@@ -21,6 +21,7 @@ MAX_NAMES = 10
 SIMILAR_FRACTION = 0.8
 """Each service of an event is listed with its own downtime only if the shortest is below this fraction of the longest."""
 _WITHOUT_RECORD = {"estimated": "estimated from our failed tests", "counted": "requests failed"}
+_NO_CAUSE = "no cause is on record"
 _Rows = Sequence[ReportedDowntime]
 
 
@@ -112,7 +113,7 @@ class _Teller:
         if all(map(self._parts, rows)):
             # A row does not say which share of a part's own requests failed, so the part is not said to have been down.
             what = f"{who} had failures {self._how_long(rows)}, which hit {self._named_parts(rows)}"
-            return what if what.endswith(".") else f"{what}."  # a title may end with "Inc."
+            return wording.with_full_stop(what)
         if is_partial(max(rows, key=lambda row: row.downtime_seconds)):
             counted = wording.seconds_between(down.values())
             return f"{who} partly failed {self._how_long(rows)}, which counts as {counted} of downtime."
@@ -171,7 +172,7 @@ class _Teller:
             yield f"It hit all users, including {customers}." if is_total else f"It may have hit {customers}."
         if of_some := [row for row in rows if self._parts(row)]:
             titles = dict.fromkeys(self._report.title_of(self._name(row)) for row in of_some)
-            yield f"In {wording.some(titles)}, it hit {self._named_parts(of_some)}."
+            yield wording.with_full_stop(f"In {wording.some(titles)}, it hit {self._named_parts(of_some)}")
 
     def _details(self, rows: _Rows) -> str:
         by_cause: dict[str, dict[str, None]] = defaultdict(dict)
@@ -200,8 +201,9 @@ class _Teller:
             return f"{needed} {'were' if len(row.caused_by) > 1 else 'was'} down"
         if row.summary and row.seen_by == ("checks",):  # "HTTP 503 on GET /health" alone tells a manager nothing
             return f"our tests of the service failed (for engineers: {one_line(row.summary)})"
-        cause = one_line(row.summary) or _WITHOUT_RECORD.get(row.kind, "no cause is on record")
-        return f"among all users, {cause}" if row.parts and row.summary else cause
+        if row.parts:  # its summary is a share of all users' requests, which would mislead; any notes follow
+            return "their requests failed" if self._notes(row) else _NO_CAUSE
+        return one_line(row.summary) or _WITHOUT_RECORD.get(row.kind, _NO_CAUSE)
 
     def _notes(self, row: ReportedDowntime) -> tuple[str, ...]:
         incident = self._incidents.get(row.incident or "")

@@ -44,13 +44,14 @@ MAX_PHRASES = 3
 VERDICTS = {"ok": "met", "breach": "missed", "not_enough_evidence": "not enough evidence", "unobserved": "unobserved"}
 ABOUT_SERVICES = (
     "Uptime is the share of the time in which a service worked, and its objective is our own goal for that. "
-    "“Allowed” is the most downtime that still meets the objective. A request is one use of a service. If only some "
-    "fail, only that share of the time counts."
+    "“Allowed” is the most downtime in this report's period that still meets the objective. A request is one use of a "
+    "service. If only some fail, only that share of the time counts."
 )
 ABOUT_GROUPS = "A group is down while any of its services is, so outages at the same time count once."
 ABOUT_CUSTOMERS = (
     "A target is the uptime that a contract promises, and a credit is what the customer gets back if it is missed. "
-    "The figures are for each contract's own period, up to the end of this report, so a credit may still grow. "
+    "The figures are for each contract's own period, up to the end of this report, so a credit can grow until that "
+    "period is over. "
     "A customer who was hit harder than others can have more downtime than the service as a whole."
 )
 
@@ -104,6 +105,11 @@ def exact(seconds: float | None) -> str:
     whole = round(seconds)
     parts = ((whole // 3600, "h"), (whole // 60 % 60, "min"), (whole % 60, "s"))
     return " ".join(f"{count} {unit}" for count, unit in parts if count) or "0 s"
+
+
+def with_full_stop(text: str) -> str:
+    """End a sentence. Its last word may have a full stop already, as ``Acme Inc.`` does."""
+    return text if text.endswith(".") else f"{text}."
 
 
 def seconds_between(seconds: Iterable[int]) -> str:

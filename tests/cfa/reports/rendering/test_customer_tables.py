@@ -68,11 +68,11 @@ async def test_nobody_is_at_risk_in_a_period_that_is_over():
 @pytest.mark.parametrize(
     ("terms", "figures", "owed"),
     [
-        ("{target: 100 %, credits: 1000x, max_credit: 5 %}", ("4 min", "none", "5 %"), "5 % of the fee to 1 customer."),
+        ("{target: 100 %, credits: 1000x, max_credit: 5 %}", ("4 min", "none", "5 %"), "5 % of the fee to Acme <Ltd>."),
         (
             "{target: 99.999 %, credits: {99.999 %: 3 days}}",
             ("4 min", "24 s", "3 days"),
-            "3 days of service to 1 customer.",
+            "3 days of service to Acme <Ltd>.",
         ),
         ("{target: 99.999 %}", ("4 min", "24 s", "–"), "none so far."),
     ],
@@ -95,8 +95,8 @@ async def test_the_credits_of_two_periods_are_not_added_up():
     report = replace(report, customers_at_risk=(january, february))
 
     assert dict(credit_lines(report)) == {
-        "Credits owed for January 2026": "10 % of the fee to 1 customer.",
-        "Credits owed for February 2026": "at least 10 % of the fee to 1 customer.",
+        "Credits owed for January 2026": "10 % of the fee to Acme <Ltd>.",
+        "Credits owed for February 2026": "at least 10 % of the fee to Acme <Ltd>.",
     }
     assert [row.remark.split(";")[0] for row in customer_tables(report)[0].rows] == ["January 2026", "February 2026"]
 
@@ -107,7 +107,7 @@ async def test_a_gap_and_an_estimate_of_an_earlier_week_are_named_as_unknown():
     customer = with_line(report.customers_at_risk[0], gaps=gaps, uptime_estimated=True)
     assert dict(customer_doubt_lines(replace(report, customers_at_risk=(customer,)))) == {
         "No requests": "1 Feb 00:00 to 01:00 UTC. If that was an outage, it could change the result for 1 customer below.",
-        "Estimated": "some of the downtime of 1 customer below.",
+        "Estimated": "some of the downtime of Acme <Ltd>.",
     }
 
 
@@ -121,8 +121,8 @@ async def test_a_thousand_customers_are_counted_in_full_and_listed_in_brief():
     text, mail = render_mail_body(report, "")
 
     unfolded = words_of(render(report).partition("<details>")[0])
-    assert unfolded.count("Acme") == 10
+    assert unfolded.count("Acme") == 10 + 3  # the table's rows, and the largest credits in the summary
     for shown in (text, words_of(mail), words_of(render(report, on_paper=True))):
-        assert (shown.count("Acme"), shown.count("Birch"), shown.count("490 more")) == (10, 10, 2)
-        assert "and other credits to 497 customers." in shown
+        assert (shown.count("Acme"), shown.count("Birch"), shown.count("490 more")) == (10 + 3, 10, 2)
+        assert "; other credits to 497 customers." in shown
     assert len(mail.encode()) < 50_000  # Gmail clips at 102 kB
