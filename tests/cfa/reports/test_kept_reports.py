@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import itertools
+import math
 import time
 from dataclasses import replace
 from types import SimpleNamespace
@@ -18,6 +19,7 @@ from cfa.reports.generating.job_process import Output
 from cfa.reports.generating.order import Order
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import Period
+from cfa.services.live import LiveUptime
 from cfa.statistics.run_tally import RunTally
 from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.excuses import Excuse
@@ -193,3 +195,14 @@ async def test_another_ledger_with_the_same_versions_discards_it(tmp_path):
         async with collector(tmp_path / name) as client:
             fingerprints.add(await fingerprint_of(order_at(shop_config(tmp_path, client), NOW), UNTIL))
     assert len(fingerprints) == 2
+
+
+@pytest.mark.slow
+async def test_the_record_can_be_read_back_while_no_counts_by_part_are_expected(tmp_path, monkeypatch):
+    async def record(_self, _since):
+        return UptimeRecord(parts_counted_until={"quiet": math.inf, "busy": 5.0})
+
+    async with shop(tmp_path) as (_, config):
+        monkeypatch.setattr(LiveUptime, "record", record)
+        _, body = await get(config, "/v1/report/outages")
+    assert msgspec.convert(body, UptimeRecord, strict=False).parts_counted_until == {"busy": 5.0}
