@@ -25,11 +25,18 @@ from tests.end_to_end.conftest import start
 from tools.boards.draw import draw as draw_board
 
 FOLDER = Path(__file__).parents[1] / "docs" / "pictures"
+GROUPS = {
+    "Storefront": ("shop", "carts", "search", "images"),
+    "Platform": ("login", "api", "maps"),
+    "Back office": ("invoices", "mail", "docs"),
+}
 
 
 def draw_console(address: str, file: Path, **options: Any) -> None:
     """One screen of the console."""
     answers = bad_night(time.time()) | ({"fleet": troubled(time.time())} if address == "/locations" else {})
+    group_of = {name: title for title, members in GROUPS.items() for name in members}
+    answers["services"] = [row | {"group": group_of[row["name"]]} for row in answers["services"]]
 
     async def draw() -> None:
         async with browser(**options) as page, console(answers) as running:
