@@ -107,7 +107,6 @@ class ServicesApi:
         grouped = GroupedServices(board, counted, inventory)
         if parse_choice(request, "order", ("worst", "group")) == "group":
             matches = grouped.in_order(matches)
-        team = request.query.get("team")
         groups = grouped.summaries()
         return json_response(
             {
@@ -117,7 +116,7 @@ class ServicesApi:
                 "region": self._engine.config.region,
                 "time_zone": inventory.time_zone,
                 "teams": dict(inventory.teams),
-                "team_services": inventory.services_of(team) if team else [],
+                "team_services": [name for name in inventory.services if name in own] if own else [],
                 "counts": board.count_by_state(counted),
                 **({"groups": groups} if groups else {}),
                 "total": len(matches),

@@ -322,7 +322,8 @@ class Services(msgspec.Struct, frozen=True, kw_only=True):
     States and outages are as of ``at``, and the scattered failed requests in the uptime as of ``counted_at``. That is
     null without real traffic, and until the counts have been read. ``reading_past`` has the services whose past is
     still being read, so that their figures are incomplete. ``groups`` divides ``counts`` by group, in the order of the
-    file. It is absent if none of those services has a group.
+    file. It is absent if none of those services has a group. ``team_services`` are all those of the chosen ``team``
+    or ``group``.
     """
 
     at: float

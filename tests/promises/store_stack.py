@@ -75,7 +75,7 @@ def _configuration(folder: Path, port: dict[str, int], receiver: str) -> dict[st
 
 @contextlib.asynccontextmanager
 async def store_stack(folder: Path) -> AsyncIterator[StoreStack]:
-    """Start all servers, without waiting for them to listen."""
+    """Start all servers and a fire drill. Only the alarm engine is sure to listen already."""
     timeout = aiohttp.ClientTimeout(TIMEOUT_SECONDS)
     async with serving(_accept) as receiver, aiohttp.ClientSession(timeout=timeout) as session:
         port = {name: free_port() for name in SERVERS}
@@ -85,12 +85,18 @@ async def store_stack(folder: Path) -> AsyncIterator[StoreStack]:
         changes = {"port": port["follower"], "data_dir": folder / "second", "pair": pair, "heartbeat": None}
         changes["collector"] = f"{receiver}/unavailable"  # without a lease it stays the standby, however long it runs
         follower = config.model_copy(update={"cfa": type(config.cfa).model_validate({**dict(config.cfa), **changes})})
-        components = [(kind, config) for kind in ("collector", "cfa", "console", "dns", "zone", "canary")]
+        components = [(kind, config) for kind in ("collector", "cfa", "console", "dns", "zone")]
         components.append(("cfa", follower))
         tasks = [asyncio.ensure_future(component_coroutine(kind, settings, "az1")) for kind, settings in components]
         tasks.append(asyncio.ensure_future(traffic.run(config.traffic)))
+        stack = StoreStack(secrets, {name: f"http://127.0.0.1:{number}" for name, number in port.items()}, session)
         try:
-            yield StoreStack(secrets, {name: f"http://127.0.0.1:{number}" for name, number in port.items()}, session)
+            # The canary comes last: it pages for the demo's shop, which does not run, and a page refuses a fire drill.
+            async with asyncio.timeout(TIMEOUT_SECONDS):
+                while (await stack.request("cfa", "POST", "/v1/fire-drills"))[0] != 201:
+                    await asyncio.sleep(0.1)
+            tasks.append(asyncio.ensure_future(component_coroutine("canary", config, "az1")))
+            yield stack
         finally:
             for task in tasks:
                 task.cancel()

@@ -11,6 +11,7 @@ from cfa.reports.model.report import (
     AvailabilityFigure,
     CoverageLine,
     DayLine,
+    GroupUptime,
     IntervalLine,
     JobRuns,
     LatencyLine,
@@ -313,6 +314,11 @@ TABLES = {
         ),
     ),
     "notes": ExportedTable(attribute="note_rows", row_type=NoteRow, columns=("note",)),
+    "groups": ExportedTable(
+        attribute="groups",
+        row_type=GroupUptime,
+        columns=("title", "services", "uptime", "downtime_seconds", "watched_seconds", "uptime_estimated"),
+    ),
 }
 """The tables, by the name of their sheet and the suffix of their files."""
 
@@ -325,8 +331,8 @@ def tables_of(report: Report) -> dict[str, ExportedTable]:
 def _is_exported(name: str, report: Report) -> bool:
     if name == "notes":
         return report.from_logs and bool(report.missing)
-    if name == "proof":
-        return bool(report.proof)
+    if name in ("proof", "groups"):
+        return bool(getattr(report, name))
     if report.public or report.contract:  # an empty table of incidents would be taken to mean that there were none
         return name in ("uptime", "outages") or bool(getattr(report, TABLES[name].attribute))
     return True

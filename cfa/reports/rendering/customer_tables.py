@@ -54,10 +54,18 @@ def customers_outcome(report: Report) -> str:
 
 def missed_customer_lines(report: Report) -> Iterator[tuple[str, str]]:
     """Yield the summary's lines on the customers who have missed, and on those at risk."""
-    if missed := _entries(report, "missed"):
-        yield "Contracts", f"we missed the uptime promised to {_whom(missed)} for {_periods(missed)}."
-    if at_risk := _entries(report, "at_risk"):
-        yield "At risk", f"for {_whom(at_risk)}, little of the downtime allowed in {_periods(at_risk)} is left."
+    for period, missed in _by_period(_entries(report, "missed")).items():
+        yield "Contracts", f"we missed the uptime promised to {_whom(missed)} for {period}."
+    for period, at_risk in _by_period(_entries(report, "at_risk")).items():
+        yield "At risk", f"for {_whom(at_risk)}, little of the downtime allowed in {period} is left."
+
+
+def _by_period(entries: Iterable[CustomerEntry]) -> dict[str, list[CustomerEntry]]:
+    """Divide the entries by their contracts' periods, since a week may lie in two months."""
+    by_period = defaultdict(list)
+    for entry in sorted(entries, key=lambda entry: entry.customer.end):
+        by_period[entry.period].append(entry)
+    return by_period
 
 
 def credit_lines(report: Report) -> Iterator[tuple[str, str]]:
@@ -130,8 +138,7 @@ def _whom(entries: Sequence[CustomerEntry]) -> str:
 
 
 def _periods(entries: Iterable[CustomerEntry]) -> str:
-    by_end = sorted(entries, key=lambda entry: entry.customer.end)
-    return join_names(dict.fromkeys(entry.period for entry in by_end))
+    return join_names(_by_period(entries))
 
 
 def _table(standing: Standing, entries: Sequence[CustomerEntry], report: Report) -> Table:

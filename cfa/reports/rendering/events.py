@@ -57,8 +57,11 @@ def build_events(report: Report, accounts: Sequence[Account], most: int) -> Even
     # Downtime that was recorded for a single part is in no service's account.
     with_account = {account.line.service for account in accounts}
     of_parts = [row for row in report.downtime if row.service not in with_account and row.downtime_seconds]
+    of_parts += [row for row in seconds if row.parts]
+    of_services = [row for row in seconds if not row.parts]
     teller = _Teller(report, seconds)
-    by_size = sorted(events_of([*seconds, *of_parts]), key=teller.size, reverse=True)
+    # The two kinds are never one event. A tenant's six hours would vanish in the 25 minutes of everybody's outage.
+    by_size = sorted((*events_of(of_services), *events_of(of_parts)), key=teller.size, reverse=True)
 
     def told(events: Sequence[_Rows]) -> list[ToldEvent]:
         return [teller.event(rows) for rows in sorted(events, key=lambda rows: rows[0].began_at)]
@@ -68,7 +71,10 @@ def build_events(report: Report, accounts: Sequence[Account], most: int) -> Even
 
 
 class _Teller:
-    """Words events, given the whole seconds for which each row counts in the table of services."""
+    """Words events, given the whole seconds for which each row counts in the table of services.
+
+    The rows of an event are either all of whole services, or all of some tenants or routes.
+    """
 
     def __init__(self, report: Report, seconds: Mapping[ReportedDowntime, int]) -> None:
         self._report = report
@@ -85,7 +91,7 @@ class _Teller:
         for row in rows:
             if row in self._seconds:
                 down[row.service] += self._seconds[row]
-        lines = [*self._services(rows, down), *self._who(rows, down), self._details(rows)]
+        lines = [*self._services(rows, down), *self._who(rows, down), *self._recovered(rows), self._details(rows)]
         notes = dict.fromkeys(note for row in rows for note in self._notes(row))
         return ToldEvent(self._when(rows), self._what(rows, down), lines, list(notes))
 
@@ -110,7 +116,7 @@ class _Teller:
     def _what(self, rows: _Rows, down: Mapping[str, int]) -> str:
         names = list(dict.fromkeys(map(self._name, rows)))
         who = self._with_group(names[0]) if len(names) == 1 else f"{len(names):,} services"
-        if all(map(self._parts, rows)):
+        if self._parts(rows[0]):
             # A row does not say which share of a part's own requests failed, so the part is not said to have been down.
             what = f"{who} had failures {self._how_long(rows)}, which hit {self._named_parts(rows)}"
             return wording.with_full_stop(what)
@@ -159,20 +165,23 @@ class _Teller:
 
     def _who(self, rows: _Rows, down: Mapping[str, int]) -> Iterator[str]:
         """Yield lines on whom it hit, as far as the report knows of customers or parts."""
-        of_everybody = [row for row in rows if not self._parts(row)]
-        if not of_everybody:
+        if self._parts(rows[0]):
             counted = f"{wording.seconds_between(down.values())} of" if down else "no"
             yield f"It hit few other users, if any, and so counts as {counted} downtime for the service as a whole."
             return
-        services = {row.service for row in of_everybody}
+        services = {row.service for row in rows}
         used = ({parse_name(name).service for name in customer.services} for customer in self._report.customers)
         if count := sum(not services.isdisjoint(each) for each in used):
             customers = f"{wording.counted(count, 'customer')} with a contract"
-            is_total = all(row.is_recorded and not is_partial(row) for row in of_everybody)
+            is_total = all(row.is_recorded and not is_partial(row) for row in rows)
             yield f"It hit all users, including {customers}." if is_total else f"It may have hit {customers}."
-        if of_some := [row for row in rows if self._parts(row)]:
-            titles = dict.fromkeys(self._report.title_of(self._name(row)) for row in of_some)
-            yield wording.with_full_stop(f"In {wording.some(titles)}, it hit {self._named_parts(of_some)}")
+
+    def _recovered(self, rows: _Rows) -> Iterator[str]:
+        """Yield a line on the services that work again, if the event goes on for others."""
+        failing = {self._name(row) for row in rows if row.is_ongoing}
+        recovered = [name for name in dict.fromkeys(map(self._name, rows)) if name not in failing]
+        if failing and recovered:
+            yield f"Working again: {list_first([self._report.title_of(name) for name in recovered], MAX_NAMES)}"
 
     def _details(self, rows: _Rows) -> str:
         by_cause: dict[str, dict[str, None]] = defaultdict(dict)

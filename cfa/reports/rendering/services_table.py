@@ -39,9 +39,11 @@ def _under_groups(rows: dict[str, TableRow], report: Report, most: int) -> list[
 
 
 def _group_row(group: GroupUptime, verdicts: Counter[Verdict | None]) -> TableRow:
-    remarks = [f"{verdicts['met']:,} of {wording.counted(len(group.services), 'service')} met the objective"]
-    if unjudged := verdicts["not_enough_watched"]:
-        remarks.append(f"no verdict on {unjudged:,}")
+    remarks = []
+    if judged := verdicts["met"] + verdicts["missed"]:
+        remarks.append(f"{verdicts['met']:,} of {wording.counted(judged, 'service')} met the objective")
+    if unjudged := len(group.services) - judged:
+        remarks.append(f"no verdict on {wording.counted(unjudged, 'service')}")
     if group.uptime_estimated:
         remarks.append("estimated")
     figures = (wording.against(group.uptime), wording.downtime_in_brief(group), "")

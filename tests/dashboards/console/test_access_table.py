@@ -42,8 +42,8 @@ everybody  GET       /healthz /ready
 everybody  DELETE    /v1/session
 readers    GET       /metrics /v1/status /v1/availability /v1/incidents /v1/incidents/{id} /v1/pages /v1/gate
 readers    GET       /v1/openapi.json
+readers    GET       /v1/groups
 readers    GET       /v1/locations /v1/by-location /v1/services /v1/services/{name} /v1/tables /v1/tables/{name}
-readers    GET       /v1/openapi.json
 readers    GET       /v1/silences /v1/maintenance /v1/notices /v1/actions /v1/fire-drills /v1/mitigations
 readers    GET       /v1/history /v1/status-page /v1/reports /v1/reports/{period}/{file}
 readers    GET       /v1/report /v1/report/scheduled/{id} /v1/report/incidents /v1/report/outages /v1/report/this-week

@@ -152,6 +152,13 @@ async def test_a_team_sees_only_its_own_members_of_a_group(tmp_path: Path) -> No
         assert "No service matches" in await readers.page("/?team=red&group=Data")
 
 
+async def test_the_buttons_of_a_groups_page_cover_only_its_members(tmp_path: Path) -> None:
+    services = {"web": {"group": "Shop"}, "wiki": {"group": "Office"}}
+    async with serving(outage(services, "web", "wiki"), tmp_path) as readers:
+        assert "?services=" not in await readers.page("/")
+        assert set(re.findall(r'\?services=([^"]*)', await readers.page("/?group=Shop"))) == {"web"}
+
+
 async def test_a_search_finds_a_groups_members(tmp_path: Path) -> None:
     async with serving(outage(MIXED), tmp_path) as readers:
         assert outline(await readers.page("/?q=offi")) == ["Office", "mail", "wiki"]

@@ -1,6 +1,7 @@
 """The report tells each event once."""
 
 import random
+from dataclasses import replace
 from itertools import combinations
 
 import pytest
@@ -8,6 +9,8 @@ import pytest
 from cfa.reports.figures.events import events_of
 from cfa.reports.generating.compute import compute_report
 from cfa.reports.model.report import ReportedDowntime
+from cfa.reports.rendering.columns import tables_of
+from cfa.reports.rendering.sheets import csv_bytes, table_columns
 from fivenines.config import parse
 from tests.cfa.reports import silent_week
 from tests.cfa.reports.as_read import render_mail_body
@@ -71,6 +74,35 @@ async def test_an_outage_of_four_services_is_one_event_and_keeps_its_rows():
     assert text.count("10:12") == 1
     assert "Downtime: 55 min for each of 4 services (10 min 4 s allowed)." in text
     assert [outage.downtime_seconds for outage in report.outages] == [3300] * 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("service", ["shop", "wiki"])
+async def test_a_tenants_long_outage_is_not_merged_into_a_short_one_of_everybody(service):
+    report = await report_of(down(service, at(1, 10), 1500))
+    of_tenant = row("shop/elm", at(1, 10, 2), at(1, 16), "recorded", summary="recorded by ann: certificate")
+    told = what_happened(replace(report, downtime=(*report.downtime, of_tenant)))
+    first, second = (line for line in told.splitlines() if line.startswith("- "))
+    assert first.startswith(f"- Tue 8 Dec 10:00 to 10:25: {service}")
+    assert first.endswith("was down for 25 min.")
+    assert second.startswith("- Tue 8 Dec 10:02 to 16:00: shop (in Storefront) had failures for 5 h 58 min")
+    assert second.endswith("elm.")
+
+
+@pytest.mark.slow
+async def test_an_event_that_goes_on_names_the_services_that_work_again():
+    report = await report_of(down("shop", at(1, 10), 1500), down("wiki", at(1, 10), 1400))
+    rows = tuple(replace(each, is_ongoing=each.service == "shop") for each in report.downtime)
+    assert "  Working again: wiki" in what_happened(replace(report, downtime=rows)).splitlines()
+
+
+@pytest.mark.slow
+async def test_the_exports_have_the_groups_with_their_titles_as_text():
+    report = await report_of(down("shop", at(1, 10), 1500), groups={"shop": "=1+1", "cart": "=1+1"})
+    _, line = csv_bytes(table_columns(report, "groups")).decode().splitlines()
+    assert line.startswith("'=1+1,shop cart,")
+    assert "groups" in tables_of(report)
+    assert "groups" not in tables_of(replace(report, groups=()))
 
 
 @pytest.mark.slow
