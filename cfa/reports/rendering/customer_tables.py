@@ -138,7 +138,7 @@ def _whom(entries: Sequence[CustomerEntry]) -> str:
 
 
 def _periods(entries: Iterable[CustomerEntry]) -> str:
-    return join_names(_by_period(entries))
+    return " or ".join(_by_period(entries))  # not every customer need have missed in each
 
 
 def _table(standing: Standing, entries: Sequence[CustomerEntry], report: Report) -> Table:

@@ -20,6 +20,8 @@ MAX_NAMES = 10
 """An event names so many groups, and so many services of each."""
 SIMILAR_FRACTION = 0.8
 """Each service of an event is listed with its own downtime only if the shortest is below this fraction of the longest."""
+WEIGHT_OF_PARTS = 0.1
+"""In the ranking of events, an hour of some tenants equals six minutes of a whole service, however small they are."""
 _WITHOUT_RECORD = {"estimated": "estimated from our failed tests", "counted": "requests failed"}
 _NO_CAUSE = "no cause is on record"
 _Rows = Sequence[ReportedDowntime]
@@ -83,17 +85,21 @@ class _Teller:
         self._group_of = {name: group.title for group in report.groups for name in group.services}
 
     def size(self, rows: _Rows) -> float:
-        """Return the key by which events are ranked. An hour for one tenant is an hour, however small the tenant."""
-        return sum(row.ended_at - row.began_at if row.parts else row.downtime_seconds for row in rows)
+        """Return the key by which events are ranked."""
+        if self._parts(rows[0]):
+            return WEIGHT_OF_PARTS * sum(row.ended_at - row.began_at for row in rows)
+        return sum(row.downtime_seconds for row in rows)
 
     def event(self, rows: _Rows) -> ToldEvent:
         down = Counter[str]()
         for row in rows:
             if row in self._seconds:
                 down[row.service] += self._seconds[row]
-        lines = [*self._services(rows, down), *self._who(rows, down), *self._recovered(rows), self._details(rows)]
+        lines = [*self._services(rows, down), *self._who(rows, down), *self._still_failing(rows), self._details(rows)]
         notes = dict.fromkeys(note for row in rows for note in self._notes(row))
-        return ToldEvent(self._when(rows), self._what(rows, down), lines, list(notes))
+        has_breaks = len(union((row.began_at, row.ended_at) for row in rows)) > 1  # as in an incident that reopened
+        when = f"{self._when(rows)}, with breaks" if has_breaks else self._when(rows)
+        return ToldEvent(when, self._what(rows, down), lines, list(notes))
 
     def _when(self, rows: _Rows) -> str:
         began = self._report.span.local(rows[0].began_at)
@@ -126,7 +132,12 @@ class _Teller:
         return f"{who} {'was' if len(names) == 1 else 'were'} down for {wording.seconds_between(down.values())}."
 
     def _how_long(self, rows: _Rows) -> str:
-        lasted = wording.duration(length(union((row.began_at, row.ended_at) for row in rows)))
+        """Say for how long each service or part failed, as a range if that differs."""
+        spans = defaultdict(list)
+        for row in rows:
+            spans[row.service, row.parts].append((row.began_at, row.ended_at))
+        lengths = [length(union(own)) for own in spans.values()]
+        lasted = " to ".join(dict.fromkeys(map(wording.duration, (min(lengths), max(lengths)))))
         # Such a row may begin and end with other failures.
         return f"for up to {lasted}" if any(row.kind == "counted" for row in rows) else f"for {lasted}"
 
@@ -165,9 +176,12 @@ class _Teller:
 
     def _who(self, rows: _Rows, down: Mapping[str, int]) -> Iterator[str]:
         """Yield lines on whom it hit, as far as the report knows of customers or parts."""
+        if not down:
+            yield "It was recorded only for them, and adds no downtime to the service as a whole."
+            return
         if self._parts(rows[0]):
-            counted = f"{wording.seconds_between(down.values())} of" if down else "no"
-            yield f"It hit few other users, if any, and so counts as {counted} downtime for the service as a whole."
+            counted = wording.seconds_between(down.values())
+            yield f"It hit few other users, if any, and so counts as {counted} of downtime for the service as a whole."
             return
         services = {row.service for row in rows}
         used = ({parse_name(name).service for name in customer.services} for customer in self._report.customers)
@@ -176,12 +190,11 @@ class _Teller:
             is_total = all(row.is_recorded and not is_partial(row) for row in rows)
             yield f"It hit all users, including {customers}." if is_total else f"It may have hit {customers}."
 
-    def _recovered(self, rows: _Rows) -> Iterator[str]:
-        """Yield a line on the services that work again, if the event goes on for others."""
-        failing = {self._name(row) for row in rows if row.is_ongoing}
-        recovered = [name for name in dict.fromkeys(map(self._name, rows)) if name not in failing]
-        if failing and recovered:
-            yield f"Working again: {list_first([self._report.title_of(name) for name in recovered], MAX_NAMES)}"
+    def _still_failing(self, rows: _Rows) -> Iterator[str]:
+        """Yield a line on the services for which the event goes on, if the others work again."""
+        failing = dict.fromkeys(self._name(row) for row in rows if row.is_ongoing)
+        if failing and any(self._name(row) not in failing for row in rows):
+            yield f"Still failing: only {list_first([self._report.title_of(name) for name in failing], MAX_NAMES)}"
 
     def _details(self, rows: _Rows) -> str:
         by_cause: dict[str, dict[str, None]] = defaultdict(dict)
@@ -198,7 +211,9 @@ class _Teller:
         remarks = uptime_wording.basis(failed, estimated, sum(row.downtime_seconds for row in rows))
         if excluded := round(max(row.excluded_downtime_seconds for row in rows)):
             remarks.append(f"another {wording.exact(excluded)} excluded")
-        if remarks:
+        if remarks and len(causes) > 1:  # in brackets, they would seem to belong to the last cause
+            text += f". In all: {'; '.join(remarks)}"
+        elif remarks:
             text += f" ({'; '.join(remarks)})"
         # The text of recorded downtime begins with "recorded by".
         is_one_record = len(causes) == 1 and rows[0].kind == "recorded"

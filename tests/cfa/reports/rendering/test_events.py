@@ -90,10 +90,27 @@ async def test_a_tenants_long_outage_is_not_merged_into_a_short_one_of_everybody
 
 
 @pytest.mark.slow
-async def test_an_event_that_goes_on_names_the_services_that_work_again():
+async def test_an_event_that_goes_on_names_the_services_that_still_fail():
     report = await report_of(down("shop", at(1, 10), 1500), down("wiki", at(1, 10), 1400))
     rows = tuple(replace(each, is_ongoing=each.service == "shop") for each in report.downtime)
-    assert "  Working again: wiki" in what_happened(replace(report, downtime=rows)).splitlines()
+    assert "  Still failing: only shop" in what_happened(replace(report, downtime=rows)).splitlines()
+
+
+@pytest.mark.slow
+async def test_tenants_of_one_event_are_not_all_given_the_longest_time():
+    short = row("shop/acme", at(1, 10), at(1, 10, 10), "recorded", summary="recorded by ann: a")
+    long = row("cart/elm", at(1, 10, 2), at(1, 15, 2), "recorded", summary="recorded by ann: b", failed_requests=9)
+    told = what_happened(replace(await report_of(), downtime=(short, long)))
+    assert "2 services had failures for 10 min to 5 h," in told
+    assert "adds no downtime to the service as a whole" in told
+    assert ": b. In all: 9 failed requests" in told
+
+
+@pytest.mark.slow
+async def test_an_incident_that_reopened_is_not_told_as_one_long_outage():
+    report = await report_of(down("shop", at(1, 10), 300), down("shop", at(1, 10, 25), 300))
+    rows = tuple(replace(each, incident="i-1") for each in report.downtime)
+    assert "10:00 to 10:30, with breaks: shop" in what_happened(replace(report, downtime=rows))
 
 
 @pytest.mark.slow
