@@ -21,7 +21,7 @@ from cfa.messages.view import incident_view
 from cfa.services.board import ServiceBoard, build_board
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.detail import service_detail
-from cfa.services.groups import GroupedServices
+from cfa.services.groups import GroupedServices, GroupIndex
 from cfa.services.live import LiveUptime
 from cfa.services.open_incidents import recovered_at, worst_first
 from cfa.services.source_views import source_figures
@@ -54,6 +54,7 @@ class ServicesApi:
     ) -> None:
         self._engine, self._database, self.uptime, self._with_health = engine, database, uptime, with_health
         self.catalogue = ServiceCatalogue(engine.config.listed_services)
+        self._groups = GroupIndex(engine.config.inventory)
         self._cached: tuple[float, int, ServiceBoard] | None = None
         """When the board was built, the number of the latest operator action at that time, and the board."""
         self._counted_at: float | None = None
@@ -104,7 +105,7 @@ class ServicesApi:
             counted = [number for number in counted if board.names[number] in own]
             matches = [number for number in matches if board.names[number] in own]
             incidents = [each for each in incidents if self._concerns(each, own)]
-        grouped = GroupedServices(board, counted, inventory)
+        grouped = GroupedServices(board, counted, self._groups)
         if parse_choice(request, "order", ("worst", "group")) == "group":
             matches = grouped.in_order(matches)
         groups = grouped.summaries()

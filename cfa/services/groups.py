@@ -8,15 +8,24 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.api_services import TROUBLED_STATES, ServiceGroup
 
 
+class GroupIndex:
+    """The groups' ``titles`` in the order of the file, and each member's title. It is made once for all requests."""
+
+    def __init__(self, inventory: Inventory) -> None:
+        groups = inventory.groups()
+        self.titles = list(groups)
+        self.title_of = {name: title for title, members in groups.items() for name in members}
+
+
 class GroupedServices:
     """Some of a board's services, divided by group. Lists of ``numbers`` must be in the board's order, worst first."""
 
-    def __init__(self, board: ServiceBoard, numbers: Sequence[int], inventory: Inventory) -> None:
+    def __init__(self, board: ServiceBoard, numbers: Sequence[int], index: GroupIndex) -> None:
         self._board = board
-        self._members: dict[str, list[int]] = {title: [] for title in (*inventory.groups(), "")}
+        self._members: dict[str, list[int]] = {title: [] for title in (*index.titles, "")}
         """By the group's title, in the order of the file. The services without a group are last, under ""."""
         for number in numbers:
-            self._members[inventory.group_of(board.names[number])].append(number)
+            self._members[index.title_of.get(board.names[number], "")].append(number)
 
     def summaries(self) -> list[ServiceGroup]:
         """Return the groups that have any of the services."""
