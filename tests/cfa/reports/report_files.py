@@ -18,8 +18,8 @@ def _content_of(path: Path) -> str:
     if path.suffix == ".pdf":
         return subprocess.check_output([program("pdftotext"), "-layout", path, "-"]).decode()
     if path.suffix == ".xlsx":
-        with zipfile.ZipFile(path) as calculator:
-            return "".join(calculator.read(name).decode() for name in calculator.namelist()).replace(
+        with zipfile.ZipFile(path) as workbook:
+            return "".join(workbook.read(name).decode() for name in workbook.namelist()).replace(
                 "_xlnm._FilterDatabase", ""
             )
     return str(pq.read_table(path).to_pylist()) if path.suffix == ".parquet" else path.read_text("utf-8-sig")

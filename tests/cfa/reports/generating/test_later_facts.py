@@ -1,5 +1,7 @@
 """A report says nothing of the time after its period."""
 
+import re
+
 import pytest
 from msgspec import structs
 
@@ -60,7 +62,9 @@ async def week_of(record, config=CONFIG, readings=()):
 
 
 def files_of(report, folder):
-    return {path.name: text_of(path) for path in write_report(report, ["html", "json", "csv", "xlsx"], folder)}
+    """Return the text of each file, without the second in which a workbook was written."""
+    paths = write_report(report, ["html", "json", "csv", "xlsx"], folder)
+    return {path.name: re.sub(r"<dcterms:(\w+) .*?</dcterms:\1>", "", text_of(path)) for path in paths}
 
 
 def with_every_later_fact():
