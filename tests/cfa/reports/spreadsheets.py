@@ -9,9 +9,9 @@ import zipfile
 from tests.dashboards.peers import program
 
 
-def cells_of(calculator):
+def cells_of(content):
     """Return the stored value of each cell that has one, by sheet and address."""
-    with zipfile.ZipFile(io.BytesIO(calculator)) as files:
+    with zipfile.ZipFile(io.BytesIO(content)) as files:
         parts = {name: ET.fromstring(files.read(name)) for name in files.namelist()}
     shared = ["".join(each.itertext()) for each in parts.get("xl/sharedStrings.xml", ())]
     sheets = {}
@@ -32,15 +32,15 @@ def _value_of(cell, shared):
     return float(text) if text and kind == "n" else text
 
 
-def with_number(calculator, sheet_number, address, number):
+def with_number(content, sheet_number, address, number):
     """Return the workbook after somebody has typed a number into a cell."""
     cell = f'<c r="{address}"><v>{number}</v></c>'
-    return _replaced(calculator, f"sheet{sheet_number}.xml", f'<c r="{address}".*?</c>', cell)
+    return _replaced(content, f"sheet{sheet_number}.xml", f'<c r="{address}".*?</c>', cell)
 
 
-def _replaced(calculator, suffix, pattern, replacement):
+def _replaced(content, suffix, pattern, replacement):
     changed = io.BytesIO()
-    with zipfile.ZipFile(io.BytesIO(calculator)) as source, zipfile.ZipFile(changed, "w") as target:
+    with zipfile.ZipFile(io.BytesIO(content)) as source, zipfile.ZipFile(changed, "w") as target:
         for name in source.namelist():
             text = source.read(name).decode()
             target.writestr(name, re.sub(pattern, replacement, text) if name.endswith(suffix) else text)

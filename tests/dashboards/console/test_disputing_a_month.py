@@ -43,8 +43,8 @@ async def download_table(place):
 
 
 def xml_of(workbook):
-    with zipfile.ZipFile(io.BytesIO(workbook)) as calculator:
-        return b"".join(map(calculator.read, calculator.namelist()))
+    with zipfile.ZipFile(io.BytesIO(workbook)) as files:
+        return b"".join(map(files.read, files.namelist()))
 
 
 async def find_the_minutes(page):
