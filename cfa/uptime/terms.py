@@ -117,6 +117,7 @@ class TermsHistory:
         grouped_at = [terms.since for history in self._services.values() for terms in history if terms.group]
         if not grouped_at:
             return {}
+        # Terms count for a period only if they began before its end, so an earlier end moves to just after the first.
         end = max(end, nextafter(min(grouped_at), inf))
         return {name: _in_force(history, end).group for name, history in self._services.items()}
 

@@ -37,9 +37,9 @@ class Account:
             return f" in the {wording.duration(source.watched_seconds)} measured"
         return ""
 
-    def rest(self, untold: Collection[ReportedDowntime]) -> str:
+    def rest(self, left_out: Collection[ReportedDowntime]) -> str:
         """Describe the downtime that is in no event of the report, given the outages for which that has no room."""
-        shorter = [seconds for row, seconds in self.outages.items() if row in untold]
+        shorter = [seconds for row, seconds in self.outages.items() if row in left_out]
         remaining = {"shorter outage": shorter, "brief interruption": self.blips}
         phrases = [
             f"{wording.exact(sum(seconds))} in {wording.counted(len(seconds), noun)}"

@@ -27,7 +27,7 @@ _NO_CAUSE = "no cause is on record"
 _Rows = Sequence[ReportedDowntime]
 
 
-class ToldEvent(NamedTuple):
+class EventText(NamedTuple):
     """One event as people read it. ``notes`` are what operators have written about it."""
 
     when: str
@@ -42,15 +42,17 @@ class Events(NamedTuple):
     ``left_out`` has the rows of each further event.
     """
 
-    largest: Sequence[ToldEvent]
-    smaller: Sequence[ToldEvent]
+    largest: Sequence[EventText]
+    smaller: Sequence[EventText]
     left_out: Sequence[_Rows]
 
     @property
     def more(self) -> str:
         """The sentence with which the summary points to the smaller events."""
         count = wording.counted(len(self.smaller) + len(self.left_out), "smaller outage")
-        return f"Also {count}; {f'the largest {len(self.smaller):,} are' if self.left_out else 'see'} below."
+        if self.left_out:
+            return f"Also {count}; the largest {len(self.smaller):,} are below."
+        return f"Also {count}; see below."
 
 
 def build_events(report: Report, accounts: Sequence[Account], most: int) -> Events:
@@ -61,19 +63,19 @@ def build_events(report: Report, accounts: Sequence[Account], most: int) -> Even
     of_parts = [row for row in report.downtime if row.service not in with_account and row.downtime_seconds]
     of_parts += [row for row in seconds if row.parts]
     of_services = [row for row in seconds if not row.parts]
-    teller = _Teller(report, seconds)
+    writer = _EventWriter(report, seconds)
     # The two kinds are never one event. A tenant's six hours would vanish in the 25 minutes of everybody's outage.
-    by_size = sorted((*events_of(of_services), *events_of(of_parts)), key=teller.size, reverse=True)
+    by_size = sorted((*events_of(of_services), *events_of(of_parts)), key=writer.size, reverse=True)
 
-    def told(events: Sequence[_Rows]) -> list[ToldEvent]:
-        return [teller.event(rows) for rows in sorted(events, key=lambda rows: rows[0].began_at)]
+    def in_words(events: Sequence[_Rows]) -> list[EventText]:
+        return [writer.event(rows) for rows in sorted(events, key=lambda rows: rows[0].began_at)]
 
     shown = by_size[:most]
-    return Events(told(shown[:SUMMARY_EVENTS]), told(shown[SUMMARY_EVENTS:]), by_size[most:])
+    return Events(in_words(shown[:SUMMARY_EVENTS]), in_words(shown[SUMMARY_EVENTS:]), by_size[most:])
 
 
-class _Teller:
-    """Words events, given the whole seconds for which each row counts in the table of services.
+class _EventWriter:
+    """Describes events, given the whole seconds for which each row counts in the table of services.
 
     The rows of an event are either all of whole services, or all of some tenants or routes.
     """
@@ -90,7 +92,7 @@ class _Teller:
             return WEIGHT_OF_PARTS * sum(row.ended_at - row.began_at for row in rows)
         return sum(row.downtime_seconds for row in rows)
 
-    def event(self, rows: _Rows) -> ToldEvent:
+    def event(self, rows: _Rows) -> EventText:
         down = Counter[str]()
         for row in rows:
             if row in self._seconds:
@@ -99,7 +101,7 @@ class _Teller:
         notes = dict.fromkeys(note for row in rows for note in self._notes(row))
         has_breaks = len(union((row.began_at, row.ended_at) for row in rows)) > 1  # as in an incident that reopened
         when = f"{self._when(rows)}, with breaks" if has_breaks else self._when(rows)
-        return ToldEvent(when, self._what(rows, down), lines, list(notes))
+        return EventText(when, self._what(rows, down), lines, list(notes))
 
     def _when(self, rows: _Rows) -> str:
         began = self._report.span.local(rows[0].began_at)

@@ -169,7 +169,7 @@ def _environment(report: Report) -> jinja2.Environment:
 def _render_template(template: str, report: Report, **values: Any) -> str:
     accounts = build_accounts(report)
     events = build_events(report, accounts, values["most"])
-    untold = {row for rows in events.left_out for row in rows}
+    left_out = {row for rows in events.left_out for row in rows}
     text = (
         _environment(report)
         .get_template(template)
@@ -180,7 +180,7 @@ def _render_template(template: str, report: Report, **values: Any) -> str:
             events=events,
             overview=build_overview(report),
             customer_tables=customer_tables(report),
-            services=services_table(report, accounts, untold, values["most"]),
+            services=services_table(report, accounts, left_out, values["most"]),
             listings=build_listings(report, accounts, values["most"]),
             jobs=job_lines(report),
             sample_note=sample_note(report.sample_until, report.time_zone),

@@ -13,10 +13,10 @@ from cfa.uptime.timeline import Verdict
 
 
 def services_table(
-    report: Report, accounts: Sequence[Account], untold: Collection[ReportedDowntime], most: int
+    report: Report, accounts: Sequence[Account], left_out: Collection[ReportedDowntime], most: int
 ) -> Table:
-    """Return the table with at most ``most`` services, the worst. ``untold`` are the outages that no event shows."""
-    rows = {account.line.service: _row(account, untold, report) for account in accounts}
+    """Return the table with at most ``most`` services, the worst. ``left_out`` are the outages that no event shows."""
+    rows = {account.line.service: _row(account, left_out, report) for account in accounts}
     names = list(rows)
     if report.groups and len(names) > most:  # the groups' rows count the services that simply met their objective
         names = [name for name in names if rows[name].tone != "ok"]
@@ -50,7 +50,7 @@ def _group_row(group: GroupUptime, verdicts: Counter[Verdict | None]) -> TableRo
     return TableRow(group.title, "; ".join(remarks), figures, is_heading=True)
 
 
-def _row(account: Account, untold: Collection[ReportedDowntime], report: Report) -> TableRow:
+def _row(account: Account, left_out: Collection[ReportedDowntime], report: Report) -> TableRow:
     line = account.line
     remarks = [wording.uptime_verdict(line, report)]
     if doubt := doubt_about([line], line):
@@ -60,7 +60,7 @@ def _row(account: Account, untold: Collection[ReportedDowntime], report: Report)
     unwatched_seconds = report.until - report.start - line.watched_seconds
     if line.uptime_verdict == "met" and could_miss(line, unwatched_seconds):
         remarks.append(f"not watched for {wording.duration(unwatched_seconds)}")
-    if rest := account.rest(untold):
+    if rest := account.rest(left_out):
         remarks.append(f"includes {rest}")
     figures = (wording.uptime(line, line.objective), wording.downtime_in_brief(line), wording.allowed(line))
     return TableRow(account.title, "; ".join(remarks), figures, _tone(line, doubt))

@@ -18,7 +18,7 @@ class StatedLine(msgspec.Struct, frozen=True):
 
 
 class StatedFigures(msgspec.Struct, frozen=True):
-    """What a report says of its own period."""
+    """The downtime and the verdicts of a report's services and parts."""
 
     time_zone: str = "UTC"
     uptime: tuple[StatedLine, ...] = ()
