@@ -132,7 +132,7 @@ async def test_a_leader_with_a_full_disk_hands_over(region):
     await region.put("a", "1")
     leader = await leader_of(region, "a")
     await everywhere(region, "f", kind="disk_full", node=leader)
-    kinds, until = set(), time.monotonic() + 60  # it usually takes about a second
+    kinds, until = set(), time.monotonic() + 10
     while await leader_of(region, "a") == leader:
         assert time.monotonic() < until, "the node with the full disk still leads"
         try:
