@@ -34,13 +34,13 @@ def test_an_outage_names_its_sources_and_scattered_failures_are_one_line():
     (event,) = build_events(report, [account], most=4).largest
     assert event.what == "shop partly failed for 1 h, which counts as 3 min of downtime."
     assert event.lines == ["Details: 5 % of requests failed (600 failed requests)"]
-    assert account.rest(untold=()) == "2 s in occasional errors"
+    assert account.rest(left_out=()) == "2 s in occasional errors"
 
 
 def test_outages_that_round_to_nothing_get_no_line():
     (account,) = build_accounts(report_of([], [outage("servers", 0, 100), outage("servers", 900, 910, 0.01)]))
     (_, seconds), (shorter, _) = account.outages.items()
-    assert (seconds, account.rest(untold=[shorter])) == (100, "")
+    assert (seconds, account.rest(left_out=[shorter])) == (100, "")
 
 
 def test_a_tenant_gets_no_verdict_and_is_not_published():
