@@ -8,10 +8,10 @@ A ``Group`` is an open incident with its ended alerts, and the ``registry`` hold
 alerts of each incident, by the incident's id. Assigning an alert adds it there.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
 
-from cfa.alerts.grouping.common_cause import CommonCause
+from cfa.alerts.grouping.common_cause import CommonCause, HealthyAt
 from cfa.alerts.grouping.group import Group, Members
 from cfa.alerts.grouping.held_back import HeldBack
 from cfa.alerts.grouping.registry import UNGROUPED_KINDS, GroupRegistry
@@ -31,16 +31,14 @@ from fivenines_core.wire.incident import EventName
 
 
 class Assigner:
-    """Puts alerts into incidents. ``healthy_at`` returns when an alert's service was last seen to work."""
+    """Puts alerts into incidents."""
 
-    def __init__(
-        self, registry: GroupRegistry, inventory: Inventory, triage: Triage, healthy_at: Callable[[Alert], float]
-    ) -> None:
+    def __init__(self, registry: GroupRegistry, inventory: Inventory, triage: Triage, healthy_at: HealthyAt) -> None:
         self._registry = registry
         self._inventory = inventory
         self._triage = triage
         self._healthy_at = healthy_at
-        self._held_back = HeldBack(inventory, triage)
+        self._held_back = HeldBack(inventory, triage, healthy_at)
 
     def assign(self, alert: Alert, unassigned: Sequence[Alert], members: Members, at: float) -> list[IncidentEvent]:
         """Put a firing alert into an incident, together with the other new alerts that belong there.
@@ -51,7 +49,7 @@ class Assigner:
         others = self._companions(alert, unassigned, at)
 
         if earlier_id := self._returns_to(alert, at):
-            own_cause = CommonCause([alert], self._inventory)
+            own_cause = CommonCause([alert], self._inventory, self._healthy_at)
             related = [other for other in others if own_cause.is_related(other)]
             returning = [other for other in related if self._returns_to(other, at) == earlier_id]
             return self._return(earlier_id, [alert, *returning], members, at)
@@ -86,7 +84,7 @@ class Assigner:
             # A muted outage is named in no page, so no page can stand for it.
             if not failing or is_muted:
                 continue
-            cause = CommonCause(failing, self._inventory)
+            cause = CommonCause(failing, self._inventory, self._healthy_at)
             if self._may_join(alert, cause, triaged):
                 joining = [other for other in others if self._may_join(other, cause, triaged)]
                 return self._join(self._registry.state.open[name], [alert, *joining], members, at)
@@ -100,7 +98,7 @@ class Assigner:
                 joining = [other for other in others if self._waits_with(other, name, members, at)]
                 return self._join(group, [alert, *joining], members, at)
 
-        own_cause = CommonCause([alert], self._inventory)
+        own_cause = CommonCause([alert], self._inventory, self._healthy_at)
         together = [other for other in others if own_cause.is_related(other)]
         return self._registry.open([alert, *together], members, at, tuple(related_services))
 
@@ -109,7 +107,7 @@ class Assigner:
         return [self._registry.update(group, open_alerts, "joined", at)]
 
     def _may_join(self, alert: Alert, cause: CommonCause, triaged: TriagedIncident) -> bool:
-        return cause.may_join(alert, triaged, self._healthy_at(alert), self._triage.needs)
+        return cause.may_join(alert, triaged, self._triage.needs)
 
     def _paged_and_failing(self, triaged: TriagedIncident, alerts: list[Alert], at: float) -> list[Alert]:
         """Return those of an incident's open alerts whose page can stand for another outage.
@@ -174,7 +172,7 @@ class Assigner:
         triaged = self._triage.incidents.get(open_id)
         if not failing or triaged is None or self._held_back.own_mutes(alert, at):
             return False
-        return self._may_join(alert, CommonCause(failing, self._inventory), triaged)
+        return self._may_join(alert, CommonCause(failing, self._inventory, self._healthy_at), triaged)
 
     def _reopen(self, closed_id: str, alerts: list[Alert], at: float) -> Group:
         """Return an open group for alerts that return to a closed incident."""

@@ -4,47 +4,51 @@ This is only the first step. :mod:`cfa.delivery.planning.facts` then decides for
 has joined an incident gets an update there, or a page of its own.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from cfa.alerts.model.alert import Alert
 from cfa.incidents.needs import Needs
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.spans import Span
 
 SAME_TIME_SECONDS = 10.0
-"""Outages that begin this close together are taken to have one cause."""
+"""Outages that may have begun this close together are taken to have one cause."""
 FIRST_PROBE_SECONDS = 120.0
-"""How soon after a page another service's first probe must fail, for that page to stand for it.
+"""The longest that an outage is assumed to have gone on before its first failed probe.
 
 For example, shop pages at 12:00:00. blog is probed once a minute: it worked at 11:59:40, and fails at 12:00:40. Its
-outage may have begun before the page, so it may join.
+outage may have begun before the page, so it may join. Without a limit, a daily check would fail together with every
+outage of the day.
 """
+
+HealthyAt = Callable[[Alert], float]
+"""A function that returns when an alert's service was last seen to work."""
 
 
 class CommonCause:
     """The services, addresses and start of some failing alerts, with which further alerts are compared."""
 
-    def __init__(self, alerts: Sequence[Alert], inventory: Inventory) -> None:
+    def __init__(self, alerts: Sequence[Alert], inventory: Inventory, healthy_at: HealthyAt) -> None:
         self._inventory = inventory
+        self._healthy_at = healthy_at
         self._services = {alert.service for alert in alerts}
         self._needed = {name for service in self._services for name in inventory.dependencies_of(service)}
         self._addresses = {address for alert in alerts for address in alert.counts.addresses}
-        self._started_at = min(alert.started_at for alert in alerts)
+        self._start = self._possible_start(min(alerts, key=lambda alert: alert.started_at))
 
     def is_related(self, alert: Alert) -> bool:
         """Return whether an alert seems to have the same cause as the failing ones.
 
-        It does if it began at the same time, fails at the same address, or if either service needs the other.
+        It does if it may have begun at the same time, fails at the same address, or if either service needs the other.
         """
-        began_together = abs(alert.started_at - self._started_at) <= SAME_TIME_SECONDS
+        began_together = _seconds_between(self._start, self._possible_start(alert)) <= SAME_TIME_SECONDS
         shares_address = not self._addresses.isdisjoint(alert.counts.addresses)
         is_needed = alert.service in self._needed
         return began_together or shares_address or is_needed or self._is_follower(alert)
 
-    def may_join(self, alert: Alert, paged: TriagedIncident, last_healthy_at: float, needs: Needs) -> bool:
+    def may_join(self, alert: Alert, paged: TriagedIncident, needs: Needs) -> bool:
         """Return whether an alert may join ``paged``, the incident of the failing ones, which has already paged.
-
-        ``last_healthy_at`` is when the alert's service was last seen to work.
 
         Somebody may have acknowledged that page in a pager, where updates then wake nobody. So an outage that began
         after the page needs a new incident.
@@ -58,12 +62,23 @@ class CommonCause:
             return False
         # Later messages of the incident may have been mere updates, so only the time of the first one counts.
         paged_at = paged.incident.opened_at
-        if last_healthy_at > paged_at:
+        if self._healthy_at(alert) > paged_at:
             return False
         # The first failed probe must come soon after the page, and no later than the first acknowledgement.
         acknowledgements = [status.acknowledged_at for status in paged.alerts if status.acknowledged_at]
         return alert.started_at <= min([paged_at + FIRST_PROBE_SECONDS, *acknowledgements])
 
+    def _possible_start(self, alert: Alert) -> Span:
+        """Return the time within which an outage began: from its last good probe to its first failed one."""
+        earliest = max(self._healthy_at(alert), alert.started_at - FIRST_PROBE_SECONDS)
+        return earliest, alert.started_at
+
     def _is_follower(self, alert: Alert) -> bool:
         """Return whether an alert's service needs one of the failing ones."""
         return not self._services.isdisjoint(self._inventory.dependencies_of(alert.service))
+
+
+def _seconds_between(one: Span, other: Span) -> float:
+    """Return the gap between two spans. It is negative if they overlap."""
+    starts, ends = zip(one, other, strict=True)
+    return max(starts) - min(ends)

@@ -12,10 +12,11 @@ A *group* is an open incident with its ended alerts, and the incident's *members
 only if it lasts (:mod:`fivenines_core.wire.flapping`).
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from cfa.alerts.grouping.assigning import Assigner
+from cfa.alerts.grouping.common_cause import HealthyAt
 from cfa.alerts.grouping.describe import IncidentWriter
 from cfa.alerts.grouping.ending import record_end
 from cfa.alerts.grouping.group import Group, by_incident
@@ -35,13 +36,10 @@ from fivenines_core.wire.marks import NEVER
 class IncidentGroups:
     """Assigns alerts to incidents, and emits the incidents' events.
 
-    ``triage`` knows which alerts have paged or are muted. ``healthy_at`` returns when an alert's service was last seen
-    to work.
+    ``triage`` knows which alerts have paged or are muted.
     """
 
-    def __init__(
-        self, inventory: Inventory, triage: Triage, writer: IncidentWriter, healthy_at: Callable[[Alert], float]
-    ) -> None:
+    def __init__(self, inventory: Inventory, triage: Triage, writer: IncidentWriter, healthy_at: HealthyAt) -> None:
         self._triage = triage
         self._writer = writer
         self.registry = GroupRegistry(triage, writer)

@@ -6,7 +6,7 @@ into one incident from the start.
 
 from collections.abc import Sequence
 
-from cfa.alerts.grouping.common_cause import CommonCause
+from cfa.alerts.grouping.common_cause import CommonCause, HealthyAt
 from cfa.alerts.model.affected import affected_service
 from cfa.alerts.model.alert import Alert
 from cfa.incidents.triage import Triage
@@ -16,7 +16,8 @@ from fivenines_core.model.inventory import Inventory
 class HeldBack:
     """The mutes that hold back the pages of outages."""
 
-    def __init__(self, inventory: Inventory, triage: Triage) -> None:
+    def __init__(self, inventory: Inventory, triage: Triage, healthy_at: HealthyAt) -> None:
+        self._healthy_at = healthy_at
         self._inventory = inventory
         self._triage = triage
 
@@ -51,7 +52,9 @@ class HeldBack:
                 return True
 
         under_same_mute = muted_by_any(self.own_mutes(alert, at))
-        return bool(under_same_mute) and CommonCause(under_same_mute, self._inventory).is_related(alert)
+        if not under_same_mute:
+            return False
+        return CommonCause(under_same_mute, self._inventory, self._healthy_at).is_related(alert)
 
     def _possible_mutes(self, alert: Alert, at: float) -> set[str]:
         windows = self._triage.needs.windows_of_needed(alert.service, self._triage.mutes, at)

@@ -18,7 +18,7 @@ UNRELATED = Mute(
 DESTINATION = "cfa.delivery.destinations"
 PLACES = {
     "assigning": (["cfa.alerts.grouping.assigning.Assigner.assign"], lambda _, alert, *__: alert.service),
-    "relating": (["cfa.alerts.grouping.assigning.CommonCause"], lambda alerts, _: alerts[0].service),
+    "relating": (["cfa.alerts.grouping.assigning.CommonCause"], lambda alerts, *_: alerts[0].service),
     "describing": (
         ["cfa.alerts.grouping.describe.IncidentWriter.details"],
         lambda _, alerts, ended=(): [*alerts, *ended][0].service,

@@ -15,7 +15,7 @@ FAULTS = {
     ),
     "a_later_outage_rides_along": Fault(
         "cfa.alerts.grouping.common_cause:CommonCause.may_join",
-        "last_healthy_at > paged_at",
+        "self._healthy_at(alert) > paged_at",
         "False",
     ),
     "no_all_clear_while_muted": Fault(
