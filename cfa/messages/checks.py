@@ -12,6 +12,7 @@ from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.messages.description import Description, Situation, latest_start, response_facts, went_down_at
 from cfa.messages.leads import lead_facts
 from cfa.messages.message import Fact, ServiceRow
+from cfa.messages.older_facts import without_older_facts
 from cfa.messages.stops import is_plain_stop, stop_lead, stop_recovery, stop_step
 from cfa.messages.traffic import (
     first_step,
@@ -43,6 +44,7 @@ def describe_checks(situation: Situation) -> Description:
     """Describe one failing service, several that fail together, or a location that cannot reach them."""
     incident = situation.incident
     affected_services = incident.affected or _affected_of_older(incident)
+    affected_services = tuple(map(without_older_facts, affected_services))
     failing = [each for each in affected_services if each.state != "recovered"] or affected_services
     first = failing[0]
     examples = [example for example in incident.examples if example.check in first.checks]
@@ -175,7 +177,7 @@ def _since_when(situation: Situation, failing: Sequence[AffectedService]) -> str
         return f"Good requests have been missing {since}."
     partial = [each for each in failing if _is_partial(incident, each)]
     if len(partial) == len(failing):
-        return f"{failed_percent(incident.evidence.share)} of probes have failed {since}{origin}."
+        return _how_many_probes_fail(situation, failing, origin)
     is_partly_up = partial or any(
         each.only_traffic or each.healthy_checks or each.healthy_addresses for each in failing
     )
@@ -189,6 +191,17 @@ def _since_when(situation: Situation, failing: Sequence[AffectedService]) -> str
     if worsening := _worsening(situation, failing):
         return f"{worsening}{origin}. The first failure was at {situation.time(began)}."
     return f"{state} {since}{origin}."
+
+
+def _how_many_probes_fail(situation: Situation, failing: Sequence[AffectedService], origin: str) -> str:
+    """Give the share of failed probes with the start of their own failure. Real requests may have failed earlier."""
+    incident = situation.incident
+    began = min(max(latest_start(each, incident), each.checks_failed_since) for each in failing)
+    sentence = f"{failed_percent(incident.evidence.share)} of probes have failed {situation.since_time(began)}{origin}."
+    first_failure_at = min(latest_start(each, incident) for each in failing)
+    if began - first_failure_at > APART_SECONDS:
+        return f"{sentence} The first failure was at {situation.time(first_failure_at)}."
+    return sentence
 
 
 def _remarks_on_traffic(affected_services: Sequence[AffectedService]) -> Iterator[str]:

@@ -6,7 +6,7 @@ from typing import Literal, Self
 import msgspec
 
 from fivenines_core.wire.flapping import Returns
-from fivenines_core.wire.marks import ServiceName, Timestamp
+from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.scope import Scope, StoredScope
 from fivenines_core.wire.steps import TimedStep
 from fivenines_core.wire.traffic import FailingTraffic
@@ -205,6 +205,8 @@ class AffectedService:
     * ``since``, ``until``: the start and end of its own failure.
     * ``earlier``: the start and end of its previous failures while other services kept the incident open.
     * ``down_since``: when all probes of a check began to fail. It is 0 if only some fail, and None in older records.
+    * ``checks_failed_since``, ``traffic_failed_at``: with ``traffic``, the start of the checks' own failure, and the
+      time of the latest failed request. Each is 0 if there is none.
     * ``downtime_seconds``: its downtime in the current episode, planned work included. It is None for a location's
       ticket, in a delayed notification, and in older records.
     * ``earlier_downtime_seconds``: its downtime in the 30 days before that, or None until that has been looked up.
@@ -243,6 +245,8 @@ class AffectedService:
     healthy_locations: tuple[str, ...] = ()
     earlier: tuple[Span, ...] = ()
     down_since: Timestamp | None = None
+    checks_failed_since: Timestamp = NEVER
+    traffic_failed_at: Timestamp = NEVER
     returns: Returns | None = None
     end_reason: str = ""
     failures: int = 0

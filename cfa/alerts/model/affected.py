@@ -38,6 +38,8 @@ def affected_service(alert: Alert) -> AffectedService:
         until=alert.ended_at,
         earlier=tuple(alert.earlier),
         down_since=_down_since(alert),
+        checks_failed_since=alert.checks_failed_since,
+        traffic_failed_at=alert.traffic_failed_at,
         returns=alert.returns,
         end_reason=alert.end_reason,
         recovered_at=alert.recovered_at,
