@@ -4,6 +4,8 @@ An example of such a chronic failure is a service that is never down, but fails 
 *isolated* failures count: failures of a *planned* probe (a scheduled one, not a retry) that no outage follows. The
 statistical test is in :mod:`cfa.detectors.checks.rates`.
 
+An overload often begins with such failures, and then *grows* into an outage, which continues the chronic alert.
+
 ``votes`` holds the service's recent results. ``failure.example`` holds the details of a failed probe, such as its
 start.
 """
@@ -20,11 +22,12 @@ from cfa.detectors.checks.target import Target, TargetKey
 from cfa.detectors.checks.votes import ServiceVotes
 from cfa.incidents.recovery_reasons import RECOVERED
 from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.marks import NEVER, Timestamp
 
 MISSING_FAILURES = 10
 """The failure is over once so many probes in a row have succeeded that this many would have failed at its rate."""
-
-
+GROWTH_SECONDS = 3_600.0
+"""A chronic failure that was reported longer than this before an outage has a cause of its own, and outlasts it."""
 WORSE_FACTOR = 5
 WORSE_SHARE = 0.5
 """After a page, a share of failures counts as worse once it is ``WORSE_FACTOR`` times as high or reaches this."""
@@ -42,6 +45,8 @@ class ChronicRule(msgspec.Struct, array_like=True):
     isolated: FailedProbe | None = None
     paged_share: float = 0.0
     """The share of failed probes that the alert's page has reported. It is 0 before the page, and after a recovery."""
+    opened_at: Timestamp = NEVER
+    """The time of the failure that opened the alert. The alert's start may be a stray failure of days before."""
 
     def known_share(self, key: TargetKey) -> float:
         """Return the share of a target's probes that must fail before the outage rule pages for a partial failure.
@@ -51,6 +56,13 @@ class ChronicRule(msgspec.Struct, array_like=True):
         if self.alert is None or key not in self.alert.targets:
             return 0.0
         return min(WORSE_FACTOR * self.paged_share, WORSE_SHARE)
+
+    def has_grown_into(self, outage: Alert) -> bool:
+        """Return whether an outage is the same fault as the chronic alert, only worse."""
+        if self.alert is None or outage.started_at - self.opened_at > GROWTH_SECONDS:
+            return False
+        chronic_checks = {key.check for key in self.alert.targets}
+        return any(key.check in chronic_checks for key in outage.targets)
 
     def record_planned_successes(self, count: int) -> None:
         """Count successes towards the number between one failure and the next."""
@@ -113,8 +125,12 @@ class ChronicRule(msgspec.Struct, array_like=True):
         probes_per_year = (service.probes_per_second or 1.0) * SECONDS_PER_YEAR
         threshold = probes_per_year / votes.environment.false_pages_per_year
         # A ticket opens on a few failures. It becomes a page only once many have given a better estimate of the rate.
-        sample_size = FAILURES_TO_OPEN if self.alert is None else KEPT_FAILURES
-        has_enough_failures = self.alert is None or len(self.test.failures) == KEPT_FAILURES
+        if self.alert is None:
+            sample_size = max(FAILURES_TO_OPEN, len(self.test.recent_failures()))
+            has_enough_failures = not self.test.is_burst()
+        else:
+            sample_size = KEPT_FAILURES
+            has_enough_failures = len(self.test.failures) == KEPT_FAILURES
 
         if evidence >= threshold and has_enough_failures:
             deserves_page = self.test.deserves_page(allowed_ratio, sample_size, target.voters, service.quorum)
@@ -143,6 +159,7 @@ class ChronicRule(msgspec.Struct, array_like=True):
         alert = self.alert
         from_votes.add_target(votes, alert, key)
         if not alert.has_fired:
+            self.opened_at = votes.recent_failures[-1].example.at
             # Count the failures that led to the alert as its downtime.
             from_votes.sample(votes, alert, votes.recent_failures)
         # A ticket may become a page, but never the reverse.

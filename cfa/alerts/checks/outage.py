@@ -175,13 +175,7 @@ class OutageRule(msgspec.Struct, array_like=True):
         if self.alert is None:
             self.alert = from_votes.new_alert(votes, "outage", since)
         alert = self.alert
-        if not alert.was_partial:
-            # The failures from before the partial failure was recognised are its downtime too.
-            from_votes.sample(votes, alert, votes.recent_failures)
-        alert.partial_at = failure.example.at
-        # A few good results in a row are normal during a partial failure, so its recovery must last longer.
-        partial_recovery_seconds = max(MIN_PARTIAL_RECOVERY_SECONDS, SPANS * votes.span_seconds(now))
-        alert.recovery_seconds = max(alert.recovery_seconds, partial_recovery_seconds)
+        mark_as_partial(votes, alert, failure.example.at, now)
         alert.record_failing(since, failure.example.at)
         from_votes.add_target(votes, alert, failure.target)
         if alert.has_fired:
@@ -246,6 +240,17 @@ class OutageRule(msgspec.Struct, array_like=True):
         self.alert = None
         _put_on_record(votes, alert, now)
         return [alert]
+
+
+def mark_as_partial(votes: ServiceVotes, alert: Alert, at: float, now: float) -> None:
+    """Record that only some of an outage's probes were failing at ``at``."""
+    if not alert.was_partial:
+        # The failures from before the partial failure was recognised are its downtime too.
+        from_votes.sample(votes, alert, votes.recent_failures)
+    alert.partial_at = max(alert.partial_at, at)
+    # A few good results in a row are normal during a partial failure, so its recovery must last longer.
+    partial_recovery_seconds = max(MIN_PARTIAL_RECOVERY_SECONDS, SPANS * votes.span_seconds(now))
+    alert.recovery_seconds = max(alert.recovery_seconds, partial_recovery_seconds)
 
 
 def _sample_unless_down(votes: ServiceVotes, alert: Alert, failure: FailedProbe, target: Target, now: float) -> None:

@@ -186,6 +186,8 @@ class Alert(msgspec.Struct, kw_only=True):
     """
     down_seconds: float = 0.0
     """The length of that stretch of failures."""
+    grown_at: Timestamp = NEVER
+    """For an outage that continues a chronic failure, when it fired."""
     recovery_seconds: float = RECOVERY_SECONDS
     """For how long the service must work before the alert ends."""
     incident_id: str | None = None

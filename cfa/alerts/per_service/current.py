@@ -115,7 +115,8 @@ class CurrentAlerts:
     def total_failures(self, incident: Incident, service: str) -> list[TotalFailure]:
         """Return the failures by which a service's alert in an incident may have become worse.
 
-        These are its unmuted checks that are down everywhere, and the failures of traffic that its page did not cover.
+        These are its unmuted checks that are down everywhere, the failures of traffic that its page did not cover, and
+        the outage into which a chronic failure has grown.
         """
         alert = self._alert_in(incident, service)
         if alert is None:
@@ -125,6 +126,8 @@ class CurrentAlerts:
         failures = [failure for failure in down if not self._is_check_muted(service, failure.check)]
         if alert is monitor.joint.alert:
             failures += monitor.joint.coverage.as_failures()
+        if alert.grown_at and alert.is_failing:
+            failures.append(TotalFailure("grown outage", alert.grown_at, worked_at=alert.grown_at, has_lasted=True))
         return failures
 
     def _is_check_muted(self, service: str, check: str) -> bool:

@@ -25,7 +25,7 @@ from cfa.alerts.checks import from_votes
 from cfa.alerts.checks.chronic import ChronicRule
 from cfa.alerts.checks.late import LateResults
 from cfa.alerts.checks.location import LocationRule
-from cfa.alerts.checks.outage import OutageRule
+from cfa.alerts.checks.outage import OutageRule, mark_as_partial
 from cfa.alerts.model.alert import Alert
 from cfa.alerts.per_service.status import ServiceStatus, status_of
 from cfa.alerts.traffic.joint import JointRule
@@ -38,6 +38,7 @@ from cfa.detectors.traffic.model.report import StandingReport, StopReport, Traff
 from cfa.incidents.recovery_reasons import RECOVERED
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.model.resources import ProbedTarget
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.series import CutOff
 
 SAME_FAULT_SECONDS = 300.0
@@ -240,9 +241,26 @@ class ServiceMonitor:
         if outage.alert:
             # The failure that the chronic rule holds has been followed by an outage, so it was not isolated.
             self._chronic.isolated = None
+            self._continue_chronic(outage.alert, now)
         elif self._chronic.alert and follows_success:
             # Add the time that this failure stands for to the chronic alert's estimated downtime.
             from_votes.sample(votes, self._chronic.alert, [failure])
+
+    def _continue_chronic(self, outage: Alert, now: float) -> None:
+        """Let an outage that has fired take the place of the chronic failure out of which it has grown."""
+        chronic = self._chronic.alert
+        if chronic is None or outage.grown_at or not (outage.has_fired and self._chronic.has_grown_into(outage)):
+            return
+        outage.grown_at = now
+        # The all-clear must wait for the single failures to cease too.
+        mark_as_partial(self.votes, outage, outage.started_at, now)
+        # An outage that is part of another alert or incident stays there. The chronic alert then ends with it.
+        if self.joint.alert or outage.incident_id:
+            return
+        outage.incident_id = chronic.incident_id
+        chronic.close(RECOVERED, now)
+        self._chronic.reset()
+        self._ended_members.append(chronic)  # its downtime is recorded, but its end is no news
 
     # --- Traffic ---
 
@@ -343,6 +361,8 @@ class ServiceMonitor:
             if not outage.has_fired:
                 # Burn rates concern the whole service. The first target only gives a chronic alert a target to name.
                 self._chronic.apply_burn_rates(self.votes, outage.targets[0])
+            elif outage.grown_at and self._chronic.alert:
+                self.close(self._chronic.alert, outage.end_reason, outage.ended_at or NEVER)
         self._keep_ended(ended)
 
     # --- Ends without a good result ---

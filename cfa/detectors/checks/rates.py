@@ -32,6 +32,11 @@ KEPT_FAILURES = 20
 """The number of latest failures that the chronic test keeps to estimate the failure rate."""
 FAILURES_TO_OPEN = 5
 """The number of latest failures from which the rate is estimated when an alert opens."""
+BURST_SECONDS = 45.0
+BURST_FAILURES = 10
+"""Fewer failures than this, within so short a time, are a burst and not yet a rate that lasts."""
+BURST_GAP_SECONDS = 600.0
+"""A failure that lies further back than this is no part of a burst, and does not show that the burst has lasted."""
 PAGE_BURN_RATE = 14.4
 """A chronic fault pages if it spends the error budget this many times too fast: 2 % of it in an hour."""
 CLEAN_SECONDS = 3_600.0
@@ -147,6 +152,17 @@ class ChronicTest(msgspec.Struct, array_like=True):
         self.successes_while_held = 0
         self.successes = 0
         return sum(self.scores) / len(self.scores)
+
+    def recent_failures(self) -> list[IsolatedFailure]:
+        """Return the latest failure, and those shortly before it."""
+        latest = self.failures[-1]
+        return [failure for failure in self.failures if latest.at - failure.at <= BURST_GAP_SECONDS]
+
+    def is_burst(self) -> bool:
+        """Return whether the latest failures came close together, and are too few to show more than a bad moment."""
+        recent = self.recent_failures()
+        are_close_together = recent[-1].at - recent[0].at < BURST_SECONDS
+        return are_close_together and 1 < len(recent) < BURST_FAILURES
 
     def failure_ratio(self, latest: int = KEPT_FAILURES) -> float:
         """Return the failure ratio over the most recent failures, or 0 if there are fewer than two.

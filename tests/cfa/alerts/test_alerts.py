@@ -251,7 +251,7 @@ def test_a_total_outage_pages_while_a_chronic_fault_is_open():
     story.run(900, lambda probe: probe.second % 50 == 49)
     assert [(sent.notify, sent.reason) for sent in story.sent] == [("trigger", "chronic_failures")]
     story.run(10, SHOP)
-    assert [(sent.notify, sent.reason) for sent in story.sent[1:]] == [("trigger", "down")]
+    assert [(sent.notify, sent.reason) for sent in story.sent[1:]] == [("trigger", "worse")]
 
 
 def test_optional_burn_rate_rules_apply_to_checks():

@@ -138,7 +138,7 @@ def test_a_chronic_page_gives_the_true_share_and_covers_it_until_it_grows():
     assert page.reason == "chronic_failures"
     assert (page.incident.evidence.failures, page.incident.evidence.attempts) == (8, 71)  # seconds 0 to 70
     story.run(400, lambda probe: probe.second % 2 == 0)
-    assert story.news()[-1][:2] == ("trigger", "partial_failure")
+    assert story.news()[-1][:2] == ("trigger", "worse")
 
 
 @pytest.mark.slow
