@@ -90,7 +90,7 @@ def test_a_partial_failure_that_fires_in_a_short_run_is_partial_from_its_next_fa
 
 def test_the_incidents_reason_decides_only_for_records_of_older_releases():
     story = Story({"shop": {}})
-    story.run(50, every_third)
+    story.run(60, every_third)
     assert current(story, reason="down").title == PARTIAL
     older = (replace(story.sent[0].incident.affected[0], down_since=None),)
     assert [current(story, affected=older, reason=why).title for why in ("down", "partial_failure")] == [TOTAL, PARTIAL]
