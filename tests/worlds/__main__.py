@@ -6,7 +6,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from tests.worlds.ci_seeds import CI_MISSING_SEEDS, CI_SHARDS, CI_TRAFFIC_SEEDS, CI_WRITERS_SEEDS
+from tests.worlds.ci_seeds import CI_MISSING_SEEDS, CI_ORDINARY_SEEDS, CI_SHARDS, CI_TRAFFIC_SEEDS, CI_WRITERS_SEEDS
 from tests.worlds.coverage import RULES, cheapest_cover, choose_shards, situations, worlds_by_rule
 from tests.worlds.playing.play import play
 from tests.worlds.rules.allowances import Allowance
@@ -14,6 +14,7 @@ from tests.worlds.rules.oracle import Verdict, examine
 from tests.worlds.saving import SavedWorld, load, read, save, saved_names, what_breaks
 from tests.worlds.search import (
     MISSING,
+    ORDINARY,
     PROMISES,
     TRAFFIC,
     TRIALS,
@@ -72,6 +73,7 @@ def _parse_arguments() -> argparse.Namespace:
         "fault-twins": "play a fault alone, and again behind an earlier, unrelated one",
         "writers": "play logs and pushed metrics from several writers, and compare with one punctual writer",
         "missing": "play refusals, stops, crashes and silent writers, and the harmless events that resemble them",
+        "ordinary": "play a dead host, a growing overload, locked-out tenants and a caller over its quota",
         "scripts": "play the manual's sentences about traffic, each with the messages that it promises",
         "long-scripts": "play those that take between half an hour and a day",
     }
@@ -99,7 +101,13 @@ def _search(seeds: Sequence[int], trial: Trial, jobs: int) -> int:
 
 def _play_as_ci(jobs: int) -> int:
     seeds = [seed for shard in CI_SHARDS for seed in shard]
-    by_trial = {PROMISES: seeds, TRAFFIC: CI_TRAFFIC_SEEDS, WRITERS: CI_WRITERS_SEEDS, MISSING: CI_MISSING_SEEDS}
+    by_trial = {
+        PROMISES: seeds,
+        TRAFFIC: CI_TRAFFIC_SEEDS,
+        WRITERS: CI_WRITERS_SEEDS,
+        MISSING: CI_MISSING_SEEDS,
+        ORDINARY: CI_ORDINARY_SEEDS,
+    }
     for trial, chosen in by_trial.items():
         for seed, violations in search(chosen, trial, jobs=jobs):
             if violations:

@@ -9,6 +9,8 @@ from typing import NamedTuple
 
 from tests.worlds.missing.generate import world_with_missing_successes
 from tests.worlds.missing.oracle import judge_missing
+from tests.worlds.ordinary.generate import ordinary_world
+from tests.worlds.ordinary.oracle import judge_ordinary
 from tests.worlds.playing.play import play
 from tests.worlds.plots.generate import generate
 from tests.worlds.plots.teams import world_of_teams
@@ -47,6 +49,7 @@ SCRIPTS = Trial("scripts", scripted_world, judge_script)
 LONG_SCRIPTS = Trial("long-scripts", long_scripted_world, judge_script)
 WRITERS = Trial("writers", world_with_writers, judge_writers)
 MISSING = Trial("missing", world_with_missing_successes, judge_missing)
+ORDINARY = Trial("ordinary", ordinary_world, judge_ordinary)
 TRIALS = {
     trial.name: trial
     for trial in (
@@ -61,6 +64,7 @@ TRIALS = {
         LONG_SCRIPTS,
         WRITERS,
         MISSING,
+        ORDINARY,
     )
 }
 

@@ -101,7 +101,9 @@ def _describe_hit(hit: Hit) -> str:
 
 
 def _describe(service: Service) -> str:
-    probing = f"at {service.address}, within {service.within} s, page_after {service.page_after or 'default'}"
+    probing = (
+        f"at {service.hosts_and_ports[0]}, within {service.within} s, page_after {service.page_after or 'default'}"
+    )
     details = [f"team {service.team}", f"every {service.every} s", "a job" if service.is_job else probing]
     details += [
         service.needs and f"needs {service.needs}",

@@ -34,7 +34,7 @@ class Service:
     None is the default of ``page_after``, ``retries`` and ``quorum``, and turns ``remind`` off.
     A job with ``run_seconds`` reports its starts.
     ``healthy_every`` is the interval of a further check, which never fails and whose requests are not recorded.
-    A service without an extra check may have several ``addresses``. They differ in their port. If it
+    A service without an extra check may have several ``addresses``. Their ports count up from ``port``. If it
     ``has_zones``, the first is in ``az1``, the second in ``az2``, and so on.
     A job that ``gives_up`` does not repeat a ping that the engine has not taken.
     A service with ``traffic``, or with a ``fleet`` of writers, has real requests. It may do
@@ -64,18 +64,24 @@ class Service:
     has_checks: bool = True
     objective: float | None = None
     fleet: Fleet | None = None
+    port: int = HTTP_PORT
 
     @property
     def targets(self) -> tuple[str, ...]:
         """The names of its targets. A further address is named by its port, such as ``:81``."""
         if self.has_extra_check:
             return FIRST_TARGET, EXTRA_CHECK
-        return FIRST_TARGET, *(f":{HTTP_PORT + number}" for number in range(1, self.addresses))
+        return FIRST_TARGET, *(f":{self.port + number}" for number in range(1, self.addresses))
 
     @property
     def hosts_and_ports(self) -> list[str]:
         """Its addresses, as the configuration and a silence write them."""
-        return [f"{self.address}:{HTTP_PORT + number}" for number in range(self.addresses)]
+        return [f"{self.address}:{self.port + number}" for number in range(self.addresses)]
+
+    @property
+    def has_parts(self) -> bool:
+        """True if its real requests are counted for each tenant."""
+        return bool(self.traffic and self.traffic.label) or bool(self.fleet and self.fleet.has_tenants)
 
     @property
     def retry_limit(self) -> int | None:
@@ -143,7 +149,8 @@ class Event:
     With ``only``, it names just the ``check``, the ``address`` or the ``zone`` of the subject's first target.
 
     An outage may spare either check, or the last ``spared_addresses``. A ``flaky`` service fails one in so many
-    planned probes: ``one_in`` has that number for each location. A ``move`` gives its service to another ``team``.
+    planned probes: ``one_in`` has that number for each location. In an ``overload``, a ``share`` of all probes hangs,
+    retries too. A ``move`` gives its service to another ``team``.
 
     A ``share`` of the real requests may fail, perhaps only in one ``part`` or at one ``host``. The ``sources`` count
     that, and retries multiply the requests by ``storm``. A mute may name a ``part`` too. A share may also stay away,
@@ -229,6 +236,7 @@ STORY = {
     "hang": "{} hangs for {}",
     "last_gasp": "{} answers once more and then hangs, for {}",
     "flaky": "{} fails some of its planned probes for {}",
+    "overload": "probes of {} time out for {}",
     "stuck": "a run of {} starts, and takes {}",
     "busy": "{} answers 503 with Retry-After for {}",
     "cut": "{3} cannot reach {0} for {1}",
@@ -284,7 +292,7 @@ ABSENCES = ("503", "429", "404", "stall")
 """The ways in which a destination takes no messages."""
 API_FAILURES = ("api_hang", "api_500", "api_429")
 API_TROUBLES = (*API_FAILURES, "api_slow")
-CONDITIONS = (*OUTAGES, *ABSENCES, *API_TROUBLES, "cut", "stuck")
+CONDITIONS = (*OUTAGES, *ABSENCES, *API_TROUBLES, "cut", "stuck", "overload")
 """The states of services and destinations. Each subject is in one at a time."""
 TRAFFIC_CONDITIONS = ("requests_fail", "background", "idle", "unreadable", "reset")
 """The states of real requests and of their counters. They may overlap."""
@@ -498,7 +506,8 @@ def _service_settings(service: Service, revision: int) -> dict:
     settings |= service.traffic.settings(service.name) if service.traffic else {}
     if not service.has_checks:
         return settings
-    url = f"http://{service.address}/{service.name}"
+    host = service.address if service.port == HTTP_PORT else f"{service.address}:{service.port}"
+    url = f"http://{host}/{service.name}"
     options = {} if service.retries is None else {"retries": service.retries}
     options |= {"headers": {"X-Revision": str(revision)}} if revision else {}
     options |= {"addresses": service.hosts_and_ports} if service.addresses > 1 else {}

@@ -69,7 +69,7 @@ class Installation:
 
     async def part_downtime(self) -> dict[str, dict[str, float]]:
         """Return what the engine shows for the parts of each service that has some."""
-        names = [each.name for each in self._world.services if each.traffic and each.traffic.label]
+        names = [each.name for each in self._world.services if each.has_parts]
         return {name: await self.engine.part_downtime(self._record.current_name(name)) for name in names}
 
     async def shut_down(self) -> None:

@@ -6,13 +6,14 @@ from collections import Counter
 from collections.abc import Callable
 from contextlib import contextmanager
 from functools import partial
+from random import Random
 from unittest.mock import patch
 
 from canary.client import attempt
 from canary.client.response import Response
 from tests.worlds.playing.processes import PROCESS
 from tests.worlds.record import Hit, Record
-from tests.worlds.world import FIRST_TARGET, HTTP_PORT, OUTAGES, RETRY_AFTER_SECONDS, Event
+from tests.worlds.world import FIRST_TARGET, OUTAGES, RETRY_AFTER_SECONDS, Event
 
 RESPONSE_SECONDS = 0.02
 STATUSES = {"ok": 200, "error": 500, "busy": 503}
@@ -25,10 +26,13 @@ class Services:
         self._record, self._now = record, now
         world = record.world
         self._services = {each.name: each for each in world.services}
-        self._troubles = {each.name: world.happenings((*OUTAGES, "cut"), each.name) for each in world.services}
+        troubles = (*OUTAGES, "cut", "overload")
+        self._troubles = {each.name: world.happenings(troubles, each.name) for each in world.services}
         self._answered_once = set()
         self._planned_probes: Counter[tuple[Event, str, str]] = Counter()
         """How many planned probes each location has sent to each target of a flaky service."""
+        self._random = Random(f"overload {world.seed}")
+        self._owed_timeouts = dict.fromkeys(self._services, 0.0)
         self._failing = {each.name: asyncio.Event() for each in world.services}
 
     @contextmanager
@@ -53,7 +57,7 @@ class Services:
             await asyncio.sleep(RESPONSE_SECONDS)
             return Response(STATUSES["ok"], {})
         at, location = self._now(), PROCESS.get()
-        target = extra or (FIRST_TARGET if port == HTTP_PORT else f":{port}")
+        target = extra or (FIRST_TARGET if port == self._services[service].port else f":{port}")
         answer = self._answer(service, at, location, target)
         self._record.hits.append(Hit(at, service, location, answer, target, int(revision[1]) if revision else 0))
         if answer != "ok":
@@ -72,10 +76,20 @@ class Services:
             return "error" if location == event.location else "ok"
         if event.kind == "flaky":
             return self._flaky_answer(event, at, location, target)
+        if event.kind == "overload":
+            return self._overloaded_answer(event)
         if event.kind == "last_gasp" and (request := (event, location, target)) not in self._answered_once:
             self._answered_once.add(request)
             return "ok"
         return "hang" if event.kind == "last_gasp" else event.kind
+
+    def _overloaded_answer(self, event: Event) -> str:
+        """Let a share of the probes hang. They do so irregularly, but without a lull that would be a recovery."""
+        self._owed_timeouts[event.subject] += event.share
+        if event.share < 1 and self._owed_timeouts[event.subject] < self._random.uniform(0.5, 1.0):
+            return "ok"
+        self._owed_timeouts[event.subject] -= 1
+        return "hang"
 
     def _flaky_answer(self, event: Event, at: float, location: str, target: str) -> str:
         """Fail one in so many planned probes, and no retry. A planned probe comes an interval after an earlier one."""

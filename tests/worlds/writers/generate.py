@@ -65,7 +65,7 @@ def _interrupt(draft: Draft) -> None:
     """Reload, restart or kill fivenines, but not while somebody needs it."""
     at = draft.random.randint(30, draft.least_seconds - 60)
     seconds = draft.pick(1, 5, 20)
-    needed = [each.at for each in draft.events if each.kind in ("acknowledge", "silence", "maintenance")]
+    needed = [each.at for each in draft.events if each.kind in ("acknowledge", "resolve", "silence", "maintenance")]
     if any(at - 1 <= each <= at + seconds + 30 for each in needed):
         return
     if draft.chance(0.3) and not draft.fleet.next_part_pattern:

@@ -84,10 +84,11 @@ class WritersTruth:
         own = replace(failure, host=writer.name, seconds=max(0, min(failure.end, until) - failure.at))
         return int(self._load.failed[self._load.cells(own)].sum())
 
-    def good(self, since: float, until: float, host: str = "") -> int:
-        """Return the good requests of a time, at one writer or at all."""
+    def good(self, since: float, until: float, host: str = "", part: str = "") -> int:
+        """Return the good requests of a time, at one writer or at all, and of one tenant or of all."""
         since = max(0, since)
-        return int(self._load.good[self._load.cells(Event(since, "", seconds=until - since, host=host))].sum())
+        cells = self._load.cells(Event(since, "", seconds=until - since, host=host, part=part))
+        return int(self._load.good[cells].sum())
 
     def failed_outside_causes(self) -> int:
         """Return how many requests have failed in the background, or at a lone client."""
