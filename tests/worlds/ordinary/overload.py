@@ -14,7 +14,7 @@ SPANS = 3
 HEALTHY_SECONDS = 60
 CLEARLY_WORSE = 1.5
 """A share must have grown by this factor."""
-SHARE = re.compile(r"([\d.]+) ?%")
+SHARE = re.compile(r"([\d.]+) % of probes")
 
 
 def wrong_messages_for_overload(record: Record) -> Iterator[Violation]:
@@ -50,13 +50,15 @@ def _further_incidents(chat: list[Message]) -> Iterator[Violation]:
 
 def _pages_without_news(pages: list[Message]) -> Iterator[Violation]:
     for earlier, page in pairwise(pages):
-        if _share_in_title(page) < min(1.0, CLEARLY_WORSE * _share_in_title(earlier)) or _share_in_title(earlier) == 1:
+        before, now = _stated_share(earlier), _stated_share(page)
+        is_worse = before < now and now >= min(1.0, CLEARLY_WORSE * before)
+        if not is_worse:
             yield Violation(page.at, "needless_second_page", f"{page}, which is no worse than: {earlier}")
 
 
-def _share_in_title(page: Message) -> float:
-    """Return the share that fails by a page's first line. Without one, it says that the service is down."""
-    found = SHARE.search(page.text.partition("\n")[0])
+def _stated_share(page: Message) -> float:
+    """Return the share of failed probes in a page. Without one, it says that the service is down."""
+    found = SHARE.search(page.text)
     return float(found[1]) / 100 if found else 1.0
 
 
