@@ -5,7 +5,6 @@ The general rules say that each service is named in time, so that no page waits 
 
 from collections import defaultdict
 from collections.abc import Iterator
-from itertools import pairwise
 
 from tests.worlds.rules.messages import Message
 from tests.worlds.rules.truth import SLACK, Truth, Violation
@@ -44,12 +43,14 @@ def _swallowed(
 
 
 def _further_pages(truth: Truth, services: list[Service], pages: list[Message]) -> Iterator[Violation]:
-    """Only a service of which the reader of an acknowledged page could not know may page by itself."""
+    """A service may page by itself only if the first page could not know of it, and has been acknowledged."""
     known_at = {each.name: _known_down_at(truth, each) for each in services}
-    for earlier, page in pairwise(pages):
-        has_news = any(known_at[name] > earlier.at for name in page.failing)
+    for number, page in enumerate(pages[1:], start=1):
+        first = pages[0]
+        listed = set().union(*(each.failing for each in pages[:number]))
+        has_news = any(known_at[name] > first.at for name in page.failing - listed)
         if not has_news or not truth.acts(("acknowledge",), until=page.at):
-            yield Violation(page.at, "needless_page_for_host", f"{page}, after a page at {earlier.at:.0f} s")
+            yield Violation(page.at, "needless_page_for_host", f"{page}, after a page at {first.at:.0f} s")
 
 
 def _known_down_at(truth: Truth, service: Service) -> float:
