@@ -11,7 +11,7 @@ from tests.worlds.rules.truth import Violation
 from tests.worlds.traffic.truth import TICK
 from tests.worlds.writers.all_clears import ends_by, false_all_clears
 from tests.worlds.writers.oracle import differences_at_pager
-from tests.worlds.writers.pages import lost_pages, needless_pages
+from tests.worlds.writers.pages import lost_pages
 from tests.worlds.writers.tickets import tickets_of
 
 
@@ -88,13 +88,18 @@ def _false_all_clears(truth: RefusalTruth, refusal: Refusal) -> Iterator[Violati
 
 
 def _wrong_for_failures(truth: RefusalTruth) -> Iterator[Violation]:
-    """Apply the rules of the worlds with writers to the pages that no refusal accounts for."""
+    """Each failure is one page, apart from those of the refusals."""
     of_refusals = [page for each in truth.refusals for page in truth.about(each, truth.pages)]
     rest = copy(truth)
     rest.pages = [each for each in truth.pages if each not in of_refusals]
     rest.endings = [each for each in truth.endings if any(page.at < each.at for page in rest.pages)]
     yield from lost_pages(rest)
-    yield from needless_pages(rest)
+    # A tenant that is refused has no successes, so its failure may page within seconds.
+    early = [each for each in rest.pages if not any(cause.first.at < each.at for cause in truth.causes)]
+    for page in early:
+        yield truth.violation(page.at, "needless_healthy", str(page))
+    for page in [each for each in rest.pages if each not in early][len(truth.causes) :]:
+        yield truth.violation(page.at, "needless_second_page", str(page))
     yield from false_all_clears(rest)
 
 
