@@ -74,16 +74,20 @@ def _wrong_tickets(truth: RefusalTruth, refusal: Refusal) -> Iterator[Violation]
 
 
 def _false_all_clears(truth: RefusalTruth, refusal: Refusal) -> Iterator[Violation]:
-    """A ticket may end when a page takes its place, but must not say that the requests are served."""
+    """A page waits for all tenants. A ticket may be CLOSED, or RESOLVED for those that it names."""
     if truth.is_resolved_by_hand(refusal):
         return
     paged = {each.incident for each in truth.about(refusal, truth.pages)}
     ticketed = {each.incident for each in _tickets_about(truth, refusal)}
-    served_at = refusal.end + min(each.lag for each in truth.timetables)
+    lag = min(each.lag for each in truth.timetables)
     for ending in truth.chat:
-        if ending.kind != "resolved" or ending.at >= served_at:
+        if ending.kind == "resolved" and ending.incident in paged:
+            ended = refusal.events
+        elif ending.text.startswith("RESOLVED") and ending.incident in ticketed:
+            ended = [each for each in refusal.events if each.part in ending.text] or refusal.events
+        else:
             continue
-        if ending.incident in paged or (ending.incident in ticketed and ending.text.startswith("RESOLVED")):
+        if any(ending.at < each.end + lag for each in ended):
             yield truth.violation(ending.at, "false_all_clear", f"{ending}, although {refusal}")
 
 
