@@ -29,7 +29,9 @@ def wrong_messages_for_refusals(truth: RefusalTruth) -> Iterator[Violation]:
 
 def _deadline(truth: RefusalTruth, refusal: Refusal) -> float:
     """Return when the message is due, because the last tenant is known to have been refused for three minutes."""
-    return truth.sent_by(refusal.at, known_by(truth, refusal.events[-1].at + STOP_SECONDS) + 2 * TICK)
+    clock_ahead = max(0, *(-each.behind for each in truth.timetables))  # such a writer dates the start later
+    known_at = known_by(truth, refusal.events[-1].at + STOP_SECONDS)
+    return truth.sent_by(refusal.at, known_at + clock_ahead + 2 * TICK)
 
 
 def _wrong_pages(truth: RefusalTruth, refusal: Refusal) -> Iterator[Violation]:
