@@ -26,5 +26,5 @@ CI_WRITERS_SEEDS = (1, 2, 8, 16, 18, 27)
 CI_MISSING_SEEDS = (0, 2, 5, 6, 8, 11, 18)
 """A refusal, one after failures, a stop, a crash, a rollback, an outage that is learned of late, and our own network."""
 
-CI_ORDINARY_SEEDS = (0,)
-"""A dead host, a second outage, an overload, a lock-out, a refusal that is resolved by hand, and a quota."""
+CI_ORDINARY_SEEDS = (0, 3, 7, 9, 10, 13, 15)
+"""A dead host, a lock-out, a failure after a quota, a second host, an overload, a resolve, and a 403 after a quota."""
