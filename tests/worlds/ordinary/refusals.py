@@ -129,10 +129,11 @@ def _missing_all_clears(truth: RefusalTruth) -> Iterator[Violation]:
 
 
 def _false_downtime(truth: RefusalTruth) -> Iterator[Violation]:
-    if truth.causes or not truth.refusals:
+    """By the manual, even a background error may make a refusal next to it downtime. So no request may have failed."""
+    if truth.causes or truth.failed_outside_causes():
         return
     name = truth.service.name
     charged = {name: truth.record.downtime[name].seconds} | truth.record.part_downtime.get(name, {})
     for subject, seconds in charged.items():
-        if seconds > TICK:  # background errors may cost a few seconds
+        if seconds:
             yield truth.violation(truth.world.seconds, "false_downtime", f"{subject} has {seconds:.0f} s of downtime")
