@@ -78,7 +78,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
             where_it_fails = told.where_it_fails
     else:
         # The alert may need a page. Look for an earlier message or page that makes one unnecessary.
-        was_just_named = _was_just_named(context, alert)
+        was_just_named = _was_just_named(context, alert, latest_page)
         has_page_for_cause = _has_page_for_cause(context, alert)
         if latest_page and _may_share(context, alert, latest_page, was_just_named=was_just_named):
             shared_page = latest_page.told
@@ -211,14 +211,19 @@ def _seconds_unseen(context: PlanningContext, affected: AffectedService) -> floa
     return min(interval, CATCHING_UP_SECONDS)
 
 
-def _was_just_named(context: PlanningContext, alert: AlertStatus) -> bool:
+def _was_just_named(context: PlanningContext, alert: AlertStatus, page: _Page | None) -> bool:
     """Return whether the latest message named the service a moment before its alert called for a page.
 
     The alert was then still pending, or it was waiting for its first probe after a mute.
     """
     last = context.record.last
     fired_at = alert.changed_at
-    if last is None or not alert.is_firing_unmuted or fired_at - last.at > MERGE_SECONDS:
+    moment_seconds = MERGE_SECONDS
+    # Services that fail together and have the same ``page_after`` still fire up to an interval apart.
+    affected = context.tracked.affected_services.get(alert.service)
+    if affected and page and page.alert.is_firing_unmuted:
+        moment_seconds += _seconds_unseen(context, affected)
+    if last is None or not alert.is_firing_unmuted or fired_at - last.at > moment_seconds:
         return False
     # If the service's mute had ended by the time of that message, the message showed it as failing, although it was
     # still waiting for a probe. Otherwise the message can only have shown it as pending.

@@ -33,6 +33,13 @@ def test_a_dead_host_is_one_page_and_one_all_clear_for_each_team(intervals, page
     assert len({sent.incident.id for sent in story.sent}) == 1
 
 
+def test_services_that_the_page_has_listed_need_no_update_when_their_wait_is_over():
+    story = host([60] * 20, "2m")
+    story.run(300, lambda probe: probe.second >= 85)
+    assert story.kinds() == ["trigger"]
+    assert len(story.sent[0].incident.services) == 20
+
+
 def test_two_outages_that_begin_five_minutes_apart_are_two_pages():
     story = Story({name: {"every": "1m", "page_after": "10m"} for name in ("blog", "shop")})
     story.run(1100, lambda probe: probe.second >= {"blog": 70, "shop": 370}[probe.service], step=10)
