@@ -137,6 +137,7 @@ CHECK_REASONS = {
     "login_refused": Reason(_FAULT, "login refused", "check the user, the password and the access rules", "the login"),
     "not_ready": Reason(_FAULT, "not ready for requests", "check whether it is starting, stopping or recovering"),
     "too_many_connections": Reason(_FAULT, "too many connections", "check which clients hold its connections"),
+    "host_blocked": Reason(_FAULT, "MySQL has blocked the canary", "run `mysqladmin flush-hosts` on the server"),
     "read_only": Reason(_FAULT, "writes refused", "check for a failover, a full disk or lost replicas"),
     "query_failed": Reason(_FAULT, "query failed", _CHECK_LOG, "the query or command"),
     "value_mismatch": _wrong("unexpected result", _CHECK_DATA, "expect"),

@@ -19,6 +19,7 @@ OWN_FAULTS = MappingProxyType(
         "ping_not_permitted": "the canary may not ping: add its group to the sysctl net.ipv4.ping_group_range",
         "command_not_started": "the check's command is missing or not executable: `fivenines config check` says why",
         "write_not_permitted": "the check's database user may not write: grant that, or remove `write`",
+        "host_blocked": "MySQL has blocked the canary's address (error 1129): run `mysqladmin flush-hosts` there",
         PATTERN_NOT_SEARCHED: "slow patterns of other checks leave no time for this check's: simplify them",
         "key_missing": "the canary has no key",
         "key_expired": "the canary's key has expired",
