@@ -90,5 +90,5 @@ class SimpleKind(Kind):
             trace.time_out()
         except (AttemptFailed, OSError) as error:
             record_failure(trace, error)
-        trace.ended = monotonic()
+        trace.ended = trace.ended or monotonic()  # ``run`` may have ended the measurement earlier
         return trace

@@ -5,7 +5,8 @@ The calls of ``network.outbound`` and ``network.inbound`` apply the delays and l
 
 import asyncio
 import re
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
+from functools import partial
 from time import monotonic
 from typing import Annotated, Any, Literal, Self
 from urllib.parse import urlsplit
@@ -20,12 +21,16 @@ from canary.kinds.server import ServerCheck
 from canary.patterns.match import Search
 from canary.patterns.search import BoundedSearch
 from canary.protocols.dialogue import BytesPattern, Dialogue, TalkStep, validate_dialogue
+from canary.protocols.greetings import GreetingListener, answer_greeting
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.settings import Holds, Unset
 from fivenines_core.wire.categories import Phase
 
 MAX_RESPONSE_BYTES = 64 * 1024
 _LOGIN_COMMAND = re.compile(r"(?i)\b(?:auth|pass|login)\b(.*)")
+
+Receive = Callable[[], Awaitable[bytes]]
+"""Returns the next bytes from the server, or none once it has hung up."""
 
 
 class TcpCheck(ServerCheck):
@@ -97,28 +102,42 @@ class TcpCheck(ServerCheck):
         """Connect, send, and read the replies."""
         trace = probe.trace
         if not (self.tls or self.talk or self.send or self.expect is not None):
-            (await probe.open_socket(self)).close()
+            await self._check_port(probe)
             return
         async with probe.stream(self) as (reader, writer):
             if self.tls:
                 await probe.start_tls(writer, self, self.host)
             began, earlier_tls_ms = monotonic(), trace.tls_ms or 0.0
             await _send(writer, (self.send or "").encode(), probe)
+            receive = partial(self._receive, reader, writer, probe)
             if self.expect is not None:
-                await _read_until(reader, self.expect, trace, BoundedSearch(self.name, probe.deadline))
-            await self._talk(reader, writer, probe)
+                await _read_until(receive, self.expect, trace, BoundedSearch(self.name, probe.deadline))
+            await self._talk(receive, writer, probe)
             await probe.tools.network.inbound(trace.address or "")
             if self.talk or self.send or self.expect:
                 # This is the response time. A handshake within the dialogue counts as ``tls_ms`` instead.
                 trace.http_ms = (monotonic() - began) * 1000 - ((trace.tls_ms or 0.0) - earlier_tls_ms)
 
-    async def _talk(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, probe: Probe) -> None:
+    async def _check_port(self, probe: Probe) -> None:
+        async with probe.connected(self) as sock:
+            probe.trace.ended = monotonic()  # the wait for a greeting is no part of the response time
+            listener = probe.tools.resource(("greeting", self.name), GreetingListener)
+            await listener.listen(sock, probe)
+
+    async def _receive(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, probe: Probe) -> bytes:
+        received = await reader.read(4096)
+        only_listens = not self.send and not any(step.sends or step.starttls for step in self.talk)
+        if only_listens:
+            await answer_greeting(received, reader, writer, probe)
+        return received
+
+    async def _talk(self, receive: Receive, writer: asyncio.StreamWriter, probe: Probe) -> None:
         trace, dialogue = probe.trace, Dialogue()
         for number, step in enumerate(self.talk, 1):
             # The step is named in advance, because a failure or the deadline may end it at any point.
             trace.failed_step = f"step {number}, {self.request_summary}"
             await _send(writer, dialogue.message(step), probe)
-            await _await_reply(reader, dialogue, step, trace, BoundedSearch(self.name, probe.deadline))
+            await _await_reply(receive, dialogue, step, trace, BoundedSearch(self.name, probe.deadline))
             if step.starttls:
                 dialogue.unread = b""  # plain text must not pass for a reply within TLS
                 await probe.start_tls(writer, self, self.host)
@@ -134,25 +153,23 @@ async def _send(writer: asyncio.StreamWriter, message: bytes, probe: Probe) -> N
         await asyncio.sleep(0)  # uvloop writes at the end of the iteration, and the connection may be closed next
 
 
-async def _read_until(reader: asyncio.StreamReader, pattern: str, trace: Trace, search: Search) -> None:
+async def _read_until(receive: Receive, pattern: str, trace: Trace, search: Search) -> None:
     """Read until ``pattern`` matches. Fail if the response ends or grows too long without a match."""
     trace.phase = Phase.WAIT
     while not await search(pattern.encode(), trace.body):
-        piece = await reader.read(4096)
+        piece = await receive()
         trace.body += piece
         if not piece or len(trace.body) > MAX_RESPONSE_BYTES:
             raise _mismatch(f"nothing like /{pattern}/ in {len(trace.body)} bytes", trace)
 
 
-async def _await_reply(
-    reader: asyncio.StreamReader, dialogue: Dialogue, step: TalkStep, trace: Trace, search: Search
-) -> None:
+async def _await_reply(receive: Receive, dialogue: Dialogue, step: TalkStep, trace: Trace, search: Search) -> None:
     """Read until the step's expectation is met. ``trace.body`` gets only what this step has seen."""
     trace.phase, trace.body, has_ended = Phase.WAIT, dialogue.unread, False
     while (is_met := await dialogue.consume(step, search, has_ended=has_ended)) is None:
         if len(trace.body) > MAX_RESPONSE_BYTES:
             break
-        piece = await reader.read(4096)
+        piece = await receive()
         dialogue.unread += piece
         trace.body += piece
         # This phase tells ``TcpCheck.attempt`` that the server has replied.

@@ -20,6 +20,7 @@ from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
 from canary.config.names import HostName, format_address
 from canary.kinds.kind import SimpleKind
+from canary.protocols.greetings import send_last
 from fivenines_core.model.settings import Holds
 from fivenines_core.wire.categories import Phase
 
@@ -71,6 +72,8 @@ class TlsCheck(ConnectionSettings, AddressedCheck, SimpleKind):
                 await probe.start_tls(writer, self, self.host)
                 if self.certificate_file:
                     await _wait_for_refusal(reader, probe)
+                if self.starttls == "smtp":  # a mail server logs a client that just hangs up, for fail2ban to find
+                    await send_last(writer, b"QUIT\r\n")
 
     async def attempt(self, probe: Probe) -> Trace:
         """Run the probe, and find out whether a failed handshake is due to the client certificate."""
