@@ -19,6 +19,7 @@ from canary.config.json_path import equal, find
 from canary.patterns.match import Match, PatternTooSlow, Search
 from canary.web.conditions import parse_condition
 from canary.web.content_coding import decode_body, decompress
+from canary.web.escaped_text import contains_text
 from canary.web.redirects import REDIRECTS
 from canary.web.request import HttpRequest
 from canary.web.statuses import accepted_codes
@@ -205,7 +206,7 @@ async def _verify_headers(request: HttpRequest, response: Response | Trace, valu
 
 async def _verify_text(request: HttpRequest, text: str, values: Values, search: Search) -> None:
     for part in request.expect_body:
-        if fill(part, values) not in text:
+        if not contains_text(text, fill(part, values)):
             raise Mismatch("body_mismatch", "no {} in {} bytes", Quoted(part), len(text.encode(errors="replace")))
     for pattern in request.expect_body_pattern or ():
         if not await find_match(pattern, text, values, search):
@@ -216,7 +217,7 @@ async def _verify_text(request: HttpRequest, text: str, values: Values, search: 
     if whole is not None and text.strip() != fill(whole, values).strip():
         raise Mismatch("body_mismatch", "the body is not exactly {}", Quoted(whole))
     for part in request.lacks:
-        if fill(part, values) in text:
+        if contains_text(text, fill(part, values)):
             raise Mismatch("body_mismatch", "found {}, which must be absent", Quoted(part))
     for pattern in request.lacks_pattern:
         if await find_match(pattern, text, values, search):
