@@ -31,26 +31,27 @@ def read_chain(ssl_object: ssl.SSLObject | None) -> Chain:
     """Return the chain that OpenSSL built in the handshake. It leaves out certificates that were sent needlessly."""
     if ssl_object is None:
         return ()
+    host = ssl_object.server_hostname or ""
     try:
         # Python 3.13 has a public method too, but it returns DER, which the standard library cannot parse.
-        return _parse_chain(tuple(ssl_object._sslobj.get_verified_chain() or ()))  # type: ignore[attr-defined]
+        return _parse_chain(tuple(ssl_object._sslobj.get_verified_chain() or ()), host)  # type: ignore[attr-defined]
     except AttributeError:  # a Python without this private interface still shows the server's own certificate
         info = ssl_object.getpeercert()
-        return (_parse(info, is_issuer=False),) if info else ()
+        return (_parse(info, host, is_issuer=False),) if info else ()
 
 
 @lru_cache(maxsize=1024)
-def _parse_chain(certificates: tuple[Any, ...]) -> Chain:
-    chain = (_parse(certificate.get_info(), is_issuer=depth > 0) for depth, certificate in enumerate(certificates))
+def _parse_chain(certificates: tuple[Any, ...], host: str) -> Chain:
+    chain = (_parse(each.get_info(), host, is_issuer=depth > 0) for depth, each in enumerate(certificates))
     return tuple(sorted(chain, key=lambda certificate: certificate.expires_at))
 
 
-def _parse(info: dict[str, Any], *, is_issuer: bool) -> Certificate:
+def _parse(info: dict[str, Any], host: str, *, is_issuer: bool) -> Certificate:
     start, end = ssl.cert_time_to_seconds(info["notBefore"]), ssl.cert_time_to_seconds(info["notAfter"])
-    detail = end_detail(end)
+    detail = f"{end_detail(end)} for {host}"  # after a redirect or in a journey, that is not the check's own host
     if is_issuer:
         name = dict(pair for part in info["subject"] for pair in part).get("commonName", "")
-        detail += f" with its issuer {''.join(filter(str.isprintable, name))}".rstrip()
+        detail += f", with its issuer {''.join(filter(str.isprintable, name))}".rstrip()
     warning = failed("certificate_expires_soon", Phase.TLS, detail)
     return Certificate(end, default_min_days((end - start) / DAY_SECONDS), warning)
 

@@ -184,3 +184,17 @@ def test_an_unusable_client_certificate_is_a_configuration_problem(tmp_path, roo
     settings = {"ca_file": root.file, "certificate_file": root.file, "key_file": issue(tmp_path, "other").key_file}
     with pytest.raises(ValueError, match=r"certificate_file: .* does not begin with the certificate of the key"):
         uvloop.run(attempts(check_of(f"{scheme}://127.0.0.1:{free_port()}", **settings)))
+
+
+def test_a_warning_after_a_redirect_names_the_host_of_that_certificate(tmp_path, root):
+    def redirect(sock):
+        read_head(sock)
+        sock.sendall(b"HTTP/1.1 302 Found\r\nLocation: https://localhost:%d/\r\nContent-Length: 0\r\n\r\n" % login_port)
+
+    shop, login = issue(tmp_path, "shop", root), issue(tmp_path, "login", root, days=3)
+    with (
+        serving(over_tls(login.server_context())) as login_port,
+        serving(over_tls(shop.server_context(), redirect)) as port,
+    ):
+        trace = probe(f"https://127.0.0.1:{port}", ca_file=root.file, follow=True, ip=4)
+    assert trace.warning.detail.endswith(" UTC for localhost")
