@@ -1,5 +1,6 @@
 """The ``postgres`` check: log in to PostgreSQL, run a query, or write a row and read it back (shell)."""
 
+import re
 from time import monotonic
 from typing import Any, Literal, Self
 from urllib.parse import unquote
@@ -13,6 +14,7 @@ from canary.client.trace import AttemptFailed
 from canary.config.connection import ConnectionSettings
 from canary.kinds.database import DatabaseCheck
 from canary.kinds.server import require_driver
+from fivenines_core.model.host_names import NO_UNIX_SOCKETS
 from fivenines_core.model.input_kinds import Line
 from fivenines_core.model.settings import Public
 
@@ -27,6 +29,8 @@ _URL_PARAMETERS = {
     "channel_binding": "channel_binding",
 }
 _IGNORED_PARAMETERS = ("application_name", "connect_timeout")
+_SOCKET_URL = re.compile(r"(?i)[?&]host=(/|%2F)|^\w+://([^/@]*@)?(:\d+)?(/[^?@]*)?$")
+"""For libpq, a path in the parameter ``host`` means a Unix socket, and so does a URL without any host."""
 
 
 class PostgresCheck(DatabaseCheck):
@@ -75,6 +79,8 @@ class PostgresCheck(DatabaseCheck):
     @classmethod
     def expand(cls, written: dict[str, Any]) -> dict[str, Any]:
         """Take the settings from a connection URI as libpq has it."""
+        if _SOCKET_URL.search(str(written["url"])):
+            raise ValueError(NO_UNIX_SOCKETS)
         url = cls.split_url(written.pop("url"))
         if "," in url.netloc.rpartition("@")[2]:
             raise ValueError("a check has one host; write one check for each")

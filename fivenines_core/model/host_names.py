@@ -1,8 +1,11 @@
 """Convert an international host name to the form that is sent (pure)."""
 
 import re
+from urllib.parse import unquote
 
 import idna
+
+NO_UNIX_SOCKETS = "Unix sockets are not supported; write a host such as localhost, or check it with a command under run"
 
 
 def to_ascii_name(name: str) -> str:
@@ -13,6 +16,8 @@ def to_ascii_name(name: str) -> str:
     """
     if stray := re.search(r'\$(?!\{)|\{\{|["<>]', name):  # ${NAME} stands in for a variable that is not set here
         raise ValueError(f"a host name has no {stray[0]}; write the name itself, or ${{NAME}} for a variable")
+    if unquote(name).startswith(("/", "@")):  # a path or an abstract name, which a URL has percent-encoded
+        raise ValueError(NO_UNIX_SOCKETS)
     if name.isascii():
         return name
     labels = idna.uts46_remap(name, std3_rules=False).split(".")
