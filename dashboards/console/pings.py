@@ -1,12 +1,13 @@
 """Receive the pings of jobs at ``/ping/TOKEN`` and forward them to the alarm engine (shell).
 
-The URLs and responses are those of Healthchecks, except for those with a slug. The token is the only credential, and
-no response or log line repeats it.
+The URLs and responses are those of Healthchecks, except for those with a slug. A job that was written for Uptime Kuma,
+Gatus or Cronitor may keep its query. The token is the only credential, and no response or log line repeats it.
 """
 
 import asyncio
 import contextlib
 import re
+from collections.abc import Mapping
 from weakref import WeakValueDictionary
 
 import msgspec
@@ -35,6 +36,10 @@ _PATH = re.compile(rf"([\w-]{{1,{MAX_TOKEN_CHARS}}})(?:/(start|fail|log|-?[0-9]{
 """The token and an optional action or exit status, as in ``TOKEN``, ``TOKEN/``, ``TOKEN/start`` or ``TOKEN/137``."""
 _UUID = re.compile(r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}")
 _KINDS: dict[str, PingKind] = {"": "success", "start": "start", "fail": "fail", "log": "log"}
+_GOOD_STATUSES = ("", "up", "ok", "success", "0")
+"""Kuma takes every ``status`` but ``up`` for a failure. The other words here cannot be meant as one."""
+_MESSAGE_PARAMETERS = ("msg", "error", "message")
+"""The job's message for Kuma, Gatus and Cronitor."""
 _HEADERS_BY_STATUS = {405: {"Allow": "POST"}, 503: {"Retry-After": "1"}}
 """The alarm engine responds with 405 only for a job that is limited to POST."""
 
@@ -64,7 +69,7 @@ class PingRoutes:
         if not (path := _PATH.fullmatch(request.match_info["path"])):
             return _response(404, "not found")
         token = path[1]
-        action = path[2] or ""
+        action = path[2] or _action_in_query(request.query)
         run_id = request.query.get("rid")
         exit_status = None if action in _KINDS else int(action)
         is_status_in_range = -MAX_EXIT_STATUS - 1 <= (exit_status or 0) <= MAX_EXIT_STATUS
@@ -74,7 +79,7 @@ class PingRoutes:
             kind=_KINDS.get(action, "fail" if exit_status else "success"),
             exit_status=exit_status if is_status_in_range else None,
             run_id=run_id and run_id.lower(),
-            output=await _read_end_of_body(request),
+            output=_with_message(await _read_end_of_body(request), request.query),
         )
         # The listener cancels a request whose body is still arriving, and its ping must count all the same.
         return await asyncio.shield(self._forward(PingRequest(token=token, ping=ping, method=request.method)))
@@ -101,6 +106,20 @@ class PingRoutes:
             if response.status != 503:
                 return _response(response.status, msgspec.json.decode(response.body, type=_Rejection).detail)
         return None
+
+
+def _action_in_query(query: Mapping[str, str]) -> str:
+    """Translate Kuma's ``status``, Gatus' ``success`` or Cronitor's ``state`` into the end of a ping's path."""
+    status, success, state = (query.get(name, "").lower() for name in ("status", "success", "state"))
+    if status not in _GOOD_STATUSES or success == "false" or state == "fail":
+        return "fail"
+    return "start" if state == "run" else ""
+
+
+def _with_message(body: str, query: Mapping[str, str]) -> str:
+    """Return the job's output. A message in the query comes last, because a page quotes the output's end."""
+    texts = [body, *(query.get(name, "") for name in _MESSAGE_PARAMETERS)]
+    return "\n".join(filter(None, texts))[-MAX_OUTPUT_BYTES:]
 
 
 async def _read_end_of_body(request: web.Request) -> str:

@@ -66,7 +66,7 @@ def translate_monitor(entry: Entry, monitor: Section, tokens: set[str]) -> None:
             entry, "" if token in tokens else token, interval, max(wait, MIN_GRACE_SECONDS)
         )
         tokens.add(token)
-        entry.changes.append("its job needs the new URL; a failure is /fail, not status=down, and pages at once")
+        entry.changes.append("its job needs the new URL, and may keep its query; status=down pages at once")
     elif kind in _CHECKS:
         entry.checks = [_CHECKS[kind](entry, monitor)]
         timing = {"every": interval, "within": timeout, "page_after": wait}

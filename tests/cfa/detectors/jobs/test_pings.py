@@ -405,3 +405,25 @@ async def test_the_guides_example_reports_a_failed_backup(site):
         assert await shell.wait() == 0
         (incident,) = engine.evaluator.incidents()
     assert (incident.job.exit_status, incident.examples[0].body) == (2, "no space left")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("failure", "success"),
+    [
+        ("?status=down&msg=disk%20full&ping=", "?status=up&msg=OK&ping="),
+        ("?status=error&msg=disk+full", "?status=OK"),
+        ("?success=false&error=disk%20full", "?success=true&error="),
+        ("?state=fail&message=disk%20full", "?state=complete"),
+    ],
+)
+async def test_a_job_keeps_the_query_that_it_sent_to_another_monitor(site, failure, success):
+    async with site.engine() as engine:
+        assert await site.ping(failure) == (200, "OK")
+        assert site.job().state == "failing"
+        (incident,) = engine.evaluator.incidents()
+        assert incident.examples[0].body == "disk full"
+        await site.ping(success)
+        assert site.job().state == "healthy"
+        await site.ping("?state=run")
+        assert site.job().state == "running"
