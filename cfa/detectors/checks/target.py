@@ -5,6 +5,7 @@ default a majority, have failed twice in a row. It comes up again only through g
 """
 
 from collections.abc import Collection, Iterable, Mapping
+from math import floor
 from typing import NamedTuple, Self
 
 import msgspec
@@ -95,6 +96,22 @@ class Target(msgspec.Struct, array_like=True):
         if self.up_since is None or vote is None:
             return False
         return vote.is_up and vote.up_since < second
+
+    def has_overtaken_run(self, location: str) -> bool:
+        """Return whether a location's latest run of failures was over before it could be counted as an outage.
+
+        Probes that hang are reported at their timeout. If the hang is shorter than that, the recovery is reported first.
+        """
+        vote = self.votes[location]
+        return vote.is_up and vote.failing_since > self.down_until
+
+    def has_one_ended_run(self, location: str, second: float) -> bool:
+        """Return whether a location has failed without a break from this whole second until its recovery.
+
+        That is no partial failure, although the timeouts of such a run arrive between later successes.
+        """
+        vote = self.votes.get(location)
+        return vote is not None and vote.is_up and floor(vote.failing_since) <= second <= vote.failed_at
 
     def vote_of(self, location: str, host: str) -> Vote:
         """Return a location's vote, creating it if ``host`` gives its first result."""

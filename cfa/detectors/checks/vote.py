@@ -124,7 +124,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
             return
         # After a time without results a new run begins, because unwatched time is not downtime.
         follows_gap = at - self.failed_at > timing.unknown_seconds
-        continues_run = self.is_down or self._was_overtaken_by_recovery(at)
+        continues_run = self.is_down or self._was_overtaken_by_recovery(at, timing)
         if not continues_run or follows_gap:
             self.failing_since = at
         self.failed_at = at
@@ -133,14 +133,14 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         if at > self.up_since:
             self.up_since = self.good_at
 
-    def _was_overtaken_by_recovery(self, at: float) -> bool:
+    def _was_overtaken_by_recovery(self, at: float, timing: Timing) -> bool:
         """Return whether a probe started between the latest run of failures and the success that has ended that run.
 
-        Such a probe hung, and was reported only at its timeout. After a run of a single failure this cannot be told,
-        because that failure may itself have come late and moved ``up_since`` past other successes.
+        Such a probe hung, and was reported only at its timeout. The failure before it may have come late too, and
+        moved ``up_since`` past other successes. So the two must be too close for a planned probe to lie between them.
         """
-        has_failed_repeatedly = self.failing_since < self.failed_at
-        return has_failed_repeatedly and self.is_up and at < self.up_since
+        is_next_probe = at - self.failed_at < 1.5 * timing.interval_seconds
+        return is_next_probe and self.is_up and at < self.up_since
 
     def retract(self, until: float) -> None:
         """Forget the failures before ``until``, which were due to the canary's own loss of network.
