@@ -165,19 +165,21 @@ class LateResults(msgspec.Struct):
         The caller must have recorded the failure in ``results`` first.
         """
         at = failure.example.at
+        timing = results.timing(failure.target.check)
+        vote = results.checks[failure.target.check].targets[failure.target.address].votes[failure.location]
         run = self._latest(failure.target, failure.location)
-        if run and run.up_at == NOT_YET:
-            # A gap in the results ends a run, because unwatched time is not downtime.
-            max_gap_seconds = results.timing(failure.target.check).unknown_seconds
-            if at - run.until > max_gap_seconds:
-                run.up_at = run.until
-        if run is None or at >= run.up_at:
-            target = results.get(failure.target)
-            if not is_late or target is None or len(self.runs) >= MAX_RUNS:
+        # A gap in the results ends a run, because unwatched time is not downtime.
+        if run and run.up_at == NOT_YET and at - run.until > timing.unknown_seconds:
+            run.up_at = run.until
+        if run is None or (at >= run.up_at and vote.failing_since > run.until):
+            if not is_late or len(self.runs) >= MAX_RUNS:
                 return
-            run = _new_run(failure, target.votes[failure.location])
+            run = _new_run(failure, vote)
             self.runs.append(run)
         run.until = max(run.until, at)
+        if vote.is_up:
+            # Successes have overtaken this failure. The run ends with the next probe, unless that times out too.
+            run.up_at = min(vote.up_since, whole_second(run.until + timing.interval_seconds))
         run.counts.add_failure(failure)
         if is_late:
             self.arrived_at = now
@@ -204,6 +206,11 @@ class LateResults(msgspec.Struct):
 
     def is_complete(self, results: ServiceResults, now: float) -> bool:
         """Return whether all runs have ended and every location has reported up to then, or the wait is over."""
+        for run in self.runs:
+            # No success has shown where an overtaken run ends, so its next probe may still time out.
+            has_assumed_end = run.up_at != NOT_YET and not run.up_host
+            if has_assumed_end and now - run.until <= results.timing(run.target.check).overdue_seconds:
+                return False
         if now - self.arrived_at > WAIT_SECONDS:
             return True
         for run in self.runs:
@@ -271,10 +278,9 @@ def _new_run(failure: FailedProbe, vote: Vote) -> LocationRun:
     """Return the run that a late failure starts, given its location's vote."""
     at = failure.example.at
     # A timeout is reported after the successes that followed it, so its run may be over already.
-    if vote.good_at >= at:
-        return LocationRun(failure.target, failure.location, since=at, until=at, up_at=vote.good_at)
+    up_at = vote.good_at if vote.good_at >= at else NOT_YET
     # Earlier failures of the run may have arrived on time.
-    return LocationRun(failure.target, failure.location, since=min(vote.failing_since, at), until=at)
+    return LocationRun(failure.target, failure.location, since=min(vote.failing_since, at), until=at, up_at=up_at)
 
 
 def _punctual_runs(key: TargetKey, target: Target, late_runs: Sequence[LocationRun]) -> Iterator[LocationRun]:

@@ -165,7 +165,8 @@ class OutageRule(msgspec.Struct, array_like=True):
             # The quorum is one of the living locations, so the last failures of a dead one cannot help to reach it.
             if not votes.environment.attendance.is_living(location):
                 continue
-            if since := results.partial_failure_since(at, span_seconds):
+            since = results.partial_failure_since(at, span_seconds)
+            if since and not target.has_one_ended_run(location, since):
                 starts.append(since)
         if len(starts) < locations_needed(target.voters, votes.service.quorum):
             return None

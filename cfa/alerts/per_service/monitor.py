@@ -219,9 +219,11 @@ class ServiceMonitor:
             self._count_votes(failure.target, now)
             return
 
-        # A failure is late if it waited in a canary's queue of unsent results. From the first late one on, results are
-        # also collected in ``outage.late``, from which past outages are worked out once all locations have caught up.
-        is_late = votes.was_spooled(probed.check, at, now)
+        # A failure is late if it waited in a canary's queue of unsent results, or timed out after the recovery. From
+        # the first late one on, results are also collected in ``outage.late``, from which past outages are worked out
+        # once all locations have caught up.
+        is_overtaken = votes.suspects[failure.target].has_overtaken_run(probed.location)
+        is_late = is_overtaken or votes.was_spooled(probed.check, at, now)
         if is_late and outage.late is None:
             outage.late = LateResults()
         if outage.late:
