@@ -171,6 +171,11 @@ class TrafficDetector:
         """Return how the requests of one part fail now, or None if they do not."""
         return fault_of(self._state.services.get(service, ServiceTraffic()), part, self._state.ticked_at)
 
+    def history_of(self, service: str, source: str) -> CountHistory:
+        """Return a source's counts of the last day, which are empty if it has had none."""
+        sources = self._state.services.get(service, ServiceTraffic()).sources
+        return next((each.tracked.history for name, each in sources.items() if name == source), CountHistory())
+
     def has_counted(self, service: str, part: str) -> bool:
         """Return whether a source has counted requests of a part."""
         traffic = self._state.services.get(service, ServiceTraffic())
