@@ -1,5 +1,6 @@
 """Say in a message where the failed requests are (pure)."""
 
+import re
 from collections.abc import Iterator, Sequence
 
 from cfa.messages.description import Situation
@@ -11,6 +12,8 @@ from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.leads import ROUTE, Leads
 
 LEADS_MAX = 2
+_PLAIN_HOST = re.compile(r"[a-z0-9._-]+")
+"""A stranger may have chosen a host, so no other goes into a setting that people paste."""
 
 
 def lead_facts(situation: Situation, failing: Sequence[AffectedService]) -> Iterator[Fact]:
@@ -27,6 +30,16 @@ def lead_facts(situation: Situation, failing: Sequence[AffectedService]) -> Iter
             yield Fact(label, text)
         if leads.request_ids:
             yield Fact("Example", f"request id {leads.request_ids[0]}")
+        yield from _lost_route_facts(leads)
+
+
+def _lost_route_facts(leads: Leads) -> Iterator[Fact]:
+    """Suggest the setting that leaves out the requests for hosts whose routes may have been removed on purpose."""
+    if not leads.lost_routes or not all(_PLAIN_HOST.fullmatch(lost.host) for lost in leads.lost_routes):
+        return
+    # A host may have lost only one of its routes. With the status, its other requests still count.
+    conditions = sorted(f"""'host="{lost.host}", status="{lost.status}"'""" for lost in leads.lost_routes)
+    yield Fact("If the route was removed on purpose, add to the log's settings", f"excluded: [{', '.join(conditions)}]")
 
 
 def robot_facts(leads: Leads | None) -> Iterator[Fact]:

@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from collector.logs.labels import as_label
 from collector.logs.lines.columns import ParsedLines
 from collector.logs.lines.log_format import BACKEND, FRONTEND, HOST, SERVER, STATUS
+from collector.logs.verdicts import Verdict
 
 FIELDS = (FRONTEND, BACKEND, SERVER, HOST, STATUS)
 SERVED_MAX = 50_000
@@ -25,22 +26,25 @@ class Backends:
     def __init__(self) -> None:
         self.served: set[int] = set()
 
-    def requests_for_none(self, lines: ParsedLines) -> NDArray[np.bool_]:
-        """Learn from some lines, and mark those that asked for something that has never been served."""
+    def judge(self, lines: ParsedLines) -> NDArray[np.int64]:
+        """Learn from some lines, and return the verdict that each gets if its status is that of a failure."""
         if not lines.has(FRONTEND):
-            return np.zeros(len(lines), np.bool_)
+            return np.full(len(lines), Verdict.FAILED)
         ways, indexes = lines.combinations(FIELDS)
         for _, backend, server, host, status in ways:
             # HAProxy's own redirects and statistics have a name in angle brackets, and are served to anybody.
             if status.startswith(("1", "2", "3")) and not server.startswith("<") and len(self.served) < SERVED_MAX:
                 self.served |= _checksums(backend, host)
-        return np.array([self._is_for_none(*way) for way in ways])[indexes]
+        return np.array([self._verdict(*way) for way in ways])[indexes]
 
-    def _is_for_none(self, frontend: str, backend: str, server: str, host: str, status: str) -> bool:
+    def _verdict(self, frontend: str, backend: str, server: str, host: str, status: str) -> Verdict:
         # HAProxy appends "~" to the frontend's name if the connection uses TLS.
         if (backend, server, status) != (frontend.removesuffix("~"), _NO_SERVER, "503"):
-            return False
-        return len(self.served) < SERVED_MAX and self.served.isdisjoint(_checksums(backend, host))
+            return Verdict.FAILED
+        is_listen_section = _checksums(backend, host="") <= self.served
+        if is_listen_section or len(self.served) >= SERVED_MAX:
+            return Verdict.FAILED
+        return Verdict.NO_BACKEND if self.served.isdisjoint(_checksums(backend, host)) else Verdict.LOST_ROUTE
 
 
 def _checksums(backend: str, host: str) -> set[int]:

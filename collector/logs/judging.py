@@ -121,7 +121,7 @@ class Judge:
         of_combinations = np.array(list(map(self._verdict_and_status, combinations)))
         verdict, status = of_combinations.T.take(indexes, axis=1)
         # HAProxy answers a scanner with 503. That is no failure if the backend and host have never been served.
-        verdict[self.backends.requests_for_none(lines) & (verdict == Verdict.FAILED)] = Verdict.NO_BACKEND
+        verdict = np.where(verdict == Verdict.FAILED, self.backends.judge(lines), verdict)
         # Traefik and Envoy answer 404 if they have no route. That may be an outage if the route has been served before.
         if routing := lines.conventions.routing:
             tenants = self._tenants_in_paths(lines)

@@ -18,7 +18,7 @@ from collector.logs.lines.log_format import CLIENT, HOST, METHOD, PATH, REQUEST_
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict
 from fivenines_core.model.routes import routes_of
 from fivenines_core.wire import leads
-from fivenines_core.wire.leads import ABSENT, FieldTally
+from fivenines_core.wire.leads import ABSENT, RARE, FieldTally
 
 FIELDS = (PATH, METHOD, UPSTREAM, UPSTREAM_ADDRESS, HOST, CLIENT, REQUEST_ID)
 BUSY_LINES_PER_MINUTE = 30_000
@@ -82,7 +82,7 @@ class LogTallies:
             good=(counted.verdict == Verdict.GOOD).astype(np.int64),
             failed=(counted.verdict != Verdict.GOOD).astype(np.int64),
             part=Values(parts, counted.part),
-            fields=self._fields(columns, writer),
+            fields=self._fields(columns, writer) | _fields_of_lost_routes(columns[HOST], counted),
             client=clients,
             request_id=columns[REQUEST_ID],
         )
@@ -116,6 +116,18 @@ class LogTallies:
         if len(self._addresses) < ADDRESSES_MAX:
             self._addresses.update(hash(address) for address in addresses if address)
         return max(len(self._addresses), self._earlier_addresses)
+
+
+def _fields_of_lost_routes(hosts: Values, requests: Requests) -> dict[str, Values]:
+    """Return the host and the status of the requests whose route the proxy has lost, if there are any."""
+    is_lost = requests.verdict == Verdict.LOST_ROUTE
+    if not is_lost.any():
+        return {}
+    names = np.array([as_label(HOST, text) or RARE for text in hosts.texts], object)
+    return {
+        leads.LOST_HOST: Values.of(np.where(is_lost, names[hosts.indexes], ABSENT).tolist()),
+        leads.LOST_STATUS: Values.of(np.where(is_lost, requests.status.astype(str), ABSENT).tolist()),
+    }
 
 
 def _last_upstream(logged: str) -> str:

@@ -40,7 +40,7 @@ class Verdict(IntEnum):
     UNKNOWN_FAILURE = 15
     """Its format is unknown, and it looks like a failed request."""
     LOST_ROUTE = 16
-    """The proxy has no route for something that it has served within a day (:mod:`collector.logs.served_routes`)."""
+    """The proxy has no route for something that it has served (:mod:`collector.logs.served_routes`, ``backends``)."""
     FORMER_ROUTE = 17
     """It has no route for something that it last served longer ago."""
     NO_ROUTE = 18

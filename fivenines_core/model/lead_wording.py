@@ -4,13 +4,15 @@ from collections.abc import Iterator
 
 from fivenines_core.model.formatting import failed_percent, join_names
 from fivenines_core.model.part_wording import plural_label
-from fivenines_core.wire.leads import Lead, Leads
+from fivenines_core.wire.leads import RARE, Lead, Leads
 
 ALIKE_FIELDS_MAX = 3
 
 
 def lead_lines(leads: Leads) -> Iterator[tuple[str, str]]:
     """Yield a label and a text for each thing that the leads say, apart from their request ids."""
+    if leads.lost_routes:
+        yield "Lost route", f"the proxy has no route for requests to {_lost_hosts(leads)}."
     for lead in leads.found[:1]:
         yield "Where", describe_lead(lead)
     for lead in leads.found[1:]:
@@ -34,6 +36,13 @@ def describe_lead(lead: Lead) -> str:
 def from_addresses(failing: int, addresses: int) -> str:
     """Return ``from one address`` or ``from 3 of 212 addresses``."""
     return "from one address" if failing == 1 else f"from {failing} of {addresses:,} addresses"
+
+
+def _lost_hosts(leads: Leads) -> str:
+    hosts = sorted(lost.host for lost in leads.lost_routes if lost.host != RARE)
+    if len(hosts) < len(leads.lost_routes):
+        hosts.append("other hosts" if hosts else "some hosts")
+    return join_names(hosts)
 
 
 def _portion(share: float) -> str:

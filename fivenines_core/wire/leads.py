@@ -9,7 +9,9 @@ from typing import NamedTuple
 
 from fivenines_core.wire.marks import Timestamp
 
-ROUTE, METHOD, UPSTREAM = "route", "method", "upstream"
+ROUTE, METHOD, UPSTREAM, HOST = "route", "method", "upstream", "host"
+LOST_HOST, LOST_STATUS = "host without a route", "status without a route"
+"""Only the requests that failed because a proxy has lost their route have these two fields."""
 ABSENT = ""
 """The value of a field that a request lacks."""
 RARE = "…"
@@ -77,6 +79,17 @@ class Lead:
     """The share that fails among the requests with the field's other values."""
 
 
+@dataclass(frozen=True, slots=True)
+class LostRoute:
+    """A ``host`` for which a proxy has lost a route, and the ``status`` with which it answers instead.
+
+    The host ``…`` stands for all that are not listed, or that the log does not name.
+    """
+
+    host: str
+    status: str
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Leads:
     """The comparison of ``failures`` among ``requests``, which were counted between ``since`` and ``until``."""
@@ -93,6 +106,7 @@ class Leads:
     failing_addresses: int | None = None
     addresses: int | None = None
     """Both are set if nearly all failures come from a few of the clients' addresses."""
+    lost_routes: tuple[LostRoute, ...] = ()
 
     def hold_at(self, failed_at: float) -> bool:
         """Return whether these leads are recent enough for a request that failed at ``failed_at``.

@@ -12,7 +12,20 @@ from typing import NamedTuple
 from cfa.detectors.leads.counts import GroupCounts, evidence, summed
 from fivenines_core.model.addresses_of_failures import few_addresses
 from fivenines_core.model.spans import Span
-from fivenines_core.wire.leads import ABSENT, METHOD, RARE, ROUTE, FieldCounts, FieldTally, Lead, Leads, ValueCounts
+from fivenines_core.wire.leads import (
+    ABSENT,
+    LOST_HOST,
+    LOST_STATUS,
+    METHOD,
+    RARE,
+    ROUTE,
+    FieldCounts,
+    FieldTally,
+    Lead,
+    Leads,
+    LostRoute,
+    ValueCounts,
+)
 
 VALUES_MAX = 3
 LEAD_SHARE = 0.5
@@ -69,6 +82,7 @@ def compare(tallies: Sequence[FieldTally], time: Span) -> Leads:
         request_ids=_request_ids(examples),
         failing_addresses=failing_addresses,
         addresses=addresses if failing_addresses else None,
+        lost_routes=_lost_routes(groups, whole.failed),
     )
 
 
@@ -92,7 +106,8 @@ def _by_field(groups: Sequence[_RequestGroup]) -> dict[str, dict[str, GroupCount
     pieces: dict[str, dict[str, list[GroupCounts]]] = defaultdict(lambda: defaultdict(list))
     for group in groups:
         for field, value in group.values.items():
-            pieces[field][value].append(group.counts)
+            if field not in (LOST_HOST, LOST_STATUS):  # no good request has them, so there is nothing to compare
+                pieces[field][value].append(group.counts)
     return {field: {value: summed(own) for value, own in by_value.items()} for field, by_value in pieces.items()}
 
 
@@ -184,6 +199,19 @@ def _listed(field: str, by_value: Mapping[str, GroupCounts]) -> FieldCounts:
     if len(listed) < len(by_value):
         listed[RARE] = summed(by_value.values()).without(summed(listed.values()))
     return FieldCounts(field, tuple(ValueCounts(value, own.failed, own.requests) for value, own in listed.items()))
+
+
+def _lost_routes(groups: Sequence[_RequestGroup], all_failures: int) -> tuple[LostRoute, ...]:
+    """Return the worst hosts for which the proxy has no route, unless they explain hardly any of the failures."""
+    failures = Counter[LostRoute]()
+    for group in groups:
+        if LOST_HOST in group.values:
+            failures[LostRoute(group.values[LOST_HOST], group.values[LOST_STATUS])] += group.counts.failed
+    if failures.total() < VALUE_SHARE * all_failures:
+        return ()
+    worst_first = [lost for lost, _ in failures.most_common()]
+    unlisted = [LostRoute(RARE, lost.status) for lost in worst_first[VALUES_MAX:]]
+    return tuple(dict.fromkeys([*worst_first[:VALUES_MAX], *unlisted]))
 
 
 def _request_ids(groups: Sequence[_RequestGroup]) -> tuple[str, ...]:

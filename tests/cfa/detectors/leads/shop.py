@@ -101,6 +101,10 @@ class Shop(Story):
                 return self.texts("trigger")[before]
         return None
 
+    def acknowledge(self) -> None:
+        """Acknowledge the latest incident."""
+        self.act("acknowledge", self.sent[-1].incident.id)
+
     def texts(self, kind: str) -> list[str]:
         """Return the messages of one kind."""
         return [self.text(sent) for sent in self.to() if sent.notify == kind]
