@@ -88,7 +88,7 @@ def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
         yield f"Newer version{whose}", traffic.newer_version or ""
         yield f"Only client{whose}", traffic.lone_client or ""
         yield f"No longer read{whose}", wording.listing(traffic.lost_writers)
-        yield f"Routes that failed later{whose}", wording.listing(traffic.further_routes)
+        yield f"Routes or hosts that failed later{whose}", wording.listing(traffic.further_routes)
         if traffic.missing_share:
             yield (
                 f"Missing after the errors{whose}",

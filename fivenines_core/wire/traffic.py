@@ -83,7 +83,7 @@ class FailingTraffic:
     further_parts: tuple[str, ...] = ()
     """The latest few of the parts that went down after the first page."""
     further_routes: tuple[str, ...] = ()
-    """The latest few of the routes that began to fail after a page had named another route as its lead."""
+    """The latest few of the routes and hosts that began to fail after a page whose leads had pointed elsewhere."""
     zone: str | None = None
     version: str | None = None
     """The zone and the software version of the servers that count nearly all failures, while others work."""

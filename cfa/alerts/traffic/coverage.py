@@ -91,6 +91,8 @@ class Coverage(msgspec.Struct):
         known = [failure for failure in failures if failure.series in self.covered]
         news = [failure for failure in known if self._has_grown(failure, report, told_at)]
         news += self._moved_to_another_zone(known, report)
+        if not is_page_to_come:
+            news += self._spread_to_further_routes(known, report)
 
         # A part that the page covers without having named it is still worth an update, unless very many fail.
         is_worth_update = bool(known) and len(failures) < MANY_PARTS
@@ -106,9 +108,9 @@ class Coverage(msgspec.Struct):
             self._add_news(news, now)
             told_at = now
         self.told_at = told_at
-        if news or is_page_to_come:
-            self.routes = NamedRoutes.of_page(report.description.leads)
-        self.routes.follow(report.description.leads)
+        has_further_failures = sum(failure.series in self.covered for failure in failures) > len(known)
+        if news or is_page_to_come or has_further_failures:
+            self.routes.note_page(report.description.leads)
         if checks and not self._covers_checks:
             self._follow_checks(checks, known, told_at, now)
 
@@ -187,6 +189,15 @@ class Coverage(msgspec.Struct):
         has_moved = self.zone not in (None, zone)
         self.zone = zone
         return general if has_moved else []
+
+    def _spread_to_further_routes(self, known: Sequence[TrafficFailure], report: TrafficReport) -> list[TrafficFailure]:
+        """Return the failures that now include a route or a host which would page by itself."""
+        leads = report.description.leads
+        failing = [failure for failure in known if failure.has_failed_in_tick and not failure.is_stop]
+        if not failing or leads is None:
+            return []
+        has_spread = self.routes.follow(leads, paging_share=min(failure.limit for failure in failing))
+        return failing if has_spread else []
 
     # --- New failures ---
 
