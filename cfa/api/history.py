@@ -24,7 +24,8 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.search import names_part
 from cfa.services import history
 from cfa.services.part_graph import part_graph, unread_graph
-from cfa.services.request_graph import request_graph
+from cfa.services.refusals import refused_successes
+from cfa.services.request_graph import request_graph, with_refusals
 from cfa.services.source_views import source_lines
 from cfa.services.stops import stopped_times
 from cfa.uptime.calculator import UptimeCalculator
@@ -159,6 +160,8 @@ class HistoryApi:
         outcomes = await self._read_ledgers("tables", names, starts, cached.missing)
         now = self._engine.now()
         latencies = await self._read_ledgers("latency", names, starts, cached.missing)
+        # An older collector does not know this kind. That must not mark its other counts as missing.
+        left_out = await self._read_ledgers("left_out", names, starts, dict(cached.missing))
         incidents = await self._services.incidents(starts.start, _is_shaded)
         await self._services.uptime.refresh()
         calculator = self._services.uptime.calculator()
@@ -169,6 +172,8 @@ class HistoryApi:
             own_outcomes = [point for point in outcomes if point.service == name]
             own_latencies = [point for point in latencies if point.service == name]
             graph = request_graph(source, starts, own_outcomes, own_latencies, (since, now))
+            among_good = refused_successes(self._engine.evaluator, about, source, starts)
+            graph = with_refusals(graph, starts, [point for point in left_out if point.service == name], among_good)
             own_incidents = [
                 each
                 for each in incidents
@@ -265,7 +270,7 @@ class HistoryApi:
     ) -> list[Point]:
         """Return the ledgers' counts for each name and step, and add the collectors that fail to ``missing``.
 
-        The ``kind`` "tables" asks for good and bad requests, "latency" for response times, and "cells" for the probes
-        of checks by location.
+        The ``kind`` "tables" asks for good and bad requests, "left_out" for the others, "latency" for response times,
+        and "cells" for the probes of checks by location.
         """
         return await read_points(self._engine.config, self._tls, kind, names, starts, missing=missing)

@@ -93,8 +93,8 @@ def build_graph(
     service's limit for a slow response, on which the bounds of its latency buckets depend.
     """
     best_source = min((point.source for point in outcomes), default=None)
-    counts = _sum_by_step(starts, outcomes, best_source, OUTCOMES).tolist()
-    histograms = _sum_by_step(starts, latencies, best_source, BUCKETS)
+    counts = sum_by_step(starts, outcomes, best_source, OUTCOMES).tolist()
+    histograms = sum_by_step(starts, latencies, best_source, BUCKETS)
     return Graph(
         source=_source_name(best_source),
         good=[good if good + bad else None for good, bad in counts],
@@ -172,7 +172,7 @@ def _source_name(source: int | None) -> str | None:
     return "canaries" if source == CANARIES else "counters"
 
 
-def _sum_by_step(starts: range, points: Sequence[Point], source: int | None, width: int) -> Counts:
+def sum_by_step(starts: range, points: Sequence[Point], source: int | None, width: int) -> Counts:
     """Return the sums of one source's points: a row of ``width`` counts for each step."""
     sums = np.zeros((len(starts), width), np.int64)
     for point in points:

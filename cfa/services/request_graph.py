@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from cfa.services.history import build_graph
+from cfa.services.history import build_graph, sum_by_step
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_history import Graph
@@ -27,6 +27,18 @@ def request_graph(
     ]
     since, until = counted
     return replace(graph, source=source, requests_per_second=rates, counted_since=since, counted_until=until)
+
+
+def with_refusals(graph: Graph, starts: range, left_out: Sequence[Point], among_good: Sequence[int]) -> Graph:
+    """Add to a source's graph the requests that its counts leave out, and the refusals ``among_good`` ones."""
+    own = [point for point in left_out if TRAFFIC_SOURCES.get(point.source) == graph.source]
+    best_source = min((point.source for point in own), default=None)  # a client may count both attempts and calls
+    refused = (sum_by_step(starts, own, best_source, width=1).ravel() + among_good).tolist()
+    counted = (graph.counted_since or starts.start, graph.counted_until or starts.stop)
+    rates = [
+        _rate(count, 0, (start, start + starts.step), counted) for start, count in zip(starts, refused, strict=True)
+    ]
+    return replace(graph, refused=[count or None for count in refused], refused_per_second=rates)
 
 
 def _rate(good: int, bad: int, step: Span, counted: Span) -> float | None:

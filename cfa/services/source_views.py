@@ -7,6 +7,7 @@ from math import ceil, inf
 
 from cfa.engine.evaluator import Evaluator
 from cfa.services.history import uptime_by_step
+from cfa.services.refusals import recent_refusals
 from cfa.services.stops import stopped_times
 from cfa.services.unreadable import unreadable_sources
 from cfa.uptime.calculator import UptimeCalculator
@@ -54,6 +55,7 @@ def source_figures(evaluator: Evaluator, calculator: UptimeCalculator, service: 
                 pending_since=pending.get(source.name),
                 is_failing=source.name in failing and source.name not in unreadable,
                 part_label="" if source.name == "checks" else part_labels.get(source.name, ""),
+                refusals=recent_refusals(evaluator, service, source.name, calculator.at),
             )
         )
     return figures

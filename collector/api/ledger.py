@@ -8,7 +8,7 @@ they were before later corrections. ``parts`` is a :data:`fivenines_core.model.p
 * ``GET /v1/totals?kind=slots|hosts&start&end[&parts]`` → the same.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
-* ``GET /v1/points?kind=tables|latency|cells|locations&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.
+* ``GET /v1/points?kind=tables|latency|cells|locations|left_out&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.
 * ``GET /v1/revision?start&end`` → ``{"revision"}``, which changes with the counts of that time.
 * ``GET /v1/unstored?start&end`` → :class:`fivenines_core.wire.progress.Unstored`.
 * ``GET /v1/exclusions`` → every exclusion and undoing, oldest first, and whether it is in force.

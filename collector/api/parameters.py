@@ -158,8 +158,8 @@ def parse_points(parameters: Mapping[str, str]) -> tuple[str, range]:
     """Parse the parameters of ``/v1/points`` into the kind and the start of each step; raises :class:`QueryError`."""
     _reject_unknown(parameters, "kind", "service", "start", "end", "step")
     kind = parameters.get("kind", "")
-    if kind not in ("tables", "latency", "cells", "locations"):
-        raise QueryError(f"kind: {kind[:40]!r} is not one of tables, latency, cells, locations")
+    if kind not in ("tables", "latency", "cells", "locations", "left_out"):
+        raise QueryError(f"kind: {kind[:40]!r} is not one of tables, latency, cells, locations, left_out")
     start, end = int(_parse_seconds(parameters, "start")), int(_parse_seconds(parameters, "end"))
     step = _parse_integer(parameters, "step", INTERVAL_SECONDS, 86_400)
     if not step or step % INTERVAL_SECONDS or start % INTERVAL_SECONDS:

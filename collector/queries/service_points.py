@@ -22,7 +22,7 @@ from fivenines_core.model.resources import owner_of, service_of, service_of_key
 from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Source
-from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.counts import BUCKETS, OUTCOMES
 from fivenines_core.wire.service_points import ALL_SERVICES, SOURCES, STORE, Point
 from fivenines_core.wire.totals import TotalKey, Totals
 
@@ -31,8 +31,12 @@ CACHED_STEPS_MAX = 2_000
 CACHED_PARTS_MAX = 32
 _ALL_LOCATIONS = "all_locations"
 """The kind ``locations`` summed over all services. It is cached apart, so that reading it stays cheap with thousands."""
-_WIDTHS = {"tables": 2, "cells": 2, "latency": BUCKETS, "locations": WIDTH, _ALL_LOCATIONS: WIDTH}
+_WIDTHS = {"tables": 2, "left_out": 1, "cells": 2, "latency": BUCKETS, "locations": WIDTH, _ALL_LOCATIONS: WIDTH}
 """The number of counts in a point of each kind. Two are the good and the bad requests."""
+_KINDS_BY_PART = ("tables", "left_out", "latency")
+_LEDGER_KINDS = {_ALL_LOCATIONS: "locations", "left_out": "tables"}
+_LEFT_OUT = np.array([[outcome.is_excluded for outcome in OUTCOMES]], np.int64)
+"""Multiplying counts by outcome with this row gives the requests that are neither good nor bad."""
 
 
 _LINE_NUMBER = 0
@@ -70,8 +74,8 @@ class ServicePoints:
         """Return the points of the given services or parts; a step without counts has none."""
         if kind == "locations":
             return await self._read_locations(services, starts)
-        # ``service_of`` gives a service only for the name of a part, and only these two kinds are read by part.
-        parts = set(filter(service_of, services)) if kind in ("tables", "latency") else set()
+        # ``service_of`` gives a service only for the name of a part.
+        parts = set(filter(service_of, services)) if kind in _KINDS_BY_PART else set()
         points = []
         if whole := set(services) - parts:
             points += await self.read_lines(kind, whole, starts)
@@ -137,7 +141,7 @@ class ServicePoints:
 
     async def _read_chunks(self, kind: str, start: int, end: int) -> list[Ints]:
         """Return a step's sums in pieces. Six hours of 30 locations with 1,000 services would take 400 MB at once."""
-        ledger_kind = "locations" if kind == _ALL_LOCATIONS else kind
+        ledger_kind = _LEDGER_KINDS.get(kind, kind)
         seconds = HOUR_SECONDS if ledger_kind == "locations" else end - start
         chunks = []
         where = {"table": self._part} if self._part else None
@@ -152,6 +156,8 @@ class ServicePoints:
         lines_and_sources = of_keys.reshape(-1, _KEY_COLUMNS)[totals.key].T
         if totals.kind == "locations":
             counts = location_counts(totals)
+        elif kind == "left_out":
+            counts = _LEFT_OUT @ totals.counts
         else:
             counts = totals.counts if kind == "latency" else GOOD_AND_BAD @ totals.counts
         rows = np.concatenate([lines_and_sources, counts])
@@ -172,7 +178,7 @@ def _compress_sum(chunks: list[Ints]) -> bytes:
 
 
 def _line_of(kind: str, key: TotalKey) -> _Line | None:
-    if kind in ("tables", "latency"):
+    if kind in _KINDS_BY_PART:
         return _Line(service_of_key(key) or STORE, location="")
     if kind == "cells":
         return _Line(key.check or "", key.zone or "") if key.source is Source.CANARY else None

@@ -11,7 +11,7 @@ without probes. ``servers`` or ``clients`` means that the real requests of that 
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import chain, groupby
+from itertools import chain, groupby, zip_longest
 
 from msgspec.structs import replace
 
@@ -76,7 +76,8 @@ def fit(series: Series) -> Series:
     """Crop a series to the time with data. The last step is dropped if it is empty, as it may have only just begun."""
     series = crop(series)
     ends_with_downtime = series.downtime_seconds and series.downtime_seconds[-1]
-    is_empty = len(series.good) > 1 and series.good[-1] is None and not ends_with_downtime
+    ends_with_refusals = series.refused and series.refused[-1]
+    is_empty = len(series.good) > 1 and series.good[-1] is None and not (ends_with_downtime or ends_with_refusals)
     return _take(series, 0, len(series.good) - 1) if is_empty else series
 
 
@@ -93,7 +94,17 @@ def uptime_around(series: Series | None, incident: Incident) -> Series | None:
 
 
 def _take(series: Series, first: int, end: int) -> Series:
-    names = ("good", "bad", "uptime", "downtime_seconds", "p50_ms", "p99_ms", "requests_per_second")
+    names = (
+        "good",
+        "bad",
+        "uptime",
+        "downtime_seconds",
+        "p50_ms",
+        "p99_ms",
+        "requests_per_second",
+        "refused",
+        "refused_per_second",
+    )
     columns = {name: values[first:end] for name in names if (values := getattr(series, name))}
     sources = {name: values[first:end] for name, values in series.sources.items()}
     return replace(series, start=series.start + first * series.step, sources=sources, **columns)
@@ -163,22 +174,37 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
 
 
 def requests(series: Series) -> Graph:
-    """Build the graph of real requests a minute, and of those that failed."""
+    """Build the graph of real requests a minute, and of those that failed or were refused."""
     counts = _counts(series)
     rates = [None if rate is None else 60 * rate for rate in series.requests_per_second]
     # A red line along the bottom would look like failures, so it is drawn only where there are some.
     failed = [
         rate * bad / (good + bad) if rate and bad else None for rate, (good, bad) in zip(rates, counts, strict=True)
     ]
-    top = _axis_top(max(filter(None, rates), default=1.0))
+    refused = [None if rate is None else 60 * rate for rate in series.refused_per_second]
+    top = _axis_top(max(filter(None, [*rates, *refused]), default=1.0))
+    lines = {"requests": step_path(rates, 0.0, top), "failed-requests": _columns(failed, top)}
+    if any(refused):
+        lines = {"refused-requests": _columns(refused, top), **lines}  # the first is drawn behind the others
+    # A step in which every request was refused has data, although it has no share of good ones.
+    known = [count or ratio for ratio, count in zip_longest(_ratios(series), series.refused)]
     return Graph(
-        lines={"requests": step_path(rates, 0.0, top), "failed-requests": _columns(failed, top)},
-        bands=_bands(series, _ratios(series)),
+        lines=lines,
+        bands=_bands(series, known),
         limit=None,
         axis=[f"{value:,.10g}" for value in (top, top / 2, 0)],
-        summary=f"{sum(bad for _, bad in counts):,} of {sum(map(sum, counts)):,} failed",
+        summary=_requests_text(
+            sum(good for good, _ in counts), sum(bad for _, bad in counts), sum(filter(None, series.refused))
+        ),
         view=_view(series),
     )
+
+
+def _requests_text(good: int, bad: int, refused: int | None) -> str:
+    texts = [f"{bad:,} of {good + bad:,} failed"] if good + bad else []
+    if refused:
+        texts.append(f"{refused:,} refused or excluded")
+    return "; ".join(texts) or "no data"
 
 
 def _columns(values: Sequence[float | None], top: float) -> str:
@@ -302,7 +328,8 @@ def _lost_shares(series: Series) -> list[float]:
 
 def _step_texts(series: Series) -> list[str]:
     if series.requests_per_second:
-        return [f"{bad:,} of {good + bad:,} failed" if good + bad else "no data" for good, bad in _counts(series)]
+        refusals = series.refused or [None] * len(series.good)  # an older alarm engine sends none
+        return [_requests_text(*counts, refused) for counts, refused in zip(_counts(series), refusals, strict=False)]
     if series.has_uptime:
         steps = zip(series.uptime or (), series.downtime_seconds or (), strict=False)
         return ["no data" if down is None else f"{wording.percent(up)}, {wording.downtime(down)}" for up, down in steps]

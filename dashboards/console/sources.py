@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from dashboards.console import wording
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.formatting import WHAT_IT_SEES, join_names
+from fivenines_core.model.formatting import WHAT_IT_SEES, failed_percent, join_names
 from fivenines_core.wire.api_services import ServiceDetail, SourceFigures
 from fivenines_core.wire.api_status import WindowCounts
 
@@ -77,6 +77,9 @@ def _facts(service: ServiceDetail, source: SourceFigures) -> list[str]:
         facts.append(_failed(service.traffic[source.name], "request"))
     elif source.name == "checks" and service.source == "canaries":
         facts.append(_failed(service, "probe"))
+    if refusals := source.refusals:
+        share = failed_percent(refusals.refused / refusals.requests)
+        facts.append(f"{share} refused in the last 5 minutes (mostly {refusals.status})")
     if source.targets > 1:
         facts.append(f"{source.targets - source.unreadable_targets} of {source.targets} can be read")
     if not source.counts_for_uptime:

@@ -39,6 +39,8 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     A query with ``source`` gives the real requests that ``servers`` or ``clients`` have counted, in steps of at least
     five minutes, with ``requests_per_second`` and without uptime. A latency of ``latency_max_ms`` means that or more.
     Requests were counted from ``counted_since`` to ``counted_until``, so the first and the last step may be shorter.
+    ``refused`` has the requests that got a 4xx or were left out for another reason, and is null for a step without any.
+    The 4xx that a counter takes for ``good`` are in it only for the last day.
 
     A query with ``only=uptime`` gives no counts or latencies, so its steps can be as short as ten seconds at any age.
     With steps under five minutes, ``averaged`` lists any times whose downtime is known only as an average of minutes.
@@ -55,6 +57,8 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     p99_ms: list[float | None] = []
     latency_max_ms: float | None = None
     requests_per_second: list[float | None] = []
+    refused: list[int | None] = []
+    refused_per_second: list[float | None] = []
     counted_since: float | None = None
     counted_until: float | None = None
     incidents: list[IncidentSpan] = []
@@ -82,7 +86,7 @@ class Series(Graph, frozen=True, kw_only=True):
     def first_step(self) -> int | None:
         """The index of the first step with attempts, or with an uptime. None if there is none."""
         # The uptime from a log's past reaches further back than the first probe.
-        firsts = (_first_known(self.good), _first_known(self.uptime or ()))
+        firsts = (_first_known(self.good), _first_known(self.uptime or ()), _first_known(self.refused))
         return min((index for index in firsts if index is not None), default=None)
 
     @property

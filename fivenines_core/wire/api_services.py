@@ -243,6 +243,14 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
         return self.budget_gone_at if self.full_budget_remaining is None else self.full_budget_gone_at
 
 
+class Refusals(msgspec.Struct, frozen=True, kw_only=True):
+    """How many of the last five minutes' ``requests`` were ``refused`` with a 4xx, and the commonest ``status``."""
+
+    refused: int
+    requests: int
+    status: str
+
+
 class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     """A service's uptime in 30 days by its ``checks``, its ``servers`` or its ``clients`` alone; null without results.
 
@@ -257,7 +265,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     ``pending_since`` is the start of a failure of its requests that has not yet lasted long enough for an alert.
     ``stopped_since`` is set while the requests that it used to count have stopped.
     ``is_failing`` is true while it sees an outage, whether or not that has raised an alert yet.
-    ``part_label`` is its ``part`` setting, such as ``tenant``.
+    ``part_label`` is its ``part`` setting, such as ``tenant``. ``refusals`` is null if it has had none of late.
     """
 
     name: str
@@ -275,6 +283,7 @@ class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
     pending_since: float | None = None
     is_failing: bool = False
     part_label: str = ""
+    refusals: Refusals | None = None
 
 
 class ServiceDetail(Service, frozen=True, kw_only=True):

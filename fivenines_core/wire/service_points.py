@@ -22,6 +22,7 @@ class Point(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True, gc
     """One service's counts in the time step that begins at ``start``. Points from several collectors can be summed.
 
     ``source`` is an index into ``SOURCES``. ``counts`` holds the latency histogram if the query's kind is ``latency``,
+    the number of requests that are neither good nor bad if it is ``left_out``,
     and otherwise the numbers of good and bad requests. For the kind ``cells``, ``service`` is the name of a check or
     a DynamoDB endpoint, and ``location`` is where it was probed from. For the kind ``locations`` there is one point for
     each service and location over all steps, with the counts of :mod:`fivenines_core.model.location_counts`.
