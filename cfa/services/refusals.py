@@ -1,6 +1,5 @@
 """Count refusals (4xx) for people to look at, from the detector's counts of the last day. No figure uses them (pure)."""
 
-from cfa.detectors.traffic.model.report import WHOLE
 from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.api_services import Refusals
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -22,9 +21,8 @@ def recent_refusals(evaluator: Evaluator, service: str, source: str, now: float)
 
 def refused_successes(evaluator: Evaluator, about: ServiceOrPart, source: str, starts: range) -> list[int]:
     """Return for each step the refusals that a counter takes for successes. The ledger cannot tell them apart."""
-    part = about.name if isinstance(about, Part) else WHOLE
     history = evaluator.traffic.history_of(about.service, source) if evaluator.traffic else None
-    if history is None or part not in (WHOLE, *history.columns):
+    if history is None or (isinstance(about, Part) and about.name not in history.columns):
         return [0] * len(starts)
-    counts = history.totals(part)
+    counts = history.totals(about.name) if isinstance(about, Part) else history.totals()
     return [round(float(counts.fractions(start, start + starts.step) @ counts.refused)) for start in starts]
