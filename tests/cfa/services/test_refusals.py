@@ -1,7 +1,5 @@
 """Refusals show beside a source's figures and in its graph, and change neither."""
 
-from collections import Counter
-
 import pytest
 from msgspec.structs import asdict
 
@@ -9,10 +7,14 @@ from cfa.detectors.traffic.counts.sample_counts import SampleCounts
 from cfa.detectors.traffic.model.count_table import Origin
 from cfa.services.refusals import recent_refusals, refused_successes
 from cfa.services.request_graph import request_graph, with_refusals
+from collector.config.logs import LoggedRequests
+from collector.logs.readings import series_of
 from dashboards.console import graphs, sources
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_services import Refusals, ServiceDetail, SourceFigures
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.part import Part
+from fivenines_core.wire.series import PartReadings
 from fivenines_core.wire.service_points import Point
 from tests.cfa.detectors.traffic.stop_story import StopStory
 from tests.cfa.detectors.traffic.story import failing
@@ -36,8 +38,10 @@ def test_recent_refusals_are_known_by_source():
 def test_the_refusals_that_a_counter_takes_for_successes_are_known_by_part_and_step():
     story = StopStory(days=0)
     start = int(START)
-    requests = Counter(acme=40, birch=20)
-    sample = SampleCounts((start, start + 10), requests, Counter(), Counter(birch=20), {}, {"HTTP 403": 20})
+    series = series_of(LoggedRequests(service="api"))
+    counts = {Outcome.SUCCESS: {"acme": 40, "birch": 20}}
+    parts = PartReadings(series=series, at=start, counts=counts, refused_successes={"birch": 20}, covered_seconds=10)
+    sample = SampleCounts.of(parts, (start, start + 10))
     story.evaluator.traffic.history_of("api", "servers").add(sample, Origin(), is_late=True)
     starts = range(start - 300, start + 300, 300)
     by_part = {
