@@ -22,6 +22,7 @@ from dashboards.console import app
 from fivenines import analysis, cli
 from fivenines.clients.records import Records
 from fivenines_core.model.inventory import Inventory, MonitoredService
+from fivenines_core.wire.categories import Outcome
 from tests.cfa.api.running_engine import collector, engine
 from tests.cfa.process_support import config_for, get
 from tests.cfa.reports.as_read import render
@@ -215,3 +216,15 @@ async def test_the_data_frame_has_a_row_for_each_tenant_and_day_with_requests(co
     data = analysis.Dataset(Records(config))
     frame = await asyncio.to_thread(data.parts, start=DAY.start - 86_400, end=DAY.end, every="day")
     assert (len(frame), frame.part[0], frame.downtime_seconds.sum()) == (213, "t7", 150)
+
+
+async def test_a_tenants_refusals_are_in_its_graph_and_its_services_but_are_no_failures(tmp_path):
+    write_tenants(tmp_path / "ledger", DAY.start, of_t7=Outcome.CUSTOMER_FAULT)
+    query = f"service=shop&service=shop/t7&service=shop/t8&start={DAY.start}&end={DAY.start + 600}&source=servers"
+    async with collector(tmp_path / "ledger") as client:
+        config = config_for(tmp_path, client.base).model_copy(update={"inventory": INVENTORY})
+        async with engine(config):
+            graphs = (await get(config, f"/v1/history?{query}"))[1]["services"]
+    refused = {name: graph["refused"] for name, graph in graphs.items()}
+    assert refused == {"shop": [None, None, 50], "shop/t7": [None, None, 50], "shop/t8": [None] * 3}
+    assert (graphs["shop/t7"]["good"], graphs["shop/t7"]["bad"]) == ([100, 100, 50], [0, 0, 0])
