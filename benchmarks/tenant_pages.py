@@ -1,13 +1,15 @@
 """Serve the metrics pages of services that count their requests by tenant and status code.
 
 Every tenant has new successes on every page. One tenant in ten has a new 404, and each page has one new 500. Besides,
-0.1 % of every tenant's requests fail, or the share that ``BENCH_ERRORS`` gives.
+0.1 % of every tenant's requests fail, or the share that ``BENCH_ERRORS`` gives. With ``BENCH_REFUSALS=0.03``, the 404s
+are 3 % of every tenant's requests instead.
 
 Pages are compressed on request, as Prometheus' client libraries do.
 """
 
 import contextlib
 import gzip
+import os
 import threading
 import time
 from collections.abc import Iterator
@@ -20,6 +22,7 @@ from benchmarks.figures import ERROR_SHARE
 COUNTER = "api_requests_total"
 CODES = (200, 404, 500)
 SUCCESSES_PER_PAGE = 20_000
+REFUSED_SHARE = float(os.environ.get("BENCH_REFUSALS", "0"))
 
 
 class Replica:
@@ -46,7 +49,11 @@ class Replica:
         tenants = len(self._counts)
         if not self.is_idle:
             self._counts[:, 0] += 1 + self._random.poisson(SUCCESSES_PER_PAGE / tenants, tenants)
-            self._counts[:, 1] += self._random.random(tenants) < 0.1
+            if REFUSED_SHARE:
+                successes = 1 + SUCCESSES_PER_PAGE / tenants
+                self._counts[:, 1] += self._random.poisson(successes * REFUSED_SHARE / (1 - REFUSED_SHARE), tenants)
+            else:
+                self._counts[:, 1] += self._random.random(tenants) < 0.1
             self._counts[self._random.integers(tenants), 2] += 1
             self._counts[:, 2] += self._random.poisson(ERROR_SHARE * SUCCESSES_PER_PAGE / tenants, tenants)
         if not self.pages:

@@ -8,7 +8,7 @@ All programs run together for five minutes, which includes all periodic writes. 
 program, from /proc. At the end, the ledger must have exactly the requests that the pages have shown.
 
 ``BENCH_ROWS`` selects the tenants of a service, ``200`` or ``2000``. ``BENCH_PROGRAMS=fivenines`` leaves Prometheus
-out, and ``BENCH_SECONDS`` changes how long is measured.
+out, and ``BENCH_SECONDS`` changes how long is measured. ``BENCH_REFUSALS`` is the share of requests that get a 4xx.
 """
 
 import contextlib

@@ -20,8 +20,10 @@ MAX_WRITER_CHARS = 100
 _CHECK_KEYS = "check for expired keys or tokens, changed permissions, and the identity provider"
 _STEPS_BY_STATUS = {
     "HTTP 401": _CHECK_KEYS,
+    "HTTP 402": "check whether those callers were meant to be suspended",
     "HTTP 403": _CHECK_KEYS,
     "HTTP 404": "check whether the proxy or the last deployment has dropped a route or an upstream",
+    "HTTP 429": "find out in the log who is over the limit, and whether the limit is right",
 }
 
 
@@ -43,6 +45,8 @@ def stop_title(stop: FailingTraffic) -> str:
     if stop.stop_kind == "lost_writer":
         return f"no counts arrive from {named_writers(stop)}"
     if stop.stop_kind == "refusal":
+        if stop.refusal and stop.is_limited_to_parts:
+            return f"{stop.refusal.name} for {_named_parts(stop)}"
         if stop.refusal and not stop.only_part:
             return f"{stop.refusal.name} for {failed_percent(stop.refusal.share)} of requests"
         return f"{_whose_requests(stop)} are refused"
@@ -72,7 +76,7 @@ def stop_lead(stop: FailingTraffic, since: str) -> str:
         sentences.append(f"Of those that arrive, {failed_percent(stop.refusal.share)} get {stop.refusal.name}.")
     if stop.lost_writers:
         sentences.append(f"Down since about then: {named_writers(stop)}.")
-    if stop.only_part:
+    if stop.only_part and not stop.is_limited_to_parts:
         sentences.append(f"The other {plural_label(_label(stop))} are served.")
     if others := still_counting(stop):
         sentences.append(f"The {join_names(others)} still count some.")
@@ -86,7 +90,8 @@ def _how_much_is_missing(stop: FailingTraffic, since: str, usual: str) -> str:
     if is_plain_stop(stop):
         return f"The {sources} have counted next to no requests {since}; {usual} a minute were expected."
     share = failed_percent(stop.missing_share or 0.0)
-    return f"{share} of all good requests have been missing at the {sources} {since}; {usual} a minute were expected."
+    which = f"the good {_whose_requests(stop)}" if stop.is_limited_to_parts else "all good requests"
+    return f"{share} of {which} have been missing at the {sources} {since}; {usual} a minute were expected."
 
 
 def stop_step(stop: FailingTraffic, *, may_log_be_broken: bool) -> str:
@@ -127,7 +132,17 @@ def what_is_missing(stop: FailingTraffic) -> str:
 
 
 def _whose_requests(stop: FailingTraffic) -> str:
-    return f"requests of {_label(stop)} {shorten(stop.only_part, MAX_NAME_CHARS)}" if stop.only_part else "requests"
+    return f"requests of {_named_parts(stop)}" if stop.only_part or stop.is_limited_to_parts else "requests"
+
+
+def _named_parts(stop: FailingTraffic) -> str:
+    """Return a text such as ``tenant acme``, or ``tenants acme, birch, elm and 4 more``."""
+    if stop.only_part:
+        return f"{_label(stop)} {shorten(stop.only_part, MAX_NAME_CHARS)}"
+    names = sorted(shorten(part.name, MAX_NAME_CHARS) for part in stop.worst_parts)
+    if stop.part_count > len(names):
+        names.append(f"{stop.part_count - len(names):,} more")
+    return f"{plural_label(_label(stop))} {join_names(names)}"
 
 
 def _label(stop: FailingTraffic) -> str:

@@ -69,7 +69,7 @@ def _works_despite(incident: Incident, affected: AffectedService) -> bool:
     """Return whether one service works: neither its traffic nor its checks show a failure that counts."""
     if traffic := affected.traffic:
         if traffic.has_stopped and not is_of_whole_service(traffic):
-            return True
+            return incident.severity != "page"  # several parts that are locked out are an outage
         if not traffic.lone_client:
             return False
         # Only one small client fails, so the checks decide.

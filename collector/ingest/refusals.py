@@ -18,6 +18,11 @@ def refusal_of(status: int) -> str | None:
     return f"HTTP {status}" if 400 <= status < CALLER_GAVE_UP else None
 
 
+def sums_by_status(by_part: Mapping[str, Mapping[str, int]]) -> dict[str, int]:
+    """Return the refusals of all parts together, given those of each status by part."""
+    return with_few_statuses({status: sum(counts.values()) for status, counts in by_part.items()})
+
+
 def with_few_statuses(refusals: Mapping[str, int]) -> dict[str, int]:
     """Return refusals with only the commonest statuses by name. The others count as ``ANY_4XX``, so the sum stays."""
     if len(refusals) <= REFUSAL_STATUSES_MAX:

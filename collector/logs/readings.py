@@ -1,6 +1,5 @@
 """Sum the requests of a log into the readings of the ledger, as if a counter had been scraped (pure)."""
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 from itertools import pairwise
@@ -10,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
-from collector.ingest.refusals import with_few_statuses
+from collector.ingest.refusals import sums_by_status
 from collector.ledger.grouping import firsts_of_runs
 from collector.logs.judging import Requests
 from collector.logs.verdicts import FAILURES, LEFT_OUT, Verdict
@@ -27,8 +26,6 @@ STEP_SECONDS = 5
 """The requests of one *step* of time share a reading. For old ones, a step is a ten-second slot."""
 _VERDICTS = {Outcome.SUCCESS: (Verdict.GOOD,), Outcome.SERVER_FAULT: FAILURES, Outcome.CUSTOMER_FAULT: LEFT_OUT}
 _REFUSALS = (Verdict.CALLERS_FAULT, Verdict.NO_ROUTE)
-_STATUS_LIMIT = 1000
-"""A status has three digits."""
 
 _Value = TypeVar("_Value")
 
@@ -55,15 +52,18 @@ def readings(requests: Requests, parts: Sequence[str], series: Series, now: floa
     failures_by_status = _by_status(by_outcome[Outcome.SERVER_FAULT])
     statuses = {status: steps.counts(failures) for status, failures in failures_by_status.items()}
     left_out = by_outcome[Outcome.CUSTOMER_FAULT]
-    refusals = steps.by_status(left_out.where(np.isin(left_out.verdict, _REFUSALS)))
+    refused_by_status = _by_status(left_out.where(np.isin(left_out.verdict, _REFUSALS)))
+    refusals = {status: steps.counts(refused) for status, refused in refused_by_status.items()}
     for step in sorted(set[int]().union(*counts.values())):
+        refusals_by_part = {status: by_step[step] for status, by_step in refusals.items() if step in by_step}
         yield PartReadings(
             series=series,
             at=steps.last_seconds[step],
             counts={outcome: by_step[step] for outcome, by_step in counts.items() if step in by_step},
             latency=latencies.get(step, {}),
             statuses=commonest({status: by_step[step] for status, by_step in statuses.items() if step in by_step}),
-            refusals=with_few_statuses(refusals.get(step, {})),
+            refusals=sums_by_status(refusals_by_part),
+            refusals_by_part=commonest(refusals_by_part),
             covered_seconds=steps.last_seconds[step] + 1 - steps.first_seconds[step],
         )
 
@@ -120,14 +120,6 @@ class _Steps:
         # Count each pair of cell and bucket under one number, then reshape the counts into a histogram for each cell.
         table = np.bincount(rows * BUCKETS + buckets, minlength=len(cells) * BUCKETS).reshape(-1, BUCKETS)
         return self._by_step_and_part(cells, list(map(tuple, table.tolist())))
-
-    def by_status(self, requests: Requests) -> dict[int, dict[str, int]]:
-        pairs, counts = np.unique(self._steps_of(requests) * _STATUS_LIMIT + requests.status, return_counts=True)
-        by_step: defaultdict[int, dict[str, int]] = defaultdict(dict)
-        for pair, count in zip(pairs.tolist(), counts.tolist(), strict=True):
-            step, status = divmod(pair, _STATUS_LIMIT)
-            by_step[step][f"HTTP {status}"] = count
-        return by_step
 
     def _steps_of(self, requests: Requests) -> NDArray[np.int64]:
         return self._first_times.searchsorted(requests.ended_at, "right") - 1

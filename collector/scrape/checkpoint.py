@@ -39,6 +39,7 @@ def added(earlier: PartReadings | None, later: PartReadings) -> PartReadings:
         counts=_counts_added(earlier.counts, later.counts),
         statuses=_counts_added(earlier.statuses, later.statuses),
         refusals=dict(Counter(earlier.refusals) + Counter(later.refusals)),
+        refusals_by_part=_counts_added(earlier.refusals_by_part, later.refusals_by_part),
         refused_successes=dict(Counter(earlier.refused_successes) + Counter(later.refused_successes)),
         latency=latency,
     )
@@ -74,6 +75,7 @@ def _less(parts: PartReadings, other: PartReadings) -> PartReadings:
         counts=counts,
         statuses=_counts_less(parts.statuses, other.statuses),
         refusals=dict(Counter(parts.refusals) - Counter(other.refusals)),
+        refusals_by_part=_counts_less(parts.refusals_by_part, other.refusals_by_part),
         # What an older collector has stored does not say which of its successes were refusals.
         refused_successes=dict(refused_successes & Counter(counts.get(Outcome.SUCCESS))),
         latency=latency,

@@ -51,6 +51,7 @@ def undivided(parts: PartReadings) -> PartReadings:
         parts,
         counts={outcome: {OTHER: sum(by_part.values())} for outcome, by_part in parts.counts.items()},
         statuses={status: {OTHER: sum(by_part.values())} for status, by_part in parts.statuses.items()},
+        refusals_by_part={status: {OTHER: sum(by_part.values())} for status, by_part in parts.refusals_by_part.items()},
         refused_successes={OTHER: sum(parts.refused_successes.values())} if parts.refused_successes else {},
         latency={OTHER: reduce(merge, parts.latency.values())} if parts.latency else {},
     )

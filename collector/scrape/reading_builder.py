@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from collector.config.scrape import ServiceCounters
-from collector.ingest.refusals import with_few_statuses
+from collector.ingest.refusals import sums_by_status
 from collector.ingest.shape import COUNT_MAX
 from collector.scrape.error_counter import Unmatched, undivided, without_errors
 from collector.scrape.latency import is_countable, to_ledger_buckets, unit_ms
@@ -70,7 +70,7 @@ class ReadingBuilder:
         """
         counts: defaultdict[Outcome, dict[str, int]] = defaultdict(dict)
         statuses: defaultdict[str, dict[str, int]] = defaultdict(dict)
-        refusals = Counter[str]()
+        refusals: defaultdict[str, dict[str, int]] = defaultdict(dict)
         refused_successes: dict[str, int] = {}
         histograms: defaultdict[tuple[str, str], Counter[float]] = defaultdict(Counter)
         meaning_of = self._parts.meaning_of
@@ -86,7 +86,8 @@ class ReadingBuilder:
                     failed = statuses[meaning.status]
                     failed[meaning.part] = min(failed.get(meaning.part, 0) + increase, COUNT_MAX)
                 if meaning.refusal:
-                    refusals[meaning.refusal] += min(increase, COUNT_MAX)
+                    of_status = refusals[meaning.refusal]
+                    of_status[meaning.part] = min(of_status.get(meaning.part, 0) + increase, COUNT_MAX)
                     if meaning.outcome is Outcome.SUCCESS:
                         refused = refused_successes.get(meaning.part, 0) + increase
                         refused_successes[meaning.part] = min(refused, COUNT_MAX)
@@ -105,7 +106,8 @@ class ReadingBuilder:
             counts=dict(counts),
             latency=self._latencies(histograms),
             statuses=commonest(statuses),
-            refusals=with_few_statuses(refusals),
+            refusals=sums_by_status(refusals),
+            refusals_by_part=commonest(refusals),
             refused_successes=refused_successes,
             has_overflowed=self._parts.overflowed > 0,
             instance=sampling.instance,

@@ -99,6 +99,8 @@ def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
 def _stop_findings(stop: FailingTraffic) -> Iterator[tuple[str, str]]:
     yield _STOP_LABELS.get(stop.stop_kind, "Requests stopped at"), wording.listing([each.name for each in stop.sources])
     yield f"Only {stop.part_label or 'part'}", stop.only_part or ""
+    if stop.is_limited_to_parts and not stop.only_part:
+        yield f"By {stop.part_label or 'part'}", _shares(stop.worst_parts)
     yield "No longer read" if stop.stop_kind == "lost_writer" else "Down", wording.listing(stop.lost_writers)
     yield "Expected", f"{stop.stopped_per_minute:,.0f} a minute"
     if stop.missing_share:
@@ -108,6 +110,13 @@ def _stop_findings(stop: FailingTraffic) -> Iterator[tuple[str, str]]:
     yield "Not seen by", wording.listing(stop.healthy_sources)
 
 
+def _stopped_names(service: str, stop: FailingTraffic) -> list[str]:
+    """Return the parts that a stop names, or the service if the stop is not limited to parts."""
+    if stop.is_limited_to_parts:
+        return [str(Part(service, part.name)) for part in stop.worst_parts]
+    return [str(Part(service, stop.only_part)) if stop.only_part and stop.part_label else service]
+
+
 def recordable_stops(incident: Incident, now: float) -> list[GapEvent]:
     """Return the times without good requests, which an operator may record. One that goes on reaches to the last minute."""
     stops = {}
@@ -115,9 +124,9 @@ def recordable_stops(incident: Incident, now: float) -> list[GapEvent]:
         stop = each.traffic
         # The requests of a lost writer are only uncounted, and may all have succeeded.
         if stop and stop.has_stopped and stop.stop_kind != "lost_writer":
-            name = str(Part(each.service, stop.only_part)) if stop.only_part and stop.part_label else each.service
             end = each.until or each.recovered_at or incident.ended_at or now // 60 * 60
-            stops[name] = [(int(stop.since), int(end))]
+            for name in _stopped_names(each.service, stop):
+                stops[name] = [(int(stop.since), int(end))]
     return gap_events(stops)
 
 

@@ -17,8 +17,8 @@ def still_counting(stop: FailingTraffic) -> list[str]:
 
 
 def is_of_whole_service(stop: FailingTraffic) -> bool:
-    """Return whether a stop casts doubt on the whole service, and not only on one part, writer or source."""
-    if stop.only_part or stop.stop_kind == "lost_writer":
+    """Return whether a stop casts doubt on the whole service, and not only on some parts, a writer or a source."""
+    if stop.only_part or stop.is_limited_to_parts or stop.stop_kind == "lost_writer":
         return False
     # A proxy that has dropped a route refuses the customers, although the servers still count other requests.
     return stop.stop_kind == "refusal" or not still_counting(stop)

@@ -121,6 +121,8 @@ class PartReadings:
     """
     refused_successes: dict[str, int] = field(default_factory=dict)
     """The refused requests that ``counts`` has as successes, by part. In servers' counters, a 4xx counts as a success."""
+    refusals_by_part: dict[str, dict[str, int]] = field(default_factory=dict)
+    """The ``refusals`` by status and part. It lacks those with a rare status, and all that an older collector counted."""
     has_overflowed: bool = False
     timeout_seconds: int = 0
     """For a log, how much older its failed lines usually were than the newest line before them.

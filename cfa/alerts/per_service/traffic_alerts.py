@@ -123,6 +123,8 @@ class TrafficAlerts:
         monitor = self._monitors.of(service)
         if stop:
             self._monitors.active[service] = monitor
+            # The ticket is about the service, and also goes to the routes that name one of its parts.
+            stop = stop._replace(parts=tuple(part for part in stop.parts if part in self._routed_parts[service]))
         monitor.follow_silent_traffic(stop, at)
 
     def forget(self, service: str, at: float) -> None:

@@ -232,7 +232,9 @@ class Coverage(msgspec.Struct):
         have_checks_paged = self._covers_checks or not known
         has_stopped_with_checks = have_checks_paged and is_late_to_show(stop.since, stop.worked_at, told_at)
         have_callers_given_up = any(each.is_general and each.share >= DOWN_SHARE for each in known)
-        return dark_at > stop.since or has_stopped_with_checks or have_callers_given_up
+        # A quiet part is found to be locked out later than the busy ones with which it began.
+        is_late_part = stop.part != WHOLE and stop.since <= told_at and any(each.is_stop for each in known)
+        return dark_at > stop.since or has_stopped_with_checks or have_callers_given_up or is_late_part
 
     def _began_with(self, failure: TrafficFailure, known: Sequence[TrafficFailure]) -> bool:
         """Return whether a failure may be the same fault as one that has paged.

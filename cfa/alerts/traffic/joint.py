@@ -33,7 +33,7 @@ from cfa.alerts.traffic.muted_failures import MutedFailures, first_unmuted_start
 from cfa.alerts.traffic.retrospect import Retrospect
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.traffic.model.report import WHOLE, Samples, TrafficFailure, TrafficReport
-from cfa.detectors.traffic.model.thresholds import STOP_SECONDS
+from cfa.detectors.traffic.model.thresholds import BACK_SECONDS, STOP_SECONDS
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.recovery_reasons import RECOVERED, RECOVERY_REASONS
 from fivenines_core.model.page_after import RECOVERY_SECONDS
@@ -77,6 +77,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
     """How much of that time the failure has probably lasted."""
     traffic_until: Timestamp = NEVER
     """The end of the latest count with a failure, among all failures."""
+    errors_until: Timestamp = NEVER
+    """The same without the stops, in which no request fails."""
     last_outage: Span | None = None
     """The start and end of the previous joint alert, if it was a page."""
     closed_at: Timestamp = NEVER
@@ -142,6 +144,8 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         self.ends = ends_after_tick(self.ends, reported)
         for failure in reported:
             self.traffic_until = max(self.traffic_until, *failure.last_count)
+            if not failure.is_stop:
+                self.errors_until = max(self.errors_until, *failure.last_count)
         self._raise_severity(alert)
         for failure in reported:
             if failure.end_reason and failure.severity == alert.severity and not failure.echo_of:
@@ -166,7 +170,10 @@ class JointRule(msgspec.Struct, omit_defaults=True):
         """Give the alert a tick's description of its traffic, unless the one that it has is better."""
         # Keep the old description during a recovery, and while only a slower source's echo still fails.
         has_own_failure = any(not failure.echo_of for failure in failed_in_tick)
-        if alert.traffic is None or (has_own_failure and not _is_outdated_stop(latest, alert.traffic)):
+        # A stop that is known to go on after the errors is all that is wrong now.
+        has_outlasted_errors = self.traffic_until > self.errors_until + BACK_SECONDS
+        is_outdated = alert.traffic and _is_outdated_stop(latest, alert.traffic) and not has_outlasted_errors
+        if alert.traffic is None or (has_own_failure and not is_outdated):
             alert.traffic = _keeping_leads(alert.traffic, latest, failed_in_tick)
             self.retrospect.add(alert.traffic)
 

@@ -6,6 +6,7 @@ It is an alert of its own, so it neither becomes a page nor hides one.
 import msgspec
 
 from cfa.alerts.model.alert import Alert, Signal
+from cfa.alerts.traffic.failure_scopes import scope_of_part
 from cfa.detectors.traffic.model.report import StopReport
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.wire.marks import NEVER, Timestamp
@@ -32,6 +33,7 @@ class StopTicketRule(msgspec.Struct, omit_defaults=True):
         if self.alert:
             self.alert.traffic = stop.description
             self.alert.traffic_failed_at = stop.until
+            self.alert.failing = [self.alert.scope, *(scope_of_part(service, part) for part in stop.parts)]
         return []
 
     def _end(self, at: float, reason: str) -> list[Alert]:

@@ -306,8 +306,7 @@ class TrafficDetector:
 
     def stop_for_ticket(self, name: str) -> StopReport | None:
         """Return the stop of a service's requests that deserves only a ticket, if it has one."""
-        stop = self._state.services[name].stops.for_ticket
-        return StopReport(stop.describe(), stop.until, stop.end_reason) if stop else None
+        return self._state.services[name].stops.report_for_ticket()
 
     def is_stopping(self, name: str, at: float) -> bool:
         """Return whether a stop of a service's requests has paged, or is about to."""
@@ -347,11 +346,13 @@ def _as_single_part(service: str, reading: Reading) -> PartReadings:
     """Give a count that was pushed the form of the scraped ones."""
     part = reading.series.part
     name = part.name if part else SUM_OF_PARTS
+    refusals = reading.refusals or {}
     return PartReadings(
         series=structs.replace(reading.series, resource=service),
         at=reading.at,
         counts={outcome: {name: count} for outcome, count in reading.counts.items() if count},
-        refusals=reading.refusals or {},
+        refusals=refusals,
+        refusals_by_part={status: {name: count} for status, count in refusals.items()},
         covered_seconds=reading.covered_seconds,
         writer=f"{reading.series.host}{NUMBER_SIGN}{reading.replica}" if reading.replica else "",
         instance=reading.process or "",

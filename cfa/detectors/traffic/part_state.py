@@ -27,6 +27,9 @@ def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None
         return "degraded"
     if "degraded" in faults or _may_share_general_failure(traffic, part):
         return "degraded"
+    # A part that is locked out has no failed request, and nothing shows that it works.
+    if traffic.stops.lock_outs.has_told_of(part):
+        return "unknown"
     # One readable source that sees no fault is enough.
     return "unknown" if faults == {"unknown"} else None
 

@@ -28,7 +28,7 @@ MAX_PARTS = 2 * HIGHEST_PARTS_MAX
 """Further parts count as ``other``. Scraped sources have fewer, so this limits only what is pushed."""
 CONDENSE_SECONDS = 60.0
 ORIGIN_SECONDS = 960
-"""A count keeps its origin and its statuses for so long."""
+"""A count keeps its origin, and its statuses by part, for so long."""
 _PRECISION_BY_AGE = ((DAY_SECONDS + 7_200, DAY_SECONDS), (3_900, 7_200), (960, 300), (360, 60), (150, 20), (60, 10))
 """Pairs of age and period, in seconds. Counts that are older than the age are joined into one for each period.
 
@@ -74,6 +74,7 @@ class Count(msgspec.Struct, array_like=True):
     origin: Origin = Origin()
     statuses: dict[str, _Packed] = {}
     refusals: dict[str, int] = {}
+    refusals_by_part: dict[str, _Packed] = {}
 
 
 class CountHistory(msgspec.Struct):
@@ -130,6 +131,7 @@ class CountHistory(msgspec.Struct):
             origin=origin,
             statuses={status: self._packed(by_part) for status, by_part in sample.statuses.items()},
             refusals=dict(sample.refusals),
+            refusals_by_part={status: self._packed(by_part) for status, by_part in sample.refusals_by_part.items()},
         )
         counts = self.counts if is_late else self.arriving
         first = bisect_left(counts, count.until, key=_end)
@@ -184,6 +186,25 @@ class CountHistory(msgspec.Struct):
                 by_status[status] = by_status.get(status, 0.0) + fraction * requests
         return by_status
 
+    def served_by_part(self, start: float, end: float) -> Array:
+        """Return for each column the requests that were not refused, in the counts that end in a time."""
+        counts = [count for count in self.after(start) if count.until <= end]
+        served: Array = self._sum(count.requests for count in counts) - self._sum(count.refused for count in counts)
+        return served
+
+    def refusals_by_part(self, start: float) -> Array:
+        """Return for each column the 4xx that were not deliberate, in the counts that end after a time."""
+        return self._sum(refused for count in self.after(start) for refused in count.refusals_by_part.values())
+
+    def refusal_tables(self) -> dict[str, Array]:
+        """Return those 4xx by status, each with the rows and columns of :meth:`table`."""
+        statuses = dict.fromkeys(status for count in self.counts for status in count.refusals_by_part)
+        tables = {status: np.zeros((len(self.counts), len(self.columns)), np.float32) for status in statuses}
+        for row, count in enumerate(self.counts):
+            for status, refused in count.refusals_by_part.items():
+                refused.add_to(tables[status][row])
+        return tables
+
     def _in(self, start: float, end: float) -> Iterator[tuple[Count, float]]:
         """Yield the counts that reach into a time, each with the fraction of it that does."""
         for count in self.after(start):
@@ -232,6 +253,7 @@ class CountHistory(msgspec.Struct):
             count.failed = kept(count.failed)
             count.refused = kept(count.refused)
             count.statuses = {status: kept(failed) for status, failed in count.statuses.items()}
+            count.refusals_by_part = {status: kept(refused) for status, refused in count.refusals_by_part.items()}
         self.columns = {part: column for column, part in enumerate(self.parts_in(is_kept))}
 
     def condense(self, apart: Sequence[Span], lone_clients: Collection[str], unjudged: Span) -> None:
@@ -255,6 +277,7 @@ class CountHistory(msgspec.Struct):
                 is_lone = count.origin.client in lone_clients and not count.origin.was_answered
                 count.origin = Origin(client=count.origin.client) if is_lone else Origin()
                 count.statuses = {}
+                count.refusals_by_part = {}
             # Two counts have the same ``edges_before`` only if no outage starts or ends between them.
             edges_before = bisect_left(starts, count.until) + bisect_right(ends, count.since)
             period = (
@@ -268,7 +291,6 @@ class CountHistory(msgspec.Struct):
     def _joined(self, counts: Sequence[Count]) -> Count:
         if len(counts) == 1:
             return counts[0]
-        statuses = dict.fromkeys(status for count in counts for status in count.statuses)
         refusals = Counter[str]()
         for count in counts:
             refusals.update(count.refusals)
@@ -279,9 +301,14 @@ class CountHistory(msgspec.Struct):
             failed=self._added([count.failed for count in counts]),
             refused=self._added([count.refused for count in counts]),
             origin=counts[0].origin,
-            statuses={each: self._added([c.statuses.get(each, _Packed()) for c in counts]) for each in statuses},
+            statuses=self._added_by_status([count.statuses for count in counts]),
             refusals=dict(refusals),
+            refusals_by_part=self._added_by_status([count.refusals_by_part for count in counts]),
         )
+
+    def _added_by_status(self, rows: Sequence[Mapping[str, _Packed]]) -> dict[str, _Packed]:
+        statuses = dict.fromkeys(status for row in rows for status in row)
+        return {status: self._added([row.get(status, _Packed()) for row in rows]) for status in statuses}
 
     def _added(self, rows: Sequence[_Packed]) -> _Packed:
         return _Packed.of(self._sum(rows)) if any(row.total for row in rows) else _Packed()

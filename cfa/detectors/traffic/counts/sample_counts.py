@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import NamedTuple, Self
 
 from cfa.detectors.traffic.counts.own_probes import OwnProbes
+from cfa.detectors.traffic.model.thresholds import DELIBERATE_STATUSES
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.series import PartReadings
 
@@ -21,11 +22,16 @@ class SampleCounts(NamedTuple):
     """The failures by status and part, if the source has statuses."""
     refusals: Mapping[str, int]
     """All requests with a 4xx by status, even those that are excluded."""
+    refusals_by_part: Mapping[str, Mapping[str, int]]
+    """The same by status and part, without the deliberate statuses."""
 
     @classmethod
     def of(cls, parts: PartReadings, covered: Span) -> Self:
         """Sum the outcomes of each part."""
-        counts = cls(covered, Counter(), Counter(), Counter(), parts.statuses, parts.refusals)
+        unintended = {
+            status: each for status, each in parts.refusals_by_part.items() if status not in DELIBERATE_STATUSES
+        }
+        counts = cls(covered, Counter(), Counter(), Counter(), parts.statuses, parts.refusals, unintended)
         for outcome, by_part in parts.counts.items():
             if not outcome.is_excluded:
                 counts.requests.update(by_part)
@@ -37,7 +43,9 @@ class SampleCounts(NamedTuple):
     def split_off_failures(self, covered: Span) -> tuple["SampleCounts", "SampleCounts"]:
         """Return the sample without its failed requests, and those alone with another time."""
         others = self._replace(requests=self.requests - self.failures, failures=Counter(), statuses={})
-        failed = self._replace(covered=covered, requests=self.failures.copy(), refused=Counter(), refusals={})
+        failed = self._replace(
+            covered=covered, requests=self.failures.copy(), refused=Counter(), refusals={}, refusals_by_part={}
+        )
         return others, failed
 
     def subtract_probes(self, part: str, probes: OwnProbes) -> None:

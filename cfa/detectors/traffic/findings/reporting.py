@@ -4,7 +4,7 @@ A *lone client* is a small client that fails while the others work, which deserv
 source's failure of the whole service that only repeats the failed requests of the other source's failing parts.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -22,11 +22,14 @@ from cfa.detectors.traffic.findings.page_time import review_page_time
 from cfa.detectors.traffic.findings.standing import moves_to_ticket
 from cfa.detectors.traffic.model.report import WHOLE, PageTime, TrafficFailure, TrafficReport, TrafficSeries
 from cfa.detectors.traffic.stops.finding import Stops
+from cfa.detectors.traffic.stops.lock_outs import describe_lock_outs
+from cfa.detectors.traffic.stops.locked_parts import LockOut
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.incident import LEARNED_LATE
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import TrafficSource
 
 
@@ -57,10 +60,16 @@ class Reporter(NamedTuple):
         tickets = list(self._failures_of(lone)) if lone else []
 
         stop = self.stops.paging
+        muted = self._muted_parts()
+        lock_outs = self.stops.lock_outs.paging
+        shown_lock_outs = _lock_outs_to_describe(lock_outs, failures, muted)
         # The report lists all failures, but describes only one thing. That is a stop, unless requests still arrive and
-        # fail for the whole service. Next comes the lone client, unless another failure is due and not muted.
+        # fail for the whole service. Next come locked-out parts, and then the lone client, unless another failure is due
+        # and not muted.
         if stop and not any(each.is_due and each.is_general and each.has_failed_in_tick for each in failures):
             description = stop.describe()
+        elif shown_lock_outs:
+            description = describe_lock_outs(shown_lock_outs)
         elif lone and not any(failure.is_due and not failure.is_muted for failure in failures):
             description = replace(describe(tickets, sources, {"clients": lone}), lone_client=self.lone.name)
         elif failures:
@@ -69,6 +78,8 @@ class Reporter(NamedTuple):
             return None
         if stop:
             failures.append(stop.as_failure(sources))
+        for each in lock_outs:
+            failures.append(structs.replace(each.stop.as_failure(sources, each.part), is_muted=each.part in muted))
 
         def review(series: TrafficSeries, span: Span, delivered: set[str]) -> PageTime:
             if series.kind != "requests":
@@ -87,8 +98,11 @@ class Reporter(NamedTuple):
             description=description,
         )
 
+    def _muted_parts(self) -> set[str]:
+        return {part for each in self.sources.values() for part in each.tracked.muted}
+
     def _failures_of(self, judged: Judged) -> Iterator[TrafficFailure]:
-        muted = {part for each in self.sources.values() for part in each.tracked.muted}
+        muted = self._muted_parts()
         for part in judged.failures:
             # The end of an echo gives the failure a new start, so this comes before it is measured.
             echo_of = self._follow_echo(judged) if part == WHOLE and judged.kind == "requests" else ()
@@ -132,6 +146,19 @@ class Reporter(NamedTuple):
             if moves_to_ticket(part, failure, source.tracked, judged.tick.at):
                 return STANDING_ERRORS
         return end_reason(part, failure, source, judged.tick, has_stop=self.stops.stop is not None)
+
+
+def _lock_outs_to_describe(
+    lock_outs: Sequence[LockOut], failures: Sequence[TrafficFailure], muted: set[str]
+) -> Sequence[LockOut]:
+    """Return the lock-outs that a message is about. There are none if failed requests are the wider or the later news."""
+    going_on = [each for each in lock_outs if not each.stop.end_reason]
+    unmuted = [each for each in going_on if each.part not in muted]
+    latest = max((each.stop.since for each in unmuted), default=NEVER)
+    due = [each for each in failures if each.is_due and each.is_failing and not each.is_muted]
+    if any(each.is_general or each.since > latest for each in due):
+        return []
+    return unmuted or going_on or lock_outs
 
 
 def report_late_outage(judged: Judged, sources: Sources) -> TrafficReport:

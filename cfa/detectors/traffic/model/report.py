@@ -114,7 +114,7 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def is_stop(self) -> bool:
-        """True if the service's requests do not fail, but its successes are missing."""
+        """True if the service's requests do not fail, but its successes, or those of the part, are missing."""
         return self.series.kind == "stop"
 
     @property
@@ -236,6 +236,8 @@ class StopReport(NamedTuple):
     description: FailingTraffic
     until: float
     end_reason: str
+    parts: tuple[str, ...] = ()
+    """The parts that are locked out, if it is about those."""
 
 
 class KnownOfService(NamedTuple):
@@ -255,3 +257,5 @@ class KnownOfService(NamedTuple):
     """True if a service that needs it is down or without traffic, and so may make no requests."""
     are_callers_muted: bool = False
     """True if there are services that need it, and all of them are muted."""
+    ticket_resolved_at: float = NEVER
+    """When an operator last resolved the ticket about its missing requests."""

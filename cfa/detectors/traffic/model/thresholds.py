@@ -109,6 +109,15 @@ BUSY_REQUESTS = 300
 
 For a ticket, it must have had this many without an idle minute between them. Fewer may be a single visitor's.
 """
+DELIBERATE_STATUSES = ("HTTP 402", "HTTP 429")
+"""A service answers so on purpose, to a caller who has not paid or is over its quota."""
+LOCKED_OUT_PARTS = 3
+LOCKED_OUT_SHARE = 0.1
+LOCKED_OUT_WITHIN_SECONDS = 300.0
+"""Refused parts page if so many, with this share of the good requests, began within this time.
+
+One or two have mostly let their own keys expire, and so have a few of a thousand at any time.
+"""
 SAME_TIME_SECONDS = 5_400
 """The margin to both sides when this time of day is looked up on another day. It allows for daylight saving time."""
 MISSING_SECONDS = 300.0

@@ -4,8 +4,8 @@ from typing import Self
 
 import msgspec
 
-from cfa.detectors.traffic.counts.history import CountHistory
-from cfa.detectors.traffic.model.thresholds import LEAST_REQUESTS
+from cfa.detectors.traffic.model.thresholds import BACK_SECONDS, DELIBERATE_STATUSES, LEAST_REQUESTS
+from cfa.detectors.traffic.stops.part_counts import Counts
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import Timestamp
 
@@ -17,13 +17,24 @@ class Baseline(msgspec.Struct, frozen=True):
     until: Timestamp
     served: float = 0.0
     refusals: float = 0.0
+    deliberate: float = 0.0
+    """Those of the ``refusals`` that had a deliberate status."""
 
     @classmethod
-    def measure(cls, history: CountHistory, earliest: float, until: float) -> Self:
+    def measure(cls, history: Counts, earliest: float, until: float) -> Self:
         """Measure the five minutes up to a time, or as much of them as lies after ``earliest`` and has been counted."""
         since = max(until - INTERVAL_SECONDS, earliest, min(history.since, until))
         served = history.served_between(since, until)
         if served < LEAST_REQUESTS:
             return cls(since, until)
-        refusals = sum(history.refusals_between(since, until).values())
-        return cls(since, until, served / (until - since), refusals / (until - since))
+        refusals = history.refusals_between(since, until)
+        deliberate = sum(refusals.get(status, 0.0) for status in DELIBERATE_STATUSES)
+        seconds = until - since
+        return cls(since, until, served / seconds, sum(refusals.values()) / seconds, deliberate / seconds)
+
+    @classmethod
+    def left_by_stop(cls, history: Counts, since: float, until: float) -> Self:
+        """Measure what is left at the end of a stop, which may have become worse in its last minutes."""
+        mean = cls.measure(history, since, until)
+        latest = history.served_between(until - BACK_SECONDS, until) / BACK_SECONDS
+        return msgspec.structs.replace(mean, served=min(mean.served, latest))

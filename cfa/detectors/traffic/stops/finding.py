@@ -2,7 +2,8 @@
 
 Each source has a ``flow``, which keeps a week of its ``volume``. From that, ``expectation`` says what should arrive.
 The ``rules`` compare it with the ``shortfall`` of the latest counts. Whatever they find becomes a ``Stop``: a plain
-stop of the requests, a *refusal* in which they get a 4xx, a crash of the servers, or a lost writer.
+stop of the requests, a *refusal* in which they get a 4xx, a crash of the servers, or a lost writer. The rule for
+refusals is also applied to each part, which gives the ``lock_outs``.
 """
 
 from collections.abc import Iterator, Mapping
@@ -12,9 +13,10 @@ import msgspec
 
 from cfa.detectors.traffic.failures.source import Sources
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.report import WHOLE, KnownOfService
+from cfa.detectors.traffic.model.report import WHOLE, KnownOfService, StopReport
 from cfa.detectors.traffic.stops import expectation, rules
 from cfa.detectors.traffic.stops.flow import Flow
+from cfa.detectors.traffic.stops.lock_outs import LockOuts
 from cfa.detectors.traffic.stops.rules import Missing
 from cfa.detectors.traffic.stops.shortfall import Shortfall
 from cfa.detectors.traffic.stops.stop import Stop
@@ -43,6 +45,7 @@ class Stops(msgspec.Struct):
     flows: dict[TrafficSource, Flow] = {}
     stop: Stop | None = None
     ticket: Stop | None = None
+    lock_outs: LockOuts = msgspec.field(default_factory=LockOuts)
     callers_muted_at: Timestamp = NEVER
     """The latest tick in which all services that need this one were muted. Their work may be why nothing arrives."""
 
@@ -51,10 +54,11 @@ class Stops(msgspec.Struct):
         """The stop that belongs to the service's alert."""
         return self.stop if self.stop and self.stop.pages else None
 
-    @property
-    def for_ticket(self) -> Stop | None:
-        """The stop that deserves only a ticket."""
-        return self.stop if self.stop and not self.stop.pages else self.ticket
+    def report_for_ticket(self) -> StopReport | None:
+        """Describe what deserves only a ticket. A service has one such ticket at a time."""
+        if self.stop and not self.stop.pages:
+            return self.stop.report()
+        return self.lock_outs.report_for_ticket() or (self.ticket.report() if self.ticket else None)
 
     def usual_good(self, name: TrafficSource, service: MonitoredService, known: KnownOfService, now: float) -> float:
         """Return a source's lowest rate of good requests in the last hour, and at this time a week ago.
@@ -70,7 +74,7 @@ class Stops(msgspec.Struct):
 
     def tick(self, service: MonitoredService, sources: Sources, known: KnownOfService, now: float) -> None:
         """Take in a tick, in which the sources have been judged."""
-        self._forget_ended(known.resolved_at)
+        self._forget_ended(sources, known)
         if known.are_callers_muted:
             self.callers_muted_at = now
         shortfalls = self._shortfalls(service, sources, now)
@@ -88,6 +92,8 @@ class Stops(msgspec.Struct):
                 _follow_lost_writers(stop, sources, now)
             else:
                 stop.follow(shortfalls, now)
+        self._follow_lock_outs(service, shortfalls, known, now)
+        for stop in filter(None, (self.stop, self.ticket, *(each.stop for each in self.lock_outs.open))):
             # A source that has a ``part_label`` was once configured. One without has only ever been pushed.
             unconfigured = stop.rates_to_end.keys() - service.part_labels.keys()
             is_removed = any(sources[name].part_label is not None for name in unconfigured)
@@ -108,26 +114,42 @@ class Stops(msgspec.Struct):
             self.flows[name].probe_rate = _probe_rate(service, name)
         return {name: Shortfall(self.flows[name], source, now) for name, source in sources.items()}
 
-    def _forget_ended(self, resolved_at: float) -> None:
-        if self.ticket and self.ticket.end_reason:
+    def _forget_ended(self, sources: Sources, known: KnownOfService) -> None:
+        if self.ticket and self.ticket.is_over(known):
+            # A day has taught the flows what is left. A ticket that is resolved by hand may be too young for that.
+            if not self.ticket.end_reason and self.ticket.kind != "lost_writer":
+                self._settle(self.ticket, sources)
             self.ticket = None
-        is_resolved = self.paging is not None and self.paging.found_at <= resolved_at
-        if self.stop and (self.stop.end_reason or is_resolved):
-            for flow in self.flows.values():
-                flow.watched_since = max(flow.watched_since, self.stop.until)
-                flow.settled_until = self.stop.until
-                # Whoever resolves a stop by hand, or lets it last for a day, knows where the traffic has gone.
-                if not self.stop.has_recovered:
-                    flow.expect_nothing()
+        if self.stop and self.stop.is_over(known):
+            self._settle(self.stop, sources)
             self.stop = None
+
+    def _settle(self, stop: Stop, sources: Sources) -> None:
+        for name, flow in self.flows.items():
+            flow.watched_since = max(flow.watched_since, stop.until)
+            flow.settled_until = max(flow.settled_until, stop.until)
+            # Whoever resolves a stop by hand, or lets it last for a day, knows where the traffic has gone.
+            if not stop.has_recovered:
+                flow.accept_what_is_left(sources[name].tracked.history, stop.since, stop.until)
+
+    def _follow_lock_outs(
+        self, service: MonitoredService, shortfalls: Shortfalls, known: KnownOfService, now: float
+    ) -> None:
+        self.lock_outs.follow(shortfalls, known, now)
+        # The whole service's stop stands for its parts. They are followed all the same, as a repair may miss some.
+        if service.when_traffic_stops == "ignore" or (self.stop and not self.stop.end_reason):
+            return
+        muted = {part for each in shortfalls.values() for part in each.source.tracked.muted}
+        may_page = service.when_traffic_stops == "page" and now - self.callers_muted_at >= thresholds.STOP_SECONDS
+        self.lock_outs.announce(muted, now, may_page=may_page, may_open_ticket=self.report_for_ticket() is None)
 
     def _find(self, service: MonitoredService, shortfalls: Shortfalls, known: KnownOfService, now: float) -> None:
         """Keep the first serious candidate as ``stop``. Another becomes the ``ticket``, except during an outage."""
         is_outage_known = known.is_down or any(WHOLE in each.source.tracked.failures for each in shortfalls.values())
         for stop in self._candidates(service, shortfalls, thresholds.STOP_SECONDS, now):
             # So far, ``pages`` says only that the candidate is serious. The setting is applied below.
-            is_serious = stop.pages and now - self.callers_muted_at >= thresholds.STOP_SECONDS
-            if is_serious:
+            is_serious = stop.pages or (self.ticket is not None and _leaves_a_fifth(self.ticket, stop))
+            if is_serious and now - self.callers_muted_at >= thresholds.STOP_SECONDS:
                 stop.pages = service.when_traffic_stops == "page"
                 self.stop = stop
                 return
@@ -157,6 +179,14 @@ class Stops(msgspec.Struct):
                 yield _new_stop({name: missing}, {name: shortfall}, seconds, now)
 
 
+def _leaves_a_fifth(ticket: Stop, further: Stop) -> bool:
+    """Return whether a ticket's refusal and a further one have together left at most a fifth of a busy service."""
+    are_refusals = all(each.kind == "refusal" and each.is_of_whole_service for each in (ticket, further))
+    was_busy = ticket.usual_rate * INTERVAL_SECONDS >= thresholds.BUSY_REQUESTS
+    left = further.left_share * further.usual_rate
+    return are_refusals and was_busy and left <= thresholds.STOPPED_FRACTION * ticket.usual_rate
+
+
 def _new_stop(found: Mapping[TrafficSource, Missing], shortfalls: Shortfalls, seconds: float, now: float) -> Stop:
     """Return the stop that some sources see. It ``pages`` if it is serious, and concerns all sources and parts."""
     name = max(found, key=lambda each: (found[each].is_serious, found[each].rate))
@@ -166,6 +196,7 @@ def _new_stop(found: Mapping[TrafficSource, Missing], shortfalls: Shortfalls, se
     unaffected = [other for other in shortfalls if other not in found and _has_kept(shortfalls[other], since, seconds)]
     only_part = None if main.writers else shortfall.only_part(since)
     end_fraction = thresholds.KEPT_FRACTION if main.kind == "refusal" else thresholds.STOPPED_FRACTION
+    usual = {each: shortfalls[each].baseline(since) for each in found}
     return Stop(
         kind=main.kind,
         found_at=now,
@@ -173,10 +204,13 @@ def _new_stop(found: Mapping[TrafficSource, Missing], shortfalls: Shortfalls, se
         until=since,
         usual_rate=main.rate,
         rates_to_end={each: end_fraction * found[each].rate + shortfalls[each].flow.probe_rate for each in found},
-        usual_refusals={each: shortfalls[each].baseline(since).refusals for each in found},
+        usual_refusals={
+            each: usual[each].refusals - (usual[each].deliberate if main.ignored_statuses else 0.0) for each in found
+        },
+        ignored_statuses=main.ignored_statuses,
         other_sources=tuple(unaffected),
         left_share=min(1.0, max(0.0, shortfall.latest_rate(seconds)) / main.rate),
-        refusal=shortfall.commonest_refusal(since),
+        refusal=shortfall.commonest_refusal(since, without=main.ignored_statuses),
         writers=main.writers,
         named_writers=tuple(shortfall.source.writers.shown_names(main.writers) or _went_down(shortfalls, since)),
         only_part=only_part,

@@ -31,6 +31,8 @@ class Flow(msgspec.Struct, kw_only=True):
     """Since when it has been watched, and the service has had neither an outage nor a stop."""
     settled_until: Timestamp = NEVER
     """The end of its latest stop. What began before that has been dealt with."""
+    accepted_until: Timestamp = NEVER
+    """The end of its latest stop that was closed without a recovery."""
     baseline: Baseline | None = None
     """Its latest ordinary minutes that are old enough not to be the start of a stop."""
     delivered_at: Timestamp = NEVER
@@ -91,6 +93,8 @@ class Flow(msgspec.Struct, kw_only=True):
         margin = thresholds.SAME_TIME_SECONDS
         return any(clip(self.shutdowns, now - ago - margin, now - ago + margin) for ago in (DAY_SECONDS, WEEK_SECONDS))
 
-    def expect_nothing(self) -> None:
-        """Take the lack of requests for normal, until they have come again for a while."""
-        self.volume.minutes.append(0)  # no traffic is expected for an hour after a minute without any
+    def accept_what_is_left(self, history: CountHistory, since: float, until: float) -> None:
+        """Take the requests that a stop has left for normal, so that only a further loss is found."""
+        self.baseline = Baseline.left_by_stop(history, since, until)
+        self.volume.lower_to(self.baseline.served)
+        self.accepted_until = until

@@ -25,6 +25,8 @@ class Missing(NamedTuple):
     rate: float
     is_serious: bool
     writers: tuple[str, ...] = ()
+    ignored_statuses: tuple[str, ...] = ()
+    """The deliberate statuses, if the other 4xx explain a refusal by themselves."""
 
 
 def stop(shortfall: Shortfall, seconds: float, now: float) -> Missing | None:
@@ -67,6 +69,7 @@ def refusal(shortfall: Shortfall, seconds: float, now: float) -> Missing | None:
     """Find that half of the good requests are missing, and that further 4xx make up half of the loss.
 
     For example, 100 good requests a second have fallen to 40, and there are at least 30 more 4xx a second than before.
+    If it takes deliberate statuses to explain the loss, that is serious only if at most a fifth is left.
     """
     end = shortfall.history.until
     span = (end - seconds, end)
@@ -85,12 +88,20 @@ def refusal(shortfall: Shortfall, seconds: float, now: float) -> Missing | None:
         return None
     # The 4xx must have come with the loss. A scanner that begins in a lull has not caused it.
     onset = (since, since + seconds / 2)
-    usual_refusals = shortfall.baseline(since).refusals
-    for each in (span, onset):
-        loss = rate - shortfall.rate_between(*each)
-        if shortfall.refusal_rate(*each) - usual_refusals < loss / 2:
-            return None
-    return Missing("refusal", since, rate, is_serious=rate * INTERVAL_SECONDS >= thresholds.BUSY_REQUESTS)
+
+    def is_explained(usual_refusals: float, without: tuple[str, ...] = ()) -> bool:
+        return all(
+            shortfall.refusal_rate(*each, without) - usual_refusals >= (rate - shortfall.rate_between(*each)) / 2
+            for each in (span, onset)
+        )
+
+    usual = shortfall.baseline(since)
+    is_busy = rate * INTERVAL_SECONDS >= thresholds.BUSY_REQUESTS
+    if is_explained(usual.refusals - usual.deliberate, without=thresholds.DELIBERATE_STATUSES):
+        return Missing("refusal", since, rate, is_serious=is_busy, ignored_statuses=thresholds.DELIBERATE_STATUSES)
+    if is_explained(usual.refusals):
+        return Missing("refusal", since, rate, is_serious=is_busy and left <= thresholds.STOPPED_FRACTION * rate)
+    return None
 
 
 def crash(shortfall: Shortfall, seconds: float, now: float) -> Missing | None:

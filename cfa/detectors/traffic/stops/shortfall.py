@@ -3,6 +3,7 @@
 A *rate* is in requests a second. A request that fails has not gone missing, because the paging rule sees it.
 """
 
+from collections.abc import Collection
 from functools import cached_property
 from math import inf
 
@@ -14,6 +15,7 @@ from cfa.detectors.traffic.model.count_table import CountTable
 from cfa.detectors.traffic.stops import expectation
 from cfa.detectors.traffic.stops.baseline import Baseline
 from cfa.detectors.traffic.stops.flow import Flow
+from cfa.detectors.traffic.stops.part_counts import Counts, PartCounts
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
@@ -25,12 +27,12 @@ LEAST_BASELINE_SECONDS = 120.0
 
 
 class Shortfall:
-    """The requests of one source at one tick."""
+    """The requests of one source at one tick, or only those of one ``part``."""
 
-    def __init__(self, flow: Flow, source: SourceTraffic, now: float) -> None:
+    def __init__(self, flow: Flow, source: SourceTraffic, now: float, part: PartCounts | None = None) -> None:
         self.flow = flow
         self.source = source
-        self.history = source.tracked.history
+        self.history: Counts = part or source.tracked.history
         self._now = now
 
     @cached_property
@@ -46,9 +48,10 @@ class Shortfall:
         """Return that rate for the latest seconds. Counts that are still on their way are missing from it."""
         return self.rate_between(self._now - seconds, self._now)
 
-    def refusal_rate(self, since: float, until: float) -> float:
-        """Return the rate of the requests in a time that got a 4xx."""
-        return sum(self.history.refusals_between(since, until).values()) / (until - since)
+    def refusal_rate(self, since: float, until: float, without: Collection[str] = ()) -> float:
+        """Return the rate of the requests in a time that got a 4xx, ``without`` some statuses."""
+        by_status = self.history.refusals_between(since, until)
+        return sum(count for status, count in by_status.items() if status not in without) / (until - since)
 
     def baseline(self, at: float) -> Baseline:
         """Return the last ordinary minutes before a time. An outage, a stop or a gap may lie between them and it."""
@@ -78,18 +81,21 @@ class Shortfall:
         steps = int(missing.argmax())
         return end - TICK_SECONDS * steps
 
-    def commonest_refusal(self, since: float) -> FailedShare | None:
+    def commonest_refusal(self, since: float, without: Collection[str] = ()) -> FailedShare | None:
         """Return the commonest 4xx since a time, with its share of all requests that arrive, if they are many."""
         by_status = self.history.refusals_between(since, inf)
         arriving = sum(by_status.values()) + self.history.served_between(since, inf)
+        left_out = sum(by_status.pop(status, 0.0) for status in without)
         status = max(by_status, key=lambda each: by_status[each], default="")
-        if by_status.get(status, 0.0) < max(thresholds.LEAST_REQUESTS, thresholds.STOPPED_FRACTION * arriving):
+        many = max(thresholds.LEAST_REQUESTS, thresholds.STOPPED_FRACTION * (arriving - left_out))
+        if by_status.get(status, 0.0) < many:
             return None
         return FailedShare(status, by_status[status] / arriving)
 
     def only_part(self, since: float) -> str | None:
         """Return the one part that has lost its requests, if the others have kept theirs."""
-        table = self.history.table()
+        history = self.source.tracked.history
+        table = history.table()
         baseline = self.baseline(since)
         # Old counts are joined with those of the times around them, so they give only each part's share.
         earlier = np.asarray(table.served_between(baseline.since, baseline.until))
@@ -102,4 +108,4 @@ class Shortfall:
         of_others = rates.sum() - rates[column]
         are_others_telling = of_others_before * INTERVAL_SECONDS >= thresholds.LEAST_REQUESTS
         have_kept = are_others_telling and of_others >= thresholds.KEPT_FRACTION * of_others_before
-        return list(self.history.columns)[column] if have_kept else None
+        return list(history.columns)[column] if have_kept else None

@@ -8,7 +8,7 @@ import msgspec
 from cfa.detectors.traffic.failures.source import Sources
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import CountTable
-from cfa.detectors.traffic.model.report import Level, TrafficFailure, TrafficSeries
+from cfa.detectors.traffic.model.report import WHOLE, KnownOfService, Level, StopReport, TrafficFailure, TrafficSeries
 from cfa.detectors.traffic.model.thresholds import BACK_SECONDS
 from cfa.detectors.traffic.stops import expectation
 from cfa.detectors.traffic.stops.shortfall import Shortfall
@@ -39,6 +39,8 @@ class Stop(msgspec.Struct, kw_only=True):
     """The sources that miss them, each with the good requests a second above which they are back."""
     usual_refusals: dict[TrafficSource, float] = {}
     """Their 4xx a second before it."""
+    ignored_statuses: tuple[str, ...] = ()
+    """The 4xx that it is not about. They are not among the ``usual_refusals``, and do not hold back its end."""
     other_sources: tuple[TrafficSource, ...] = ()
     """The sources that still count requests."""
     left_share: float = 0.0
@@ -64,6 +66,11 @@ class Stop(msgspec.Struct, kw_only=True):
         """False if only one part, or some writers, have lost their requests."""
         return self.kind != "lost_writer" and self.only_part is None
 
+    def is_over(self, known: KnownOfService) -> bool:
+        """Return whether it has ended, or whether an operator has resolved its page or its ticket."""
+        resolved_at = known.resolved_at if self.pages else known.ticket_resolved_at
+        return bool(self.end_reason) or self.found_at <= resolved_at
+
     def follow(self, shortfalls: Mapping[TrafficSource, Shortfall], now: float) -> None:
         """End it if requests are back at any of its sources. Otherwise move ``until`` on, for at most a day."""
         missing_until = []
@@ -88,13 +95,13 @@ class Stop(msgspec.Struct, kw_only=True):
     def _back_at(self, name: TrafficSource, shortfall: Shortfall, now: float) -> float:
         """Return since when enough good requests have come, up to the latest count. If they have not, return infinity."""
         rate = self.rates_to_end[name]
-        counts = shortfall.history.totals(self.only_part) if self.only_part else shortfall.totals
+        counts = shortfall.source.tracked.history.totals(self.only_part) if self.only_part else shortfall.totals
         if self.kind == "refusal":
             # A refusal may last into a quiet night, so half of the rate at this time last week is enough to end it.
             # But the good requests must always outnumber the 4xx beyond the usual ones.
             latest = (shortfall.history.until - BACK_SECONDS, shortfall.history.until)
             rate = min(rate, thresholds.KEPT_FRACTION * expectation.rate_week_ago(shortfall.flow.volume, now))
-            rate = max(rate, shortfall.refusal_rate(*latest) - self.usual_refusals[name])
+            rate = max(rate, shortfall.refusal_rate(*latest, self.ignored_statuses) - self.usual_refusals[name])
         back_at = self._flowing_since(counts, rate)
         return back_at if counts.good_between(back_at, inf) >= BACK_REQUESTS else inf
 
@@ -126,11 +133,15 @@ class Stop(msgspec.Struct, kw_only=True):
             lost_writers=self.named_writers,
         )
 
-    def as_failure(self, sources: Sources) -> TrafficFailure:
-        """Return it as a failure of the whole service, in which no request is known to fail."""
+    def report(self) -> StopReport:
+        """Return it in the form for a ticket."""
+        return StopReport(self.describe(), self.until, self.end_reason)
+
+    def as_failure(self, sources: Sources, part: str = WHOLE) -> TrafficFailure:
+        """Return it as a failure of the whole service or of a part, in which no request is known to fail."""
         name = min(self.rates_to_end)  # any of its sources will do, as long as it is always the same
         return TrafficFailure(
-            series=TrafficSeries(name, kind="stop"),
+            series=TrafficSeries(name, part, kind="stop"),
             is_due=True,
             first_count=(self.since, self.since),
             last_count=(self.until, self.until),

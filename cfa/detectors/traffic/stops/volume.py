@@ -62,6 +62,11 @@ class SourceVolume(msgspec.Struct, kw_only=True):
         self.next_interval = []
         self.until += INTERVAL_SECONDS
 
+    def lower_to(self, rate: float) -> None:
+        """Take it that the latest interval had only so many requests a second. The next hour then expects no more."""
+        self.minutes = [rate * MINUTE_SECONDS] * (INTERVAL_SECONDS // MINUTE_SECONDS)
+        self.intervals[-1:] = [round(rate * INTERVAL_SECONDS)]
+
     def known_between(self, since: float, until: float) -> list[int]:
         """Return the requests of the known intervals that overlap a time, the oldest first."""
         first = len(self.intervals) + floor((since - self.until) / INTERVAL_SECONDS)

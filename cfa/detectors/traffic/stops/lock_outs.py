@@ -1,0 +1,128 @@
+"""Decide whether a service's locked-out parts are a page or a ticket, and describe them (pure).
+
+Several parts that are locked out together page. Of the others, the busy ones share a ticket, and the rest say nothing.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from statistics import fmean
+
+import msgspec
+
+from cfa.detectors.traffic.model import thresholds
+from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, KnownOfService, StopReport
+from cfa.detectors.traffic.stops.locked_parts import LockedParts, LockOut
+from cfa.detectors.traffic.stops.shortfall import Shortfall
+from cfa.incidents.recovery_reasons import RECOVERED
+from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
+
+TICKET_WAIT_SECONDS = 20.0
+"""Parts that began together are found a tick or two apart. The ticket waits, so that it does not precede their page."""
+
+
+class LockOuts(msgspec.Struct):
+    """The locked-out parts of one service."""
+
+    by_source: dict[TrafficSource, LockedParts] = {}
+
+    @property
+    def open(self) -> list[LockOut]:
+        """All of them, including those that have ended in this tick."""
+        return [lock_out for parts in self.by_source.values() for lock_out in parts.open.values()]
+
+    @property
+    def paging(self) -> list[LockOut]:
+        """Those that belong to the service's alert."""
+        return [each for each in self.open if each.stop.pages]
+
+    def has_told_of(self, part: str) -> bool:
+        """Return whether a page or a ticket says that a part is locked out."""
+        own = (parts.open[part] for parts in self.by_source.values() if part in parts.open)
+        return any(each.stop.pages or each.is_in_ticket for each in own)
+
+    def follow(self, shortfalls: Mapping[TrafficSource, Shortfall], known: KnownOfService, now: float) -> None:
+        """Forget the lock-outs that are over or resolved, follow the others, and look for new ones."""
+        for name, whole in shortfalls.items():
+            parts = self.by_source.setdefault(name, LockedParts())
+            parts.forget([each for each in parts.open.values() if _is_over(each, known, whole)], whole)
+            parts.follow(name, whole, now)
+
+    def announce(self, muted: Collection[str], now: float, *, may_page: bool, may_open_ticket: bool) -> None:
+        """Put the parts that are still refused into the page or the ticket, if they deserve it."""
+        has_ticket = may_open_ticket or any(each.is_in_ticket for each in self.open)
+        for parts in self.by_source.values():
+            refused = [each for each in parts.open.values() if each.is_still_refused and not each.stop.end_reason]
+            serious = _locked_out_together(refused)
+            for lock_out in refused:
+                stop = lock_out.stop
+                is_serious = lock_out.part in serious
+                is_due = now - stop.found_at >= TICKET_WAIT_SECONDS and lock_out.part not in muted
+                if is_serious and may_page:
+                    stop.pages = True
+                elif (is_serious or lock_out.is_busy) and is_due and has_ticket and not stop.pages:
+                    lock_out.is_in_ticket = True
+
+    def report_for_ticket(self) -> StopReport | None:
+        """Describe the ticket, if there is one. It ends with the last of its parts."""
+        members = [each for each in self.open if each.is_in_ticket]
+        if not members:
+            return None
+        going_on = [each for each in members if not each.stop.end_reason]
+        description = describe_lock_outs(going_on or members)
+        # A part that has joined later is worth an update.
+        in_order = sorted(going_on, key=lambda each: each.stop.found_at)
+        later = [each.part for each in in_order if each.stop.found_at > in_order[0].stop.found_at]
+        description = replace(description, further_parts=tuple(dict.fromkeys(later))[-MAX_WORST_PARTS:])
+        unrecovered = (each.stop.end_reason for each in members if not each.stop.has_recovered)
+        end_reason = "" if going_on else next(unrecovered, RECOVERED)
+        until = max(each.stop.until for each in members)
+        return StopReport(description, until, end_reason, parts=tuple(sorted({each.part for each in going_on})))
+
+
+def _is_over(lock_out: LockOut, known: KnownOfService, whole: Shortfall) -> bool:
+    """Return whether it has ended, or whether somebody has closed the message that stands for it."""
+    stop = lock_out.stop
+    if stop.pages or lock_out.is_in_ticket:
+        return stop.is_over(known)
+    return bool(stop.end_reason) or stop.since <= whole.flow.accepted_until
+
+
+def _locked_out_together(lock_outs: Sequence[LockOut]) -> set[str]:
+    """Return the parts of all groups that began together, and are large enough for a page."""
+    parts: set[str] = set()
+    for start in {each.stop.since for each in lock_outs}:
+        group = [each for each in lock_outs if 0 <= each.stop.since - start <= thresholds.LOCKED_OUT_WITHIN_SECONDS]
+        share = sum(each.share_of_all for each in group)
+        if len(group) >= thresholds.LOCKED_OUT_PARTS and share >= thresholds.LOCKED_OUT_SHARE:
+            parts.update(each.part for each in group)
+    return parts
+
+
+def describe_lock_outs(lock_outs: Sequence[LockOut]) -> FailingTraffic:
+    """Describe some lock-outs as one refusal, by the source that sees the most. The busiest parts are named."""
+    ((source, _),) = Counter(each.source for each in lock_outs).most_common(1)
+    own = sorted((each for each in lock_outs if each.source == source), key=lambda each: -each.stop.usual_rate)
+    stops = [each.stop for each in own]
+    rates = [stop.usual_rate for stop in stops]
+    usual_rate = sum(rates)
+    parts = [FailedShare(each.part, 1 - each.stop.left_share) for each in own]
+    # Each status gets its share of all these parts' requests.
+    statuses: dict[str, float] = {}
+    for stop in stops:
+        if stop.refusal:
+            share = stop.refusal.share * stop.usual_rate / usual_rate
+            statuses[stop.refusal.name] = statuses.get(stop.refusal.name, 0.0) + share
+    status = max(statuses, key=lambda each: statuses[each])
+    return replace(
+        stops[0].describe(),
+        since=min(stop.since for stop in stops),
+        stopped_per_minute=60 * usual_rate,
+        missing_share=fmean([part.share for part in parts], weights=rates),
+        refusal=FailedShare(status, min(1.0, statuses[status])),
+        worst_parts=tuple(parts[:MAX_WORST_PARTS]),
+        part_count=len(parts),
+        lowest_part_share=min(part.share for part in parts),
+        only_part=parts[0].name if len(parts) == 1 else None,
+        is_limited_to_parts=True,
+    )

@@ -1,0 +1,154 @@
+"""Parts that are refused while the service as a whole is not."""
+
+import pytest
+
+from tests.cfa.detectors.traffic.story import COUNTED
+from tests.cfa.detectors.traffic.tenants_story import TENANTS, THREE, TenantsStory, get
+
+pytestmark = pytest.mark.slow
+
+LOCKED = get(403)
+PAGE = "PAGE api: HTTP 403 for tenants acme, birch and cedar"
+TWENTY = dict.fromkeys([*TENANTS, *(f"t{number}" for number in range(10))], 2.0)
+
+
+def test_three_locked_out_tenants_page_by_name_until_they_are_served():
+    story = TenantsStory().serve(210, LOCKED)
+    assert story.titles() == [PAGE]
+    assert story.evaluator.traffic.fault_of_part("api", "acme") == "unknown"
+    assert story.evaluator.traffic.fault_of_part("api", "elm") is None
+    story.restart()
+    assert story.serve(1_500, LOCKED).serve(300, get(403, ["cedar"])).titles() == [PAGE]
+    assert story.serve(70).titles()[1:] == [
+        "RESOLVED api: requests of tenants acme, birch and cedar succeed again after 33 min 30 s"
+    ]
+    assert not any(each.downtime_seconds for each in story.sent[-1].incident.affected)
+
+
+def test_one_or_two_share_a_ticket():
+    story = TenantsStory().serve(600, get(401, ["acme"]))
+    assert story.titles() == ["TICKET api: HTTP 401 for tenant acme"]
+    story.serve(600, get(401, ["acme", "birch"]))
+    assert "tenants acme and birch" in story.text(story.to()[-1])
+    assert story.serve(70).headings() == ["TICKET", "RESOLVED"]
+
+
+def test_three_that_began_far_apart_do_not_page():
+    story = TenantsStory().serve(400, get(403, THREE[:1])).serve(400, get(403, THREE[:2])).serve(400, LOCKED)
+    assert story.headings() == ["TICKET"]
+
+
+def test_three_with_less_than_a_tenth_of_the_requests_are_a_ticket():
+    assert TenantsStory(dict.fromkeys(TENANTS, 2.0) | {"elm": 100}).serve(400, LOCKED).headings() == ["TICKET"]
+
+
+@pytest.mark.parametrize(
+    ("rate", "statuses", "headings"),
+    [(0.5, LOCKED, ["PAGE"]), (0.5, get(403, share=0.8), []), (0.5, get(403, THREE[:2]), [])],
+)
+def test_quiet_parts_count_only_if_they_lose_everything_and_get_no_ticket(rate, statuses, headings):
+    assert TenantsStory(dict.fromkeys(TENANTS, rate)).serve(500, statuses).headings() == headings
+
+
+@pytest.mark.parametrize(
+    ("seconds", "statuses", "extra"),
+    [
+        pytest.param(900, get(429), {}, id="over their quota"),
+        pytest.param(900, get(402), {}, id="suspended"),
+        pytest.param(150, get(401), {}, id="key rotation"),
+        pytest.param(900, get(401, share=0.3), {}, id="some old keys"),
+        pytest.param(900, {}, get(401, share=50), id="credential stuffing"),
+        pytest.param(900, {}, get(404, ["wp-admin", ".env", "phpmyadmin"], 20), id="scanner"),
+        pytest.param(900, get(0), {}, id="they go home"),
+    ],
+)
+def test_ordinary_life_sends_nothing(seconds, statuses, extra):
+    assert TenantsStory().serve(seconds, statuses, extra).serve(300).titles() == []
+
+
+def test_routes_that_always_have_4xx_may_lose_their_good_requests():
+    usual = get(410, share=5)
+    assert TenantsStory().serve(900, extra=usual).serve(900, get(0), usual).titles() == []
+
+
+def test_a_refusal_of_the_whole_service_is_one_page():
+    story = TenantsStory().serve(900, get(403, TENANTS[:7])).serve(300)
+    assert [title.partition(" after")[0] for title in story.titles()] == [
+        "PAGE api: HTTP 403 for 70 % of requests",
+        "RESOLVED api: requests succeed again",
+    ]
+
+
+def test_a_repair_that_misses_three_tenants_is_no_all_clear():
+    story = TenantsStory().serve(1_500, get(403, TENANTS)).serve(400, LOCKED)
+    assert story.headings() == ["PAGE"]
+    assert story.serve(70).headings() == ["PAGE", "RESOLVED"]
+
+
+def test_a_relapse_pages_again():
+    assert TenantsStory().serve(900, LOCKED).serve(80).serve(330, LOCKED).headings() == ["PAGE", "RESOLVED", "PAGE"]
+
+
+@pytest.mark.parametrize(
+    ("further", "title"),
+    [
+        (get(500, TENANTS[3:]), "% of requests fail"),
+        (get(500, ["ivy"]), "tenant ivy is down"),
+        (get(403, TENANTS[3:6]), "and 3 more"),
+        (get(403, list(TWENTY)), "HTTP 403 for 100 % of requests"),
+    ],
+)
+def test_an_acknowledged_lock_out_hides_no_later_trouble(further, title):
+    story = TenantsStory(TWENTY).serve(600, LOCKED)
+    story.act("acknowledge", story.sent[-1].incident.id)
+    story.serve(600, LOCKED).serve(300, LOCKED | further)
+    _, second = story.pages()
+    assert title in second or "tenants" in second
+
+
+def test_a_tenant_that_was_locked_out_just_after_the_others_is_no_second_page():
+    story = TenantsStory().serve(60, LOCKED).serve(600, get(403, TENANTS[:4]))
+    assert story.headings() == ["PAGE"]
+    assert "dune" in story.text(story.to()[-1])
+
+
+def test_after_a_resolve_other_tenants_page():
+    story = TenantsStory().serve(260, LOCKED).resolve().serve(30, LOCKED).serve(240, get(403, TENANTS[:6]))
+    assert story.pages() == [PAGE, "PAGE api: HTTP 403 for tenants dune, elm and fir"]
+
+
+def test_muted_tenants_page_when_their_mute_ends():
+    story = TenantsStory()
+    story.maintain("api/[abc]*", 900, key="table")
+    assert story.serve(880, LOCKED).pages() == []
+    assert story.serve(200, LOCKED).pages() == [PAGE]
+
+
+def test_a_muted_tenant_gets_no_ticket():
+    story = TenantsStory()
+    story.maintain("api/acme", 900, key="table")
+    assert story.serve(880, get(403, ["acme"])).titles() == []
+
+
+@pytest.mark.parametrize(("tenants", "told"), [(THREE, 2), (["cedar"], 2), (TENANTS[3:6], 0)])
+def test_the_route_of_a_part_hears_of_its_lock_out(tenants, told):
+    destinations = [{"name": name, "kind": "webhook", "url": f"http://{name}.test/"} for name in ("all", "cedar")]
+    routes = [{"tables": ["api/cedar"], "destinations": ["cedar"]}, {"destinations": ["all"]}]
+    story = TenantsStory(sections={"cfa": {"destinations": destinations, "routes": routes}})
+    story.serve(260, get(403, tenants)).serve(70)
+    assert len(story.to("cedar")) == told
+
+
+@pytest.mark.parametrize(("setting", "headings"), [("ticket", ["TICKET"]), ("ignore", [])])
+def test_the_setting_for_stops_applies(setting, headings):
+    assert TenantsStory(counters=COUNTED, when_traffic_stops=setting).serve(400, LOCKED).headings() == headings
+
+
+def test_tenants_that_give_up_are_no_recovery():
+    assert TenantsStory().serve(260, LOCKED).serve(1_100, get(0)).headings() == ["PAGE", "CLOSED"]
+
+
+def test_a_new_part_setting_closes_the_page():
+    story = TenantsStory().serve(260, LOCKED)
+    story.restart({"api": {"counters": COUNTED | {"part": "route"}}})
+    assert story.serve(600, LOCKED).headings() == ["PAGE", "CLOSED"]
