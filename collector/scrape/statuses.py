@@ -164,6 +164,6 @@ def _protocol_status(label: str, value: str) -> str | None:
 
 
 def commonest(statuses: Mapping[str, dict[str, int]]) -> dict[str, dict[str, int]]:
-    """Return the ``STATUSES_MAX`` statuses with the most failed requests. Each has its counts by part."""
+    """Return the ``STATUSES_MAX`` statuses with the most requests. Each has its counts by part."""
     ranked = sorted(statuses, key=lambda status: sum(statuses[status].values()), reverse=True)
     return {status: statuses[status] for status in ranked[:STATUSES_MAX]}

@@ -61,6 +61,7 @@ def test_only_a_4xx_that_is_nothing_else_is_a_refusal():
     text += lines("a", status=403, path="/health") + lines("a", status=403, agent="fivenines-canary")
     (reading,) = log.push(text).submission.by_part
     assert (reading.refusals, reading.refused_successes) == ({"HTTP 401": 2}, {})
+    assert reading.refusals_by_part == {"HTTP 401": {"a": 1, "b": 1}}
 
 
 def test_refusals_alone_reach_the_feed_each_at_its_time():

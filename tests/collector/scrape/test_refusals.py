@@ -32,6 +32,7 @@ def by_code(**counts):
 def test_a_4xx_that_counts_as_a_success_is_a_refusal_too(read):
     parts = read(by_code(a200=9, a404=5, b404=2, b401=1, b429=30, b499=40), bad='code=~"5..|429"')
     assert parts.refusals == {"HTTP 404": 7, "HTTP 401": 1}
+    assert parts.refusals_by_part == {"HTTP 404": {"a": 5, "b": 2}, "HTTP 401": {"b": 1}}
     assert parts.refused_successes == {"a": 5, "b": 3}
     assert parts.counts[Outcome.SUCCESS] == {"a": 14, "b": 43}
 
@@ -65,6 +66,7 @@ def test_what_was_stored_before_a_restart_is_not_refused_twice():
     stored = added(scraped(by_code(a404=2)), scraped(by_code(a404=1, a200=4)))
     (left,), _ = without_stored([scraped(by_code(a404=10, a200=4))], stored)
     assert (left.refusals, left.refused_successes) == ({"HTTP 404": 7}, {"a": 7})
+    assert left.refusals_by_part == {"HTTP 404": {"a": 7}}
 
 
 def test_there_are_never_more_refused_successes_than_successes():
@@ -79,4 +81,6 @@ def test_there_are_never_more_refused_successes_than_successes():
 
 
 def test_refused_successes_follow_their_requests_into_other():
-    assert undivided(scraped(by_code(a404=1, b404=2))).refused_successes == {"other": 3}
+    parts = undivided(scraped(by_code(a404=1, b404=2)))
+    assert parts.refused_successes == {"other": 3}
+    assert parts.refusals_by_part == {"HTTP 404": {"other": 3}}

@@ -70,7 +70,7 @@ class LockOuts(msgspec.Struct):
             return None
         going_on = [each for each in members if not each.stop.end_reason]
         description = describe_lock_outs(going_on or members)
-        # A part that has joined later is worth an update.
+        # A ticket is sent only once, but a part that joins later must show in its incident.
         in_order = sorted(going_on, key=lambda each: each.stop.found_at)
         later = [each.part for each in in_order if each.stop.found_at > in_order[0].stop.found_at]
         description = replace(description, further_parts=tuple(dict.fromkeys(later))[-MAX_WORST_PARTS:])
@@ -100,9 +100,11 @@ def _locked_out_together(lock_outs: Sequence[LockOut]) -> set[str]:
 
 
 def describe_lock_outs(lock_outs: Sequence[LockOut]) -> FailingTraffic:
-    """Describe some lock-outs as one refusal, by the source that sees the most. The busiest parts are named."""
+    """Describe some lock-outs as one refusal, by the source that sees the most of them."""
     ((source, _),) = Counter(each.source for each in lock_outs).most_common(1)
-    own = sorted((each for each in lock_outs if each.source == source), key=lambda each: -each.stop.usual_rate)
+    own = [each for each in lock_outs if each.source == source]
+    # Only a few can be named: the latest, which are the news, and of those the busiest.
+    own.sort(key=lambda each: (-each.stop.found_at, -each.stop.usual_rate))
     stops = [each.stop for each in own]
     rates = [stop.usual_rate for stop in stops]
     usual_rate = sum(rates)

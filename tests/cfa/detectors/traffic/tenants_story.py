@@ -24,7 +24,7 @@ class TenantsStory(ServersStory):
         self._sections = sections or {}
         super().__init__(**settings)
         self.rates = rates or dict.fromkeys(TENANTS, 2.0)
-        self.serve(60).with_a_week_of(sum(self.rates.values())).serve(900)
+        self.serve(60).with_a_week_of(round(sum(self.rates.values()))).serve(900)
 
     def _parse(self, services, _sections):
         return parse(json.dumps({"services": services, **self._sections}), "story.yaml")

@@ -29,8 +29,8 @@ def test_one_or_two_share_a_ticket():
     story = TenantsStory().serve(600, get(401, ["acme"]))
     assert story.titles() == ["TICKET api: HTTP 401 for tenant acme"]
     story.serve(600, get(401, ["acme", "birch"]))
-    assert "tenants acme and birch" in story.text(story.to()[-1])
-    assert story.serve(70).headings() == ["TICKET", "RESOLVED"]
+    (resolved,) = story.serve(70).titles()[1:]
+    assert resolved.startswith("RESOLVED api: requests of tenants acme and birch succeed again")
 
 
 def test_three_that_began_far_apart_do_not_page():
@@ -92,9 +92,9 @@ def test_a_relapse_pages_again():
 @pytest.mark.parametrize(
     ("further", "title"),
     [
-        (get(500, TENANTS[3:]), "% of requests fail"),
+        (get(500, list(TWENTY)[3:]), "% of requests fail"),
         (get(500, ["ivy"]), "tenant ivy is down"),
-        (get(403, TENANTS[3:6]), "and 3 more"),
+        (get(403, TENANTS[3:6]), "HTTP 403 for tenants dune, elm, fir and 3 more"),
         (get(403, list(TWENTY)), "HTTP 403 for 100 % of requests"),
     ],
 )
@@ -103,7 +103,7 @@ def test_an_acknowledged_lock_out_hides_no_later_trouble(further, title):
     story.act("acknowledge", story.sent[-1].incident.id)
     story.serve(600, LOCKED).serve(300, LOCKED | further)
     _, second = story.pages()
-    assert title in second or "tenants" in second
+    assert title in second
 
 
 def test_a_tenant_that_was_locked_out_just_after_the_others_is_no_second_page():
@@ -133,7 +133,7 @@ def test_a_muted_tenant_gets_no_ticket():
 @pytest.mark.parametrize(("tenants", "told"), [(THREE, 2), (["cedar"], 2), (TENANTS[3:6], 0)])
 def test_the_route_of_a_part_hears_of_its_lock_out(tenants, told):
     destinations = [{"name": name, "kind": "webhook", "url": f"http://{name}.test/"} for name in ("all", "cedar")]
-    routes = [{"tables": ["api/cedar"], "destinations": ["cedar"]}, {"destinations": ["all"]}]
+    routes = [{"tables": ["api/cedar"], "to": ["cedar"]}, {"to": ["all"]}]
     story = TenantsStory(sections={"cfa": {"destinations": destinations, "routes": routes}})
     story.serve(260, get(403, tenants)).serve(70)
     assert len(story.to("cedar")) == told

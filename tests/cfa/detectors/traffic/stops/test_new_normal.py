@@ -81,4 +81,4 @@ def test_after_an_outage_under_the_page_for_a_stop_messages_speak_of_the_stop_ag
     assert "100 % of requests fail" in story.text(story.to()[-1])
     latest = story.text(story.serve(400, FALLEN).to()[-1])
     assert "most requests have stopped" in latest
-    assert "fail" not in latest
+    assert "requests fail" not in latest

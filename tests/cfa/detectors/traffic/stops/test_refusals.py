@@ -42,6 +42,11 @@ def test_one_large_tenants_expired_key_is_a_ticket():
     assert story.titles() == ["TICKET api: requests of tenant acme are refused"]
 
 
+def test_counts_that_come_part_by_part_show_a_small_tenants_lock_out():
+    story = refuse(first_week(), 260, 1.0, part="birch")
+    assert story.titles() == ["TICKET api: HTTP 404 for tenant birch"]
+
+
 def test_errors_that_turn_into_refusals_are_no_recovery():
     story = refuse(first_week().flow(60, fault=failing(0.8)), 600, 0.8)
     assert story.headings() == ["PAGE"]
