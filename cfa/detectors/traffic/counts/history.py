@@ -131,7 +131,9 @@ class CountHistory(msgspec.Struct):
             origin=origin,
             statuses={status: self._packed(by_part) for status, by_part in sample.statuses.items()},
             refusals=dict(sample.refusals),
-            refusals_by_part={status: self._packed(by_part) for status, by_part in sample.refusals_by_part.items()},
+            refusals_by_part={
+                status: self._packed(self._known(each)) for status, each in sample.refusals_by_part.items()
+            },
         )
         counts = self.counts if is_late else self.arriving
         first = bisect_left(counts, count.until, key=_end)
@@ -142,6 +144,12 @@ class CountHistory(msgspec.Struct):
                 counts[index] = self._joined([counts[index], count])
                 return
         counts.insert(end, count)
+
+    def _known(self, by_part: Mapping[str, int]) -> Mapping[str, int]:
+        """Leave out the parts that have had nothing but 4xx in a log. A scanner's hosts must not become columns."""
+        if by_part.keys() <= self.columns.keys():
+            return by_part
+        return {part: count for part, count in by_part.items() if part in self.columns}
 
     def _packed(self, by_part: Mapping[str, int]) -> _Packed:
         if not by_part:
