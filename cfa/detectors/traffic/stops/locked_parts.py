@@ -63,8 +63,8 @@ class LockedParts(msgspec.Struct):
         if suspects := [part for part in self._suspects(whole) if part != UNSPLIT and part not in self.open]:
             usual_of_all = whole.baseline(whole.history.until - LOCKED_SECONDS).served
             for part in suspects:
-                if lock_out := _find(name, part, self._shortfall(part, whole, counts, now), usual_of_all, now):
-                    self.open[part] = lock_out
+                if found := _find(name, part, self._shortfall(part, whole, counts, now), usual_of_all, now):
+                    self.open[part] = found
 
     def _suspects(self, whole: Shortfall) -> list[str]:
         """Return the parts that have many 4xx, and fewer other requests than before."""

@@ -132,8 +132,9 @@ def test_a_muted_tenant_gets_no_ticket():
 
 @pytest.mark.parametrize(("tenants", "told"), [(THREE, 2), (["cedar"], 2), (TENANTS[3:6], 0)])
 def test_the_route_of_a_part_hears_of_its_lock_out(tenants, told):
-    destinations = [{"name": name, "kind": "webhook", "url": f"http://{name}.test/"} for name in ("all", "cedar")]
-    routes = [{"tables": ["api/cedar"], "severities": ["page", "ticket"], "to": ["cedar"]}, {"to": ["all"]}]
+    webhook = {"kind": "webhook", "severities": ["page", "ticket"]}
+    destinations = [webhook | {"name": name, "url": f"http://{name}.test/"} for name in ("all", "cedar")]
+    routes = [{"tables": ["api/cedar"], "to": ["cedar"]}, {"to": ["all"]}]
     story = TenantsStory(sections={"cfa": {"destinations": destinations, "routes": routes}})
     story.serve(260, get(403, tenants)).serve(70)
     assert len(story.to("cedar")) == told
