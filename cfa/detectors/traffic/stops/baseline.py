@@ -5,7 +5,7 @@ from typing import Self
 import msgspec
 
 from cfa.detectors.traffic.model.thresholds import BACK_SECONDS, DELIBERATE_STATUSES, LEAST_REQUESTS
-from cfa.detectors.traffic.stops.part_counts import Counts
+from cfa.detectors.traffic.stops.part_history import Counts
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import Timestamp
 

@@ -12,7 +12,7 @@ from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.stops import rules
 from cfa.detectors.traffic.stops.baseline import Baseline
 from cfa.detectors.traffic.stops.flow import Flow
-from cfa.detectors.traffic.stops.part_counts import CountsByPart
+from cfa.detectors.traffic.stops.part_history import PartHistories
 from cfa.detectors.traffic.stops.shortfall import Shortfall
 from cfa.detectors.traffic.stops.stop import Stop
 from cfa.detectors.traffic.stops.volume import SourceVolume
@@ -53,7 +53,7 @@ class LockedParts(msgspec.Struct):
 
     def follow(self, name: TrafficSource, whole: Shortfall, now: float) -> None:
         """Follow the open lock-outs, and look for new ones."""
-        counts = CountsByPart(whole.source.tracked.history)
+        counts = PartHistories(whole.source.tracked.history)
         self.normal = {part: each for part, each in self.normal.items() if now - each.until < REMEMBERED_SECONDS}
         for part, lock_out in self.open.items():
             if part in whole.source.tracked.history.columns:
@@ -83,7 +83,7 @@ class LockedParts(msgspec.Struct):
         # The minutes before a relapse hold the previous lock-out, so they show no loss.
         return history.parts_in(has_many_refusals & (has_lost | history.mask(self.normal)))
 
-    def _shortfall(self, part: str, whole: Shortfall, counts: CountsByPart, now: float) -> Shortfall:
+    def _shortfall(self, part: str, whole: Shortfall, counts: PartHistories, now: float) -> Shortfall:
         """Return a part's requests. It has no volume of its own, so only its last ordinary minutes say what is usual."""
         normal = self.normal.get(part)
         settled_until = normal.until if normal else NEVER
@@ -100,7 +100,7 @@ class LockedParts(msgspec.Struct):
     def forget(self, ended: list[LockOut], whole: Shortfall) -> None:
         """Forget lock-outs. After one that has not recovered, what is left of its part is normal."""
         history = whole.source.tracked.history
-        counts = CountsByPart(history)
+        counts = PartHistories(history)
         for lock_out in ended:
             part = lock_out.part
             stop = self.open.pop(part).stop

@@ -15,7 +15,7 @@ from cfa.detectors.traffic.model.count_table import CountTable
 from cfa.detectors.traffic.stops import expectation
 from cfa.detectors.traffic.stops.baseline import Baseline
 from cfa.detectors.traffic.stops.flow import Flow
-from cfa.detectors.traffic.stops.part_counts import Counts, PartCounts
+from cfa.detectors.traffic.stops.part_history import Counts, PartHistory
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
@@ -29,7 +29,7 @@ LEAST_BASELINE_SECONDS = 120.0
 class Shortfall:
     """The requests of one source at one tick, or only those of one ``part``."""
 
-    def __init__(self, flow: Flow, source: SourceTraffic, now: float, part: PartCounts | None = None) -> None:
+    def __init__(self, flow: Flow, source: SourceTraffic, now: float, part: PartHistory | None = None) -> None:
         self.flow = flow
         self.source = source
         self.history: Counts = part or source.tracked.history

@@ -7,7 +7,7 @@ from cfa.detectors.traffic.counts.history import CountHistory
 from cfa.detectors.traffic.model.count_table import Array, CountTable
 
 
-class PartCounts(NamedTuple):
+class PartHistory(NamedTuple):
     """What a :class:`CountHistory` says of one part. Its ``refusals`` are by status, and lack the deliberate ones."""
 
     since: float
@@ -29,10 +29,10 @@ class PartCounts(NamedTuple):
         return {status: float(fractions.dot(refused)) for status, refused in self.refusals.items()}
 
 
-Counts = CountHistory | PartCounts
+Counts = CountHistory | PartHistory
 
 
-class CountsByPart:
+class PartHistories:
     """The counts of one source at one tick. They are unpacked only if a part is asked for, and then only once."""
 
     def __init__(self, history: CountHistory) -> None:
@@ -46,8 +46,8 @@ class CountsByPart:
     def _refusals(self) -> dict[str, Array]:
         return self._history.refusal_tables()
 
-    def of(self, part: str) -> PartCounts:
+    def of(self, part: str) -> PartHistory:
         """Return the counts of a part."""
         column = self._history.columns[part]
         refusals = {status: table[:, column] for status, table in self._refusals.items()}
-        return PartCounts(float(self._table.since.min()), self._history.until, self._table.select(column), refusals)
+        return PartHistory(float(self._table.since.min()), self._history.until, self._table.select(column), refusals)
