@@ -33,6 +33,7 @@ from cfa.delivery.planning.overtaken import failing_again
 from cfa.delivery.planning.routes import Routes
 from cfa.delivery.sending.build import build_destinations, build_pacers
 from cfa.delivery.sending.heartbeat import HeartbeatSender
+from cfa.delivery.sending.known_addresses import keep_addresses_known
 from cfa.delivery.sending.outbox import Outbox
 from cfa.engine.background import BackgroundTasks, Work
 from cfa.engine.engine import Engine
@@ -115,6 +116,7 @@ def look_after_engine(
         "disk": partial(watch_disk, config.data_dir, "alarm engine"),
         "faults": faults.run,
         "troubles": problems.run,
+        "addresses": partial(keep_addresses_known, config.destinations),
         "rebuild": StatisticsRebuilder(engine, database, ledgers).run,
     }
     if services := engine.evaluator.services_without_usual_shares():

@@ -58,6 +58,14 @@ def _jobs_are_forked():
         yield
 
 
+@pytest.fixture(autouse=True, scope="session")
+def _name_servers_are_not_tested():
+    """Keep the state of this machine's own name servers out of the results."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("fivenines_core.io.name_servers.RESOLV_CONF", os.devnull)
+        yield
+
+
 @pytest.fixture(autouse=True)
 def _no_earlier_troubles():
     INTERNAL_PROBLEMS.reset()

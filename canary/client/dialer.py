@@ -16,6 +16,7 @@ from canary.config.connection import ConnectionSettings, IpSettings, ProxySettin
 from canary.config.names import format_address, is_address
 from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
 from fivenines_core.wire.categories import Phase
+from fivenines_core.wire.own_faults import NO_NAME_SERVER
 
 
 def proxy_of(settings: IpSettings | None) -> Proxy | None:
@@ -86,6 +87,8 @@ class Dialer:
         try:
             addresses = (host,) if is_address(host) else await self._resolver.addresses(host)
         except (AttemptFailed, OSError) as error:
+            if isinstance(error, AttemptFailed) and error.reason == NO_NAME_SERVER:
+                raise
             addresses, problem = (), f"the name does not resolve ({error})"
         for ip in addresses:
             try:

@@ -1,6 +1,6 @@
 """A DNS client for probes, without cache or retries: UDP, then TCP if the response is truncated (shell).
 
-If no name server is configured, the system resolver is used.
+If no name server is configured, the system resolver is used, through :mod:`fivenines_core.io.names`.
 """
 
 import asyncio
@@ -15,7 +15,8 @@ from canary.client.trace import AttemptFailed
 from canary.config import EndpointConfig
 from canary.config.connection import IpChoice
 from canary.config.names import host_and_port, is_address
-from fivenines_core.io import lookup_threads
+from fivenines_core.io.names import NameServersSilent, addresses_to_probe
+from fivenines_core.wire.own_faults import NO_NAME_SERVER
 
 TRUNCATED = 0x02
 """The TC bit in the third byte of a message."""
@@ -245,10 +246,12 @@ async def machine_addresses(name: str) -> tuple[str, ...]:
 
 async def _look_up(name: str, flags: int) -> list[str]:
     try:
-        return await lookup_threads.getaddrinfo(name, flags)
+        return await addresses_to_probe(name, flags)
     except socket.gaierror as error:
         if not has_network():
             raise AttemptFailed("no_network", str(error)) from error
+        if isinstance(error, NameServersSilent):
+            raise AttemptFailed(NO_NAME_SERVER, f"no address of {name} is known") from error
         raise AttemptFailed(_GAI_REASONS.get(error.errno or 0, "dns_servfail"), str(error)) from error
     except UnicodeError as error:
         raise AttemptFailed("dns_nxdomain", f"{name} cannot be a name: {error}") from error

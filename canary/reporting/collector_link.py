@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 from canary.client.connection import ConnectionLost, HttpConnection, open_http, open_tcp
 from canary.client.response import Response
-from fivenines_core.io.lookup_threads import addresses_of
+from fivenines_core.io.names import addresses_of
 
 Dial = Callable[[], Awaitable[HttpConnection]]
 """Opens a connection within a few seconds. Raises ``OSError``."""

@@ -1,8 +1,9 @@
 """One canary host: an independent sender of probes, with its own connections, self-check and spool (shell)."""
 
 import asyncio
+import socket
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from time import monotonic
 
@@ -29,6 +30,7 @@ from canary.running.check_worker import CheckWorker
 from canary.schedule.confirmations import Confirmer
 from canary.schedule.plan import Host, cells
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
+from fivenines_core.io.name_servers import NAME_SERVERS
 from fivenines_core.io.restarts import keep_running
 from fivenines_core.model.resources import is_check
 from fivenines_core.wire.canary_report import CanaryReport
@@ -151,4 +153,7 @@ class CanaryHost:
 
     def _health(self) -> Health | None:
         health = self.selfcheck.health()
-        return health and self._report_timer.attach(health, self._surroundings.report(), monotonic())
+        report = replace(
+            self._surroundings.report(), machine=socket.gethostname(), silent_name_servers=NAME_SERVERS.all_silent
+        )
+        return health and self._report_timer.attach(health, report, monotonic())

@@ -51,6 +51,13 @@ INTERNAL_PROBLEM_WORDING = {
         "give its machine more CPU, or probe less often",
         "keeping up again",
     ),
+    InternalProblemKind.NAME_SERVERS_SILENT: InternalProblemWording(
+        "name servers of fivenines",
+        "the name servers of fivenines do not answer",
+        "It uses the last known addresses. A host that has none can be neither checked nor notified.",
+        "check the name servers in that machine's /etc/resolv.conf, and the network that leads to them",
+        "answering again",
+    ),
     InternalProblemKind.BACKUP_FAILED: InternalProblemWording(
         "backup of fivenines",
         "the backup of fivenines failed",

@@ -28,6 +28,7 @@ from collector.ingest import batch as ingest
 from collector.ingest.batch import STATUS, Duplicate, RejectedError, RejectionReason
 from collector.ingest.body import BodyReader, reject_compressed
 from collector.ingest.metrics import Metrics
+from collector.ingest.name_servers import CanaryNameServers
 from collector.ingest.overload import Overloads
 from collector.ingest.submission import Stored, WriteResult
 from collector.ledger.file import HistoryUnavailable, is_damage
@@ -113,6 +114,7 @@ class CollectorApi:
         self._access = access
         self._totals_collector = totals_collector
         self._file_shortages, self._overloads = FileShortages(), Overloads()
+        self._canary_name_servers = CanaryNameServers()
         self._late_seconds = late_seconds
         self._body_seconds = body_seconds
         self._clock = clock
@@ -251,6 +253,7 @@ class CollectorApi:
     def _report_canary_problems(self, batch: Batch) -> None:
         now, canary = self._clock(), f"canary {batch.host}"
         self._file_shortages.record_batch(batch, now)
+        self._canary_name_servers.record_batch(batch)
         # The result is True during an overload, False when one ends, and otherwise None.
         if is_overloaded := self._overloads.step(batch, now):
             INTERNAL_PROBLEMS.report(

@@ -10,7 +10,7 @@ from yarl import URL
 
 from collector.scrape.fetching import ScrapeError
 from fivenines_core.io.http_client import http_session, tcp_connector
-from fivenines_core.io.lookup_threads import addresses_of
+from fivenines_core.io.names import addresses_of
 
 LOOKUP_TIMEOUT_SECONDS = 10.0
 

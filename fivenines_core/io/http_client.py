@@ -18,7 +18,7 @@ import aiohttp
 from aiohttp.abc import AbstractResolver, ResolveResult
 
 from fivenines_core.io.certificates import verifying_context
-from fivenines_core.io.lookup_threads import addresses_of
+from fivenines_core.io.names import addresses_of
 from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.proxies import environment_proxy
 

@@ -6,7 +6,6 @@ the lookups of a domain that hangs would block all other names, and keep the pro
 
 import asyncio
 import contextlib
-import ipaddress
 import os
 import socket
 from collections.abc import Callable
@@ -32,15 +31,6 @@ os.register_at_fork(after_in_child=_idle_inboxes.clear)
 def getaddrinfo(name: str, flags: int) -> asyncio.Future[list[str]]:
     """Return a future for the name's IP addresses, or for the error of ``socket.getaddrinfo``."""
     return in_own_thread(partial(_addresses, name, flags))
-
-
-async def addresses_of(host: str, flags: int = 0) -> list[str]:
-    """Return the IP addresses of a host in the system's order of preference. The host may be an address itself."""
-    try:
-        ipaddress.ip_address(host)
-    except ValueError:
-        return await getaddrinfo(host, flags)
-    return [host]
 
 
 def in_own_thread(call: Callable[[], T]) -> asyncio.Future[T]:

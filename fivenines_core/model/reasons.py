@@ -41,6 +41,7 @@ def _wrong(phrase: str, step: str, setting: str = "") -> Reason:
 
 NETWORK_REASONS = {
     "no_network": Reason(_UNREACHABLE, "the canary has no network", "check the canary host's interfaces and routes"),
+    "no_name_server": Reason(_UNREACHABLE, "the canary's name servers are silent", "check those in /etc/resolv.conf"),
     "out_of_files": Reason(_UNREACHABLE, "the canary is out of open files", "raise its limit (ulimit -n)"),
     "no_ipv6": Reason(_UNREACHABLE, "the canary has no IPv6", "give the canary's machine an IPv6 route", "ip"),
     "dns_empty": Reason(_UNREACHABLE, "DNS name has no address", _CHECK_RECORDS),

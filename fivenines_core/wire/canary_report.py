@@ -29,6 +29,7 @@ class CanaryReport:
 
     ``digest`` is that of its location's assignment. ``checks`` counts those that it runs, and ``unusable_count`` those
     that it cannot run. ``clock_offset_seconds`` is its clock minus the centre's, if it has measured that.
+    ``silent_name_servers`` are those of the ``machine`` that it runs on, if none of them answers.
     """
 
     version: str
@@ -37,3 +38,5 @@ class CanaryReport:
     unusable_count: int = 0
     unusable: tuple[UnusableCheck, ...] = ()
     clock_offset_seconds: float | None = None
+    machine: str = ""
+    silent_name_servers: tuple[str, ...] = ()

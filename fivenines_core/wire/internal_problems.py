@@ -19,6 +19,7 @@ class InternalProblemKind(StrEnum):
     DISK_NEARLY_FULL = "disk_nearly_full"
     OUT_OF_FILES = "out_of_files"
     OVERLOADED = "overloaded"
+    NAME_SERVERS_SILENT = "name_servers_silent"
     BACKUP_FAILED = "backup_failed"
     EVALUATION_FAILED = "evaluation_failed"
     ENGINE_NAME_TAKEN = "engine_name_taken"

@@ -6,13 +6,15 @@ The service may be healthy, so such probes count as unobserved (neither good nor
 from types import MappingProxyType
 
 NO_NETWORK, OUT_OF_FILES, CANARY_FAULT = "no_network", "out_of_files", "canary_fault"
+NO_NAME_SERVER = "no_name_server"
 PATTERN_NOT_SEARCHED = "pattern_not_searched"
-HOST_FAULTS = frozenset({NO_NETWORK, OUT_OF_FILES})
+HOST_FAULTS = frozenset({NO_NETWORK, NO_NAME_SERVER, OUT_OF_FILES})
 """The faults of the canary's machine, which no response of the target can disprove."""
 
 OWN_FAULTS = MappingProxyType(
     {
         NO_NETWORK: "the canary's machine has no network",
+        NO_NAME_SERVER: "no name server of the canary's machine answers: check those in /etc/resolv.conf",
         OUT_OF_FILES: "the canary has reached its limit of open files: raise `ulimit -n`, or LimitNOFILE in systemd",
         CANARY_FAULT: "the probe raised an unexpected error in the canary: its log has the details",
         "no_ipv6": "the canary's machine has no IPv6 route: give it one, or remove `ip: 6`",

@@ -40,7 +40,8 @@ from cfa.incidents.notification import Notification
 from cfa.messages.compose import compose
 from cfa.messages.message import Message, MessageContext
 from fivenines_core.io.client_tls import client_tls
-from fivenines_core.io.lookup_threads import addresses_of, in_own_thread
+from fivenines_core.io.lookup_threads import in_own_thread
+from fivenines_core.io.names import addresses_of
 from fivenines_core.io.tcp import connect_to_ip
 from fivenines_core.model.plain_text import one_line
 

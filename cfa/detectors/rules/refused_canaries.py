@@ -8,7 +8,7 @@ from cfa.incidents.lifecycle import IncidentDetails, warning_example
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.formatting import join_names, time_of_day
 from fivenines_core.wire.categories import Level, OperationClass
-from fivenines_core.wire.own_faults import OUT_OF_FILES, OWN_FAULTS
+from fivenines_core.wire.own_faults import NO_NAME_SERVER, OUT_OF_FILES, OWN_FAULTS
 from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.series import FeedEntry
 
@@ -40,7 +40,7 @@ class RejectedCanariesDetector(WarningTicketDetector[RejectionWarning]):
             if reading.series.level is Level.ATTEMPT and reading.series.operation is not OperationClass.CONTROL
         }
         for unobserved in entry.unobserved:
-            if unobserved.reason == OUT_OF_FILES:  # an internal problem; the checks that it affects keep changing
+            if unobserved.reason in (OUT_OF_FILES, NO_NAME_SERVER):  # each is reported as an internal problem
                 continue
             is_back = unobserved.reason == "no_network" and entry.received_at - unobserved.at > SPOOLED_SECONDS
             if unobserved.reason in OWN_FAULTS and unobserved.check not in responding and not is_back:

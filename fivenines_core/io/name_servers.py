@@ -1,0 +1,169 @@
+"""Find out which of this machine's name servers are silent, and ask one that is not (shell).
+
+A lookup that fails or hangs does not show whose fault that is. So the server gets a *control question*, about a name
+that cannot exist. Any working server says so. The name is random, because a local cache whose own source has died can
+still answer a fixed question. Such a cache may also reply SERVFAIL or REFUSED, which counts as silence.
+
+Nothing is asked, and dnspython is not imported, until a lookup is in trouble.
+"""
+
+# ruff: noqa: PLC0415 - dnspython takes 3 MB, which most processes never need
+
+import contextlib
+import secrets
+import socket
+import time
+from concurrent.futures import Future
+from threading import Lock, Thread
+from typing import TYPE_CHECKING
+
+from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.wire.internal_problems import InternalProblemKind
+
+if TYPE_CHECKING:
+    from dns.resolver import Resolver
+
+RESOLV_CONF = "/etc/resolv.conf"
+CONTROL_SECONDS = 0.6
+"""The wait for the answer to a control question. It leaves a probe more than half of its default timeout."""
+ANSWER_SECONDS = 2.0
+"""The wait for any other answer."""
+REPEAT_SECONDS = 1.0
+LASTING_SECONDS = 10.0
+"""A shorter silence, as while a server restarts, gets no ticket."""
+
+
+class NameServers:
+    """The state of the machine's name servers, for all threads of a process. A server is known by its IP address."""
+
+    def __init__(self) -> None:
+        self._lock = Lock()
+        self._verdicts: dict[str, Future[bool]] = {}
+        """For each server that is being asked, or is still silent: whether it has answered the control question."""
+        self._long_silent: set[str] = set()
+        self.all_silent: tuple[str, ...] = ()
+        """The servers, if every one of them has been silent for ``LASTING_SECONDS``."""
+
+    def check(self, name: str) -> dict[str, bool]:
+        """Return whether each server answers, in the system's order, after trouble with looking up ``name``.
+
+        This blocks for up to ``CONTROL_SECONDS``. It never waits for a server that is known to be silent.
+        """
+        verdicts = {server: self._verdict(server, name) for server in _configured_servers()}
+        return {server: verdict.result() for server, verdict in verdicts.items()}
+
+    def _verdict(self, server: str, name: str) -> Future[bool]:
+        with self._lock:
+            if server not in self._verdicts:
+                verdict: Future[bool] = Future()
+                Thread(target=self._watch, args=(server, name, verdict), name="watch name server", daemon=True).start()
+                self._verdicts[server] = verdict
+            return self._verdicts[server]
+
+    def _watch(self, server: str, name: str, verdict: Future[bool]) -> None:
+        """Ask the control question, and follow a silence to its end. That a server answers is never remembered."""
+        try:
+            verdict.set_result(_answers(server, _control_name(), CONTROL_SECONDS))
+            if not verdict.result():
+                self._follow_silence(server, name)
+        except Exception as error:  # noqa: BLE001 -- such as a lack of open files; raised in the waiting lookups
+            if not verdict.done():
+                verdict.set_exception(error)
+        finally:
+            with self._lock:
+                del self._verdicts[server]
+                self._long_silent.discard(server)
+            self._report()
+
+    def _follow_silence(self, server: str, name: str) -> None:
+        """Return when the server answers again, or the machine no longer uses it."""
+        began = time.monotonic()
+        while server in _configured_servers():
+            # A server without a way to the internet never answers the control question, but it does know ``name``.
+            if _answers(server, _control_name(), ANSWER_SECONDS) or _answers(server, name, ANSWER_SECONDS):
+                return
+            if time.monotonic() - began >= LASTING_SECONDS:
+                self._long_silent.add(server)
+                self._report()
+            time.sleep(REPEAT_SECONDS)
+
+    def _report(self) -> None:
+        servers = _configured_servers()
+        with self._lock:
+            all_silent = servers if self._long_silent.issuperset(servers) else ()
+            if all_silent != self.all_silent:
+                self.all_silent = all_silent
+                report_silence(socket.gethostname(), all_silent)
+
+
+NAME_SERVERS = NameServers()
+
+
+def report_silence(machine: str, servers: tuple[str, ...]) -> None:
+    """Report that all of a machine's name servers are silent, or, without ``servers``, that they are not."""
+    kind, component = InternalProblemKind.NAME_SERVERS_SILENT, f"machine {machine}"
+    if servers:
+        INTERNAL_PROBLEMS.report(kind, component, f"no answer from {' or '.join(servers)}")
+    else:
+        INTERNAL_PROBLEMS.clear(kind, component)
+
+
+def ask(server: str, name: str, flags: int) -> list[str]:
+    """Return a name's addresses from one server, IPv4 first. It blocks, and fails like ``socket.getaddrinfo``."""
+    import dns.exception
+    import dns.resolver
+
+    try:
+        answers = _resolver_for(server).resolve_name(name, search=True)
+    except dns.resolver.NXDOMAIN:
+        raise socket.gaierror(socket.EAI_NONAME, "Name or service not known") from None
+    except dns.resolver.NoAnswer:
+        raise socket.gaierror(socket.EAI_NODATA, "No address associated with hostname") from None
+    except dns.exception.DNSException:
+        raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution") from None
+    addresses = sorted(answers.addresses(), key=lambda address: ":" in address)
+    return [address for address in addresses if _is_allowed(address, flags)] or addresses
+
+
+def _is_allowed(address: str, flags: int) -> bool:
+    """Return False if the system would leave the address out, as ``AI_ADDRCONFIG`` does on a machine without IPv6."""
+    with contextlib.suppress(socket.gaierror):
+        return bool(socket.getaddrinfo(address, None, flags=flags | socket.AI_NUMERICHOST))
+    return False
+
+
+def _control_name() -> str:
+    return f"fivenines.control-{secrets.token_hex(4)}."
+
+
+def _answers(server: str, name: str, seconds: float) -> bool:
+    """Return whether a server says in time what address a name has, or that it has none."""
+    import dns.exception
+    import dns.resolver
+
+    try:
+        _resolver_for(server).resolve(name, search=True, raise_on_no_answer=False, lifetime=seconds)
+    except dns.exception.DNSException as error:
+        return isinstance(error, dns.resolver.NXDOMAIN)
+    return True
+
+
+def _resolver_for(server: str) -> "Resolver":
+    """Return a resolver that has the machine's search domains, but asks only this server."""
+    import dns.resolver
+
+    resolver = dns.resolver.Resolver(RESOLV_CONF)
+    resolver.nameservers = [server]
+    resolver.timeout = ANSWER_SECONDS
+    return resolver
+
+
+def _configured_servers() -> tuple[str, ...]:
+    """Read the machine's name servers anew, since DHCP or a VPN may have changed them."""
+    import dns.resolver
+
+    try:
+        servers = dns.resolver.Resolver(RESOLV_CONF).nameservers
+    except (dns.exception.DNSException, ValueError):  # none are named, or the file is not understood
+        return ()
+    return tuple(map(str, servers))

@@ -1,0 +1,115 @@
+"""Look up host names, for probes, notifications, scrapes and the connections between components (shell).
+
+The system's resolver is always asked, so that its hosts file and its cache apply. But it waits five seconds for a
+silent name server, which is longer than a probe may take, and which is no fault of the host that is looked up. So if it
+is slow or fails, the machine's name servers are tested:
+
+* If all of them answer, the system's result stands, however long it takes.
+* If some are silent, the first of the others is asked.
+* If all are silent, the name's last known addresses are used.
+"""
+
+import asyncio
+import contextlib
+import ipaddress
+import socket
+from functools import partial
+from typing import Any
+
+from fivenines_core.io import name_servers
+from fivenines_core.io.lookup_threads import getaddrinfo, in_own_thread
+
+SLOW_SECONDS = 0.2
+"""A lookup that takes longer makes the name servers suspect."""
+MAX_KNOWN_NAMES = 50_000
+"""A limit is needed because redirects can lead probes to any number of names."""
+
+_Lookup = asyncio.Future[list[str]]
+
+
+class NameServersSilent(socket.gaierror):
+    """None of this machine's name servers answers, and the name has no known address."""
+
+
+class _KnownAddresses:
+    """The results of earlier lookups, by name and flags."""
+
+    def __init__(self) -> None:
+        self._addresses: dict[tuple[str, int], list[str]] = {}
+
+    def remember(self, name: str, flags: int, addresses: list[str]) -> None:
+        if len(self._addresses) >= MAX_KNOWN_NAMES:
+            self._addresses.clear()
+        self._addresses[name, flags] = addresses
+
+    def forget(self, name: str, flags: int) -> None:
+        self._addresses.pop((name, flags), None)
+
+    def recall(self, name: str, flags: int) -> list[str]:
+        if addresses := self._addresses.get((name, flags)):
+            return addresses
+        raise NameServersSilent(socket.EAI_AGAIN, "no name server of this machine answers")
+
+
+_for_connections = _KnownAddresses()
+_for_probes = _KnownAddresses()
+
+
+async def addresses_of(host: str, flags: int = 0) -> list[str]:
+    """Return the IP addresses of a host in order of preference. The host may be an address itself. Raises ``OSError``."""
+    with contextlib.suppress(ValueError):
+        ipaddress.ip_address(host)
+        return [host]
+    lookup = await _choose_lookup(host, flags)
+    if lookup is None:
+        return _for_connections.recall(host, flags)
+    addresses = await lookup
+    _for_connections.remember(host, flags, addresses)
+    return addresses
+
+
+async def addresses_to_probe(name: str, flags: int) -> list[str]:
+    """Return the IP addresses of a name that is being monitored. Raises ``OSError``."""
+    lookup = await _choose_lookup(name, flags)
+    if lookup is None:
+        return _for_probes.recall(name, flags)
+    # If this lookup fails or hangs, the service is down. It must not seem to recover when our servers fall silent.
+    _for_probes.forget(name, flags)
+    addresses = await lookup
+    _for_probes.remember(name, flags, addresses)
+    return addresses
+
+
+async def _choose_lookup(name: str, flags: int) -> _Lookup | None:
+    """Return a lookup that no silent name server holds up, or None if all are silent. It may have ended already."""
+    by_system = getaddrinfo(name, flags)
+    by_system.add_done_callback(_dismiss_error)
+    await asyncio.wait([by_system], timeout=SLOW_SECONDS)
+    if _is_answered(by_system):
+        return by_system
+    testing = in_own_thread(partial(name_servers.NAME_SERVERS.check, name))
+    testing.add_done_callback(_dismiss_error)
+    await asyncio.wait([by_system, testing], return_when=asyncio.FIRST_COMPLETED)
+    if _is_answered(by_system):
+        return by_system
+    verdicts = await testing
+    if all(verdicts.values()):
+        return by_system
+    for server, does_answer in verdicts.items():
+        if does_answer:
+            return in_own_thread(partial(name_servers.ask, server, name, flags))
+    return None
+
+
+def _dismiss_error(future: asyncio.Future[Any]) -> None:
+    """Keep asyncio from logging the error of a call for which nobody waits any more."""
+    if not future.cancelled():
+        future.exception()
+
+
+def _is_answered(lookup: _Lookup) -> bool:
+    """Return whether a lookup has ended in a way that a silent name server cannot cause."""
+    if not lookup.done():
+        return False
+    error = lookup.exception()
+    return not (isinstance(error, socket.gaierror) and error.errno in (socket.EAI_AGAIN, socket.EAI_FAIL))
