@@ -54,7 +54,7 @@ INTERNAL_PROBLEM_WORDING = {
     InternalProblemKind.NAME_SERVERS_SILENT: InternalProblemWording(
         "name servers of fivenines",
         "the name servers of fivenines do not answer",
-        "It uses the last known addresses. A host that has none can be neither checked nor notified.",
+        "Checks and notifications use the last known addresses. Hosts without one cannot be reached.",
         "check the name servers in that machine's /etc/resolv.conf, and the network that leads to them",
         "answering again",
     ),

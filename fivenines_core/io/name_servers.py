@@ -18,7 +18,7 @@ from threading import Lock, Thread
 from typing import TYPE_CHECKING
 
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
-from fivenines_core.wire.internal_problems import InternalProblemKind
+from fivenines_core.wire.internal_problems import SILENT_SECONDS, InternalProblemKind
 
 if TYPE_CHECKING:
     from dns.resolver import Resolver
@@ -28,9 +28,9 @@ CONTROL_SECONDS = 0.6
 """The wait for the answer to a control question. It leaves a probe more than half of its default timeout."""
 ANSWER_SECONDS = 2.0
 """The wait for any other answer."""
+IPV6_SECONDS = 0.3
+"""The wait for the IPv6 addresses of a name that has IPv4 ones."""
 REPEAT_SECONDS = 1.0
-LASTING_SECONDS = 10.0
-"""A shorter silence, as while a server restarts, gets no ticket."""
 
 
 class NameServers:
@@ -42,7 +42,7 @@ class NameServers:
         """For each server that is being asked, or is still silent: whether it has answered the control question."""
         self._long_silent: set[str] = set()
         self.all_silent: tuple[str, ...] = ()
-        """The servers, if every one of them has been silent for ``LASTING_SECONDS``."""
+        """The servers, if every one of them has been silent for ``SILENT_SECONDS``."""
 
     def check(self, name: str) -> dict[str, bool]:
         """Return whether each server answers, in the system's order, after trouble with looking up ``name``.
@@ -82,7 +82,7 @@ class NameServers:
             # A server without a way to the internet never answers the control question, but it does know ``name``.
             if _answers(server, _control_name(), ANSWER_SECONDS) or _answers(server, name, ANSWER_SECONDS):
                 return
-            if time.monotonic() - began >= LASTING_SECONDS:
+            if time.monotonic() - began >= SILENT_SECONDS:
                 self._long_silent.add(server)
                 self._report()
             time.sleep(REPEAT_SECONDS)
@@ -114,15 +114,29 @@ def ask(server: str, name: str, flags: int) -> list[str]:
     import dns.resolver
 
     try:
-        answers = _resolver_for(server).resolve_name(name, search=True)
+        addresses = _addresses_from(_resolver_for(server), name)
     except dns.resolver.NXDOMAIN:
         raise socket.gaierror(socket.EAI_NONAME, "Name or service not known") from None
     except dns.resolver.NoAnswer:
         raise socket.gaierror(socket.EAI_NODATA, "No address associated with hostname") from None
     except dns.exception.DNSException:
         raise socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution") from None
-    addresses = sorted(answers.addresses(), key=lambda address: ":" in address)
     return [address for address in addresses if _is_allowed(address, flags)] or addresses
+
+
+def _addresses_from(resolver: "Resolver", name: str) -> list[str]:
+    import dns.exception
+    import dns.resolver
+
+    try:
+        ipv4 = resolver.resolve(name, "A", search=True)
+    except dns.resolver.NoAnswer:
+        return [str(record) for record in resolver.resolve(name, "AAAA", search=True)]
+    addresses = [str(record) for record in ipv4]
+    # Some servers refuse or ignore a query for IPv6 addresses. The system makes do without them, too.
+    with contextlib.suppress(dns.exception.DNSException):
+        addresses += [str(record) for record in resolver.resolve(ipv4.qname, "AAAA", lifetime=IPV6_SECONDS)]
+    return addresses
 
 
 def _is_allowed(address: str, flags: int) -> bool:

@@ -8,6 +8,8 @@ from fivenines_core.wire.traffic import TrafficSource
 INTERNAL_PROBLEMS_PATH = "/v1/troubles"
 UNREADABLE_SECONDS = 120.0
 """A collector reports ``counters_unreadable`` once it has failed to read a server or a log for this long."""
+SILENT_SECONDS = 10.0
+"""``name_servers_silent`` is reported after this long, so that the restart of a name server gets no ticket."""
 _OF_SERVERS = "service "
 _OF_CLIENTS = "clients of "
 

@@ -25,6 +25,7 @@ from cfa.incidents.lifecycle import (
 from cfa.phrases.internal_problems import INTERNAL_PROBLEM_WORDING
 from fivenines_core.wire.incident import BlastRadius, RecoveryEvidence
 from fivenines_core.wire.internal_problems import (
+    SILENT_SECONDS,
     UNREADABLE_SECONDS,
     InternalProblem,
     InternalProblemKind,
@@ -127,6 +128,8 @@ def _began_at(problem: InternalProblem) -> float:
     if problem.kind is InternalProblemKind.COUNTERS_UNREADABLE:
         # The collector reports this problem only after ``UNREADABLE_SECONDS``, so it began that much earlier.
         return problem.since - UNREADABLE_SECONDS
+    if problem.kind is InternalProblemKind.NAME_SERVERS_SILENT:
+        return problem.since - SILENT_SECONDS
     return problem.since
 
 
