@@ -89,7 +89,8 @@ async def _choose_lookup(name: str, flags: int) -> _Lookup | None:
         return by_system
     testing = in_own_thread(partial(name_servers.NAME_SERVERS.check, name))
     testing.add_done_callback(_dismiss_error)
-    await asyncio.wait([by_system, testing], return_when=asyncio.FIRST_COMPLETED)
+    both: list[asyncio.Future[Any]] = [by_system, testing]
+    await asyncio.wait(both, return_when=asyncio.FIRST_COMPLETED)
     if _is_answered(by_system):
         return by_system
     verdicts = await testing

@@ -79,7 +79,7 @@ async def probe(*names):
 
 async def until(is_true):
     async with asyncio.timeout(60):
-        while not is_true():  # noqa: ASYNC110 -- other threads make it true
+        while not is_true():
             await asyncio.sleep(0.02)
 
 
