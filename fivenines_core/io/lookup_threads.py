@@ -9,7 +9,6 @@ import contextlib
 import os
 import socket
 from collections.abc import Callable
-from functools import partial
 from queue import SimpleQueue
 from threading import Thread
 from typing import Any, NamedTuple, TypeVar
@@ -28,11 +27,6 @@ _idle_inboxes: list[SimpleQueue[_Lookup]] = []
 os.register_at_fork(after_in_child=_idle_inboxes.clear)
 
 
-def getaddrinfo(name: str, flags: int) -> asyncio.Future[list[str]]:
-    """Return a future for the name's IP addresses, or for the error of ``socket.getaddrinfo``."""
-    return in_own_thread(partial(_addresses, name, flags))
-
-
 def in_own_thread(call: Callable[[], T]) -> asyncio.Future[T]:
     """Return a future for the result of a call that may wait for a name server."""
     try:
@@ -45,7 +39,8 @@ def in_own_thread(call: Callable[[], T]) -> asyncio.Future[T]:
     return lookup.future
 
 
-def _addresses(name: str, flags: int) -> list[str]:
+def system_addresses(name: str, flags: int) -> list[str]:
+    """Return a name's IP addresses. It blocks, and raises the errors of ``socket.getaddrinfo``."""
     addresses = []
     for *_, socket_address in socket.getaddrinfo(name, None, type=socket.SOCK_STREAM, flags=flags):
         match socket_address:

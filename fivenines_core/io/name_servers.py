@@ -2,7 +2,8 @@
 
 A lookup that fails or hangs does not show whose fault that is. So the server gets a *control question*, about a name
 that cannot exist. Any working server says so. The name is random, because a local cache whose own source has died can
-still answer a fixed question. Such a cache may also reply SERVFAIL or REFUSED, which counts as silence.
+still answer a fixed question. Such a cache may also reply SERVFAIL, which counts as silence. REFUSED is an answer:
+it comes from a working server that serves only its own domains.
 
 Nothing is asked, and dnspython is not imported, until a lookup is in trouble.
 """
@@ -40,6 +41,8 @@ class NameServers:
         self._lock = Lock()
         self._verdicts: dict[str, Future[bool]] = {}
         """For each server that is being asked, or is still silent: whether it has answered the control question."""
+        self._delays: dict[str, float] = {}
+        """The seconds that each server took over its last control question, or 0 if it did not answer."""
         self._long_silent: set[str] = set()
         self.all_silent: tuple[str, ...] = ()
         """The servers, if every one of them has been silent for ``SILENT_SECONDS``."""
@@ -47,7 +50,7 @@ class NameServers:
     def check(self, name: str) -> dict[str, bool]:
         """Return whether each server answers, in the system's order, after trouble with looking up ``name``.
 
-        This blocks for up to ``CONTROL_SECONDS``. It never waits for a server that is known to be silent.
+        This blocks for up to ``ANSWER_SECONDS``. It never waits for a server that is known to be silent.
         """
         verdicts = {server: self._verdict(server, name) for server in _configured_servers()}
         return {server: verdict.result() for server, verdict in verdicts.items()}
@@ -61,9 +64,11 @@ class NameServers:
             return self._verdicts[server]
 
     def _watch(self, server: str, name: str, verdict: Future[bool]) -> None:
-        """Ask the control question, and follow a silence to its end. That a server answers is never remembered."""
+        """Ask the control question, and follow a silence to its end."""
+        # A server that is always slow, as on a satellite line, would otherwise be taken for silent every time.
+        seconds = min(CONTROL_SECONDS + self._delays.get(server, 0.0), ANSWER_SECONDS)
         try:
-            verdict.set_result(_answers(server, _control_name(), CONTROL_SECONDS))
+            verdict.set_result(self._answers_control_question(server, seconds))
             if not verdict.result():
                 self._follow_silence(server, name)
         except Exception as error:  # noqa: BLE001 -- such as a lack of open files; raised in the waiting lookups
@@ -75,12 +80,18 @@ class NameServers:
                 self._long_silent.discard(server)
             self._report()
 
+    def _answers_control_question(self, server: str, seconds: float) -> bool:
+        began = time.monotonic()
+        does_answer = _answers(server, _control_name(), seconds)
+        self._delays[server] = time.monotonic() - began if does_answer else 0.0
+        return does_answer
+
     def _follow_silence(self, server: str, name: str) -> None:
         """Return when the server answers again, or the machine no longer uses it."""
         began = time.monotonic()
         while server in _configured_servers():
-            # A server without a way to the internet never answers the control question, but it does know ``name``.
-            if _answers(server, _control_name(), ANSWER_SECONDS) or _answers(server, name, ANSWER_SECONDS):
+            # A server without a way to the internet may fail the control question, but it does know ``name``.
+            if self._answers_control_question(server, ANSWER_SECONDS) or _answers(server, name, ANSWER_SECONDS):
                 return
             if time.monotonic() - began >= SILENT_SECONDS:
                 self._long_silent.add(server)
@@ -151,12 +162,16 @@ def _control_name() -> str:
 
 
 def _answers(server: str, name: str, seconds: float) -> bool:
-    """Return whether a server says in time what address a name has, or that it has none."""
+    """Return whether a server says in time what address a name has, that it has none, or that it refuses to tell."""
     import dns.exception
+    import dns.rcode
     import dns.resolver
 
     try:
         _resolver_for(server).resolve(name, search=True, raise_on_no_answer=False, lifetime=seconds)
+    except dns.resolver.NoNameservers as error:
+        *_, response = error.kwargs["errors"][-1]
+        return response is not None and response.rcode() == dns.rcode.REFUSED
     except dns.exception.DNSException as error:
         return isinstance(error, dns.resolver.NXDOMAIN)
     return True

@@ -6,7 +6,7 @@ is slow or fails, the machine's name servers are tested:
 
 * If all of them answer, the system's result stands, however long it takes.
 * If some are silent, the first of the others is asked.
-* If all are silent, the name's last known addresses are used.
+* If all are silent, the name's last known addresses are used. Without any, a connection waits for the system.
 """
 
 import asyncio
@@ -17,7 +17,7 @@ from functools import partial
 from typing import Any
 
 from fivenines_core.io import name_servers
-from fivenines_core.io.lookup_threads import getaddrinfo, in_own_thread
+from fivenines_core.io.lookup_threads import in_own_thread, system_addresses
 
 SLOW_SECONDS = 0.2
 """A lookup that takes longer makes the name servers suspect."""
@@ -37,6 +37,18 @@ class _KnownAddresses:
     def __init__(self) -> None:
         self._addresses: dict[tuple[str, int], list[str]] = {}
 
+    def ask_system(self, name: str, flags: int) -> _Lookup:
+        """Start the system's lookup. A success is remembered even if nobody waits for it any more."""
+
+        def look_up() -> list[str]:
+            addresses = system_addresses(name, flags)
+            self.remember(name, flags, addresses)
+            return addresses
+
+        lookup = in_own_thread(look_up)
+        lookup.add_done_callback(_dismiss_error)
+        return lookup
+
     def remember(self, name: str, flags: int, addresses: list[str]) -> None:
         if len(self._addresses) >= MAX_KNOWN_NAMES:
             self._addresses.clear()
@@ -45,10 +57,8 @@ class _KnownAddresses:
     def forget(self, name: str, flags: int) -> None:
         self._addresses.pop((name, flags), None)
 
-    def recall(self, name: str, flags: int) -> list[str]:
-        if addresses := self._addresses.get((name, flags)):
-            return addresses
-        raise NameServersSilent(socket.EAI_AGAIN, "no name server of this machine answers")
+    def recall(self, name: str, flags: int) -> list[str] | None:
+        return self._addresses.get((name, flags))
 
 
 _for_connections = _KnownAddresses()
@@ -60,9 +70,11 @@ async def addresses_of(host: str, flags: int = 0) -> list[str]:
     with contextlib.suppress(ValueError):
         ipaddress.ip_address(host)
         return [host]
-    lookup = await _choose_lookup(host, flags)
+    by_system = _for_connections.ask_system(host, flags)
+    lookup = await _choose_lookup(by_system, host, flags)
     if lookup is None:
-        return _for_connections.recall(host, flags)
+        # The servers may only be slow, and a late page is better than none.
+        return _for_connections.recall(host, flags) or await by_system
     addresses = await lookup
     _for_connections.remember(host, flags, addresses)
     return addresses
@@ -70,9 +82,12 @@ async def addresses_of(host: str, flags: int = 0) -> list[str]:
 
 async def addresses_to_probe(name: str, flags: int) -> list[str]:
     """Return the IP addresses of a name that is being monitored. Raises ``OSError``."""
-    lookup = await _choose_lookup(name, flags)
+    by_system = _for_probes.ask_system(name, flags)
+    lookup = await _choose_lookup(by_system, name, flags)
     if lookup is None:
-        return _for_probes.recall(name, flags)
+        if known := _for_probes.recall(name, flags):
+            return known
+        raise NameServersSilent(socket.EAI_AGAIN, "no name server of this machine answers")
     # If this lookup fails or hangs, the service is down. It must not seem to recover when our servers fall silent.
     _for_probes.forget(name, flags)
     addresses = await lookup
@@ -80,10 +95,8 @@ async def addresses_to_probe(name: str, flags: int) -> list[str]:
     return addresses
 
 
-async def _choose_lookup(name: str, flags: int) -> _Lookup | None:
+async def _choose_lookup(by_system: _Lookup, name: str, flags: int) -> _Lookup | None:
     """Return a lookup that no silent name server holds up, or None if all are silent. It may have ended already."""
-    by_system = getaddrinfo(name, flags)
-    by_system.add_done_callback(_dismiss_error)
     await asyncio.wait([by_system], timeout=SLOW_SECONDS)
     if _is_answered(by_system):
         return by_system

@@ -36,6 +36,7 @@ class NameServer:
 
     def __init__(self, address):
         self.fault, self.broken = None, "."
+        self.delay_seconds = 0.0
         self._socket = socket.socket(type=socket.SOCK_DGRAM)
         self._socket.bind((address, 53))
         threading.Thread(target=self._serve, daemon=True).start()
@@ -60,7 +61,7 @@ class NameServer:
                 response.answer.append(dns.rrset.from_text(name, 300, "IN", "A", TARGET))
             elif name.startswith("www"):
                 response.set_rcode(dns.rcode.REFUSED)  # as dnsmasq does for IPv6, if it knows only an IPv4 address
-            self._socket.sendto(response.to_wire(), caller)
+            threading.Timer(self.delay_seconds, self._socket.sendto, (response.to_wire(), caller)).start()
 
 
 async def outcome(lookup):
@@ -87,10 +88,27 @@ def problems():
     return [problem.detail for problem in INTERNAL_PROBLEMS.reports() if not problem.is_over]
 
 
+def is_no_server_watched():
+    return all(thread.name != "watch name server" for thread in threading.enumerate())
+
+
+async def play_slow(first, second):
+    """Both servers work, but need longer than a control question is given at first."""
+    first.delay_seconds = second.delay_seconds = name_servers.CONTROL_SECONDS + 0.4
+    results = {}
+    results["slow, at first"] = await asyncio.gather(outcome(addresses_of("far.test")), probe("late.test"))
+    await until(is_no_server_watched)
+    first.fault = second.fault = "NXDOMAIN"
+    results["slow, name removed"] = await probe("removed.test.")
+    first.fault = second.fault = None
+    first.delay_seconds = second.delay_seconds = 0.0
+    return results
+
+
 async def play(first, second):
     async def fail(fault, broken="."):
         first.fault = second.fault = None
-        await until(lambda: all(thread.name != "watch name server" for thread in threading.enumerate()))
+        await until(is_no_server_watched)
         for server in (first, second):
             server.fault, server.broken = fault, broken
 
@@ -102,6 +120,14 @@ async def play(first, second):
     ):
         await known_addresses._look_up(destination)
 
+    await probe("removed.test.")
+    results |= await play_slow(first, second)
+    await fail("SERVFAIL")
+    results["answered late"] = await probe("late.test")
+    await fail("REFUSED")
+    results["refused"] = await probe("removed.test.", "refused.test")
+    await fail(None)
+
     first.fault = "silent"
     results["first silent"] = await probe("www.shop.test", "new", "gone.shop.test", "pinned.test")
     results["problems, first silent"] = problems()
@@ -112,7 +138,7 @@ async def play(first, second):
         await fail(fault, "dead.test.")
         results[f"domain {fault}"] = await probe("api.dead.test")
 
-    for fault in ("silent", "SERVFAIL", "REFUSED"):
+    for fault in ("silent", "SERVFAIL"):
         await fail(fault)
         results[f"all {fault}"] = await probe("www.shop.test", "db", "pinned.test", "unseen.test", "api.dead.test")
     results["destinations"] = [

@@ -8,7 +8,11 @@ from aiohttp import web
 from aiohttp.test_utils import TestServer
 
 from fivenines_core.io.http_client import http_session
-from fivenines_core.io.lookup_threads import MAX_IDLE_THREADS, getaddrinfo, in_own_thread
+from fivenines_core.io.lookup_threads import MAX_IDLE_THREADS, in_own_thread, system_addresses
+
+
+def getaddrinfo(name, flags):
+    return in_own_thread(lambda: system_addresses(name, flags))
 
 
 async def test_successive_lookups_each_ask_the_system_in_the_same_thread(monkeypatch):

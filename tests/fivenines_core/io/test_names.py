@@ -41,11 +41,28 @@ def test_a_domain_whose_own_servers_die_fails(results):
     assert results["domain SERVFAIL"] == ["dns_servfail"]
 
 
-@pytest.mark.parametrize("fault", ["silent", "SERVFAIL", "REFUSED"])
+@pytest.mark.parametrize("fault", ["silent", "SERVFAIL"])
 def test_without_any_server_a_probe_uses_the_last_address_or_is_unobserved(results, fault):
     *known, never_seen, already_failing = results[f"all {fault}"]
     assert known == [TARGET, TARGET, IN_HOSTS_FILE]
     assert never_seen == already_failing == "no_name_server"
+
+
+def test_a_connection_without_a_known_address_waits_for_a_slow_server(results):
+    connection, _ = results["slow, at first"]
+    assert connection == TARGET
+
+
+def test_an_address_that_came_too_late_for_its_probe_is_remembered(results):
+    assert results["answered late"] == [TARGET]
+
+
+def test_a_name_fails_at_a_server_that_is_known_to_be_slow(results):
+    assert results["slow, name removed"] == ["dns_nxdomain"]
+
+
+def test_a_name_fails_at_a_server_that_refuses_all_it_does_not_know(results):
+    assert results["refused"] == ["dns_servfail"] * 2
 
 
 def test_a_closed_port_is_silence(results):
@@ -57,7 +74,7 @@ def test_a_proxy_without_a_known_address_is_not_blamed(results):
 
 
 def test_destinations_that_were_never_used_have_an_address(results):
-    assert results["destinations"] == [TARGET, TARGET, "NameServersSilent"]
+    assert results["destinations"] == [TARGET, TARGET, "gaierror"]
 
 
 def test_the_problem_lasts_while_all_servers_are_silent(results):
