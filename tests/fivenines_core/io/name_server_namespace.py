@@ -61,7 +61,9 @@ class NameServer:
                 response.answer.append(dns.rrset.from_text(name, 300, "IN", "A", TARGET))
             elif name.startswith("www"):
                 response.set_rcode(dns.rcode.REFUSED)  # as dnsmasq does for IPv6, if it knows only an IPv4 address
-            threading.Timer(self.delay_seconds, self._socket.sendto, (response.to_wire(), caller)).start()
+            # Real names take longer, so that the verdict on the server comes before the system's result.
+            delay_seconds = self.delay_seconds if "control" in name else 2.5 * self.delay_seconds
+            threading.Timer(delay_seconds, self._socket.sendto, (response.to_wire(), caller)).start()
 
 
 async def outcome(lookup):
