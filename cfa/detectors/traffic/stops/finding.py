@@ -210,7 +210,7 @@ def _new_stop(found: Mapping[TrafficSource, Missing], shortfalls: Shortfalls, se
         ignored_statuses=main.ignored_statuses,
         other_sources=tuple(unaffected),
         left_share=min(1.0, max(0.0, shortfall.latest_rate(seconds)) / main.rate),
-        refusal=shortfall.commonest_refusal(since, without=main.ignored_statuses),
+        refusal=shortfall.new_refusal(since),
         writers=main.writers,
         named_writers=tuple(shortfall.source.writers.shown_names(main.writers) or _went_down(shortfalls, since)),
         only_part=only_part,

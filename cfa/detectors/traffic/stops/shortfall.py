@@ -17,6 +17,7 @@ from cfa.detectors.traffic.stops.baseline import Baseline
 from cfa.detectors.traffic.stops.flow import Flow
 from cfa.detectors.traffic.stops.part_history import Counts, PartHistory
 from cfa.statistics.count_policy import TICK_SECONDS
+from fivenines_core.model.time_units import MINUTE_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import FailedShare
@@ -81,16 +82,26 @@ class Shortfall:
         steps = int(missing.argmax())
         return end - TICK_SECONDS * steps
 
-    def commonest_refusal(self, since: float, without: Collection[str] = ()) -> FailedShare | None:
-        """Return the commonest 4xx since a time, with its share of all requests that arrive, if they are many."""
-        by_status = self.history.refusals_between(since, inf)
-        arriving = sum(by_status.values()) + self.history.served_between(since, inf)
-        left_out = sum(by_status.pop(status, 0.0) for status in without)
-        status = max(by_status, key=lambda each: by_status[each], default="")
-        many = max(thresholds.LEAST_REQUESTS, thresholds.STOPPED_FRACTION * (arriving - left_out))
-        if by_status.get(status, 0.0) < many:
+    def new_refusal(self, since: float) -> FailedShare | None:
+        """Return the 4xx that has grown most since a time, with its share of the latest requests, if they are many.
+
+        An earlier refusal may go on beside it, and so may a deliberate one. Neither is the news, however large it is.
+        """
+        latest = (self.history.until - MINUTE_SECONDS, self.history.until)
+        by_status = self.history.refusals_between(*latest)
+        served = self.history.served_between(*latest)
+        earlier = self.history.refusals_between(since - MINUTE_SECONDS, since)
+        growth = {status: count - earlier.get(status, 0.0) for status, count in by_status.items()}
+        many = [
+            status
+            for status, count in growth.items()
+            if count >= max(thresholds.TELLING_FAILURES, thresholds.STOPPED_FRACTION * (served + count))
+        ]
+        if not many:
             return None
-        return FailedShare(status, by_status[status] / arriving)
+        unintended = [status for status in many if status not in thresholds.DELIBERATE_STATUSES]
+        status = max(unintended or many, key=lambda each: growth[each])
+        return FailedShare(status, by_status[status] / (served + sum(by_status.values())))
 
     def only_part(self, since: float) -> str | None:
         """Return the one part that has lost its requests, if the others have kept theirs."""
