@@ -11,6 +11,9 @@ from tests.worlds.writers.load import STALLS
 from tests.worlds.writers.model import PAGES
 from tests.worlds.writers.tickets import has_old_lines, late_tickets_beyond, missing_ticket, tickets_of, unreadable_by
 
+FURTHER_PARTS_SECONDS = 30.0
+"""The manual lets a part's ticket come so much later, in case further parts make it a page."""
+
 
 def missing_tickets(truth: MissingTruth) -> Iterator[Violation]:
     """Yield the tickets that come late or never. People who have been paged for the whole service need none."""
@@ -20,7 +23,8 @@ def missing_tickets(truth: MissingTruth) -> Iterator[Violation]:
     for loss in truth.losses:
         follows_outage = any(not each.first.part and each.first.at < loss.event.at for each in truth.causes)
         if loss.owed is Owed.TICKET and not follows_outage:
-            yield from missing_ticket(truth, loss.event, due_at(truth, loss), tickets)
+            wait = FURTHER_PARTS_SECONDS if loss.event.part else 0.0
+            yield from missing_ticket(truth, loss.event, due_at(truth, loss) + wait, tickets)
 
     if truth.fleet.kind == PAGES:
         no_crashes = [each.event for each in truth.losses if each.owed is Owed.NO_PAGE and not each.prolongs]
