@@ -64,9 +64,8 @@ class CommonCause:
         paged_at = paged.incident.opened_at
         if self._healthy_at(alert) > paged_at:
             return False
-        # The first failed probe must come soon after the page, and no later than the first acknowledgement.
-        acknowledgements = [status.acknowledged_at for status in paged.alerts if status.acknowledged_at]
-        return alert.started_at <= min([paged_at + FIRST_PROBE_SECONDS, *acknowledgements])
+        # An acknowledgement is no obstacle. Delivery pages its own destination again, and leaves other teams alone.
+        return alert.started_at <= paged_at + FIRST_PROBE_SECONDS
 
     def _possible_start(self, alert: Alert) -> Span:
         """Return the time within which an outage began: from its last good probe to its first failed one."""

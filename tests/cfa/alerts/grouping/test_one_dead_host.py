@@ -40,6 +40,15 @@ def test_services_that_the_page_has_listed_need_no_update_when_their_wait_is_ove
     assert len(story.sent[0].incident.services) == 20
 
 
+def test_an_early_acknowledgement_covers_only_what_its_team_knew_and_does_not_wake_the_other():
+    story = host([60] * 20, "3s")
+    story.run(165, lambda probe: probe.second >= 85)
+    red = tuple(name for name in story.sent[-1].incident.services if int(name.removeprefix("app-")) % 2 == 0)
+    story.act("acknowledge", story.sent[0].incident.id, services=red)
+    story.run(355, lambda probe: probe.second < 400)
+    assert sorted(pages_and_all_clears(story)) == [["trigger", "resolve"], ["trigger", "trigger", "resolve"]]
+
+
 def test_two_outages_that_begin_five_minutes_apart_are_two_pages():
     story = Story({name: {"every": "1m", "page_after": "10m"} for name in ("blog", "shop")})
     story.run(1100, lambda probe: probe.second >= {"blog": 70, "shop": 370}[probe.service], step=10)
