@@ -111,7 +111,7 @@ class PingRoutes:
 def _action_in_query(query: Mapping[str, str]) -> str:
     """Translate Kuma's ``status``, Gatus' ``success`` or Cronitor's ``state`` into the end of a ping's path."""
     status, success, state = (query.get(name, "").lower() for name in ("status", "success", "state"))
-    if status not in _GOOD_STATUSES or success == "false" or state == "fail":
+    if status not in _GOOD_STATUSES or success in ("false", "0") or state == "fail":
         return "fail"
     return "start" if state == "run" else ""
 

@@ -188,6 +188,8 @@ class Alert(msgspec.Struct, kw_only=True):
     """The length of that stretch of failures."""
     grown_at: Timestamp = NEVER
     """For an outage that continues a chronic failure, when it fired."""
+    has_outgrown_page: bool = False
+    """True if such an outage is worse than the chronic failure's page has said."""
     recovery_seconds: float = RECOVERY_SECONDS
     """For how long the service must work before the alert ends."""
     incident_id: str | None = None

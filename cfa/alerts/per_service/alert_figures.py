@@ -12,6 +12,7 @@ from cfa.detectors.traffic.model.report import WHOLE
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.spans import Stretch, clip, length, seconds_between, union, worst_of
 from fivenines_core.wire.incident import Worsening
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import FailingTraffic
 
 
@@ -82,7 +83,8 @@ def _downtime_seconds(
 ) -> float:
     """Return what the incident has cost the service, or a part. An outage of the checks counts for every part."""
     stretches = recorder.watched.while_checked(alert.service, _open_stretches(alert, monitor, now))
-    for outage in recorder.outages_in(alert.service, alert.incident_id or "", since=alert.first_began_at):
+    since = NEVER if alert.grown_at else alert.first_began_at  # the chronic failure before it counts too
+    for outage in recorder.outages_in(alert.service, alert.incident_id or "", since):
         if outage.source == "checks":
             stretches += recorder.watched.while_checked(alert.service, outage.stretches)
         else:  # the incident was open at the upgrade from 0.4.0 or earlier, which recorded outages of traffic

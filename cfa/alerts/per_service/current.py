@@ -126,7 +126,7 @@ class CurrentAlerts:
         failures = [failure for failure in down if not self._is_check_muted(service, failure.check)]
         if alert is monitor.joint.alert:
             failures += monitor.joint.coverage.as_failures()
-        if alert.grown_at and alert.is_failing:
+        if alert.has_outgrown_page and alert.is_failing:
             failures.append(TotalFailure("grown outage", alert.grown_at, worked_at=alert.grown_at, has_lasted=True))
         return failures
 

@@ -22,7 +22,7 @@ from collections.abc import Callable
 import msgspec
 
 from cfa.alerts.checks import from_votes
-from cfa.alerts.checks.chronic import ChronicRule
+from cfa.alerts.checks.chronic import WORSE_SHARE, ChronicRule
 from cfa.alerts.checks.late import LateResults
 from cfa.alerts.checks.location import LocationRule
 from cfa.alerts.checks.outage import OutageRule, mark_as_partial
@@ -254,6 +254,7 @@ class ServiceMonitor:
         if chronic is None or outage.grown_at or not (outage.has_fired and self._chronic.has_grown_into(outage)):
             return
         outage.grown_at = now
+        outage.has_outgrown_page = self._chronic.paged_share < WORSE_SHARE
         # The all-clear must wait for the single failures to cease too.
         mark_as_partial(self.votes, outage, outage.started_at, now)
         # An outage that is part of another alert or incident stays there. The chronic alert then ends with it.

@@ -62,6 +62,15 @@ def test_the_all_clear_waits_for_the_single_failures_and_their_downtime_counts()
     assert affected.downtime_seconds == pytest.approx(75 / 8 + 20 + 160 / 8, abs=2)
 
 
+def test_the_cost_includes_single_failures_from_well_before_the_outage():
+    story = overloaded()
+    story.run(200)
+    story.run(20, down("api"))
+    story.run(75)
+    [affected] = story.sent[-1].incident.affected
+    assert affected.downtime_seconds == pytest.approx(75 / 8 + 20, abs=2)
+
+
 def test_a_ticket_that_grows_is_paged_in_its_incident():
     story = Story({"api": {"objective": 99.9}})
     story.run(2000, one_in(120))

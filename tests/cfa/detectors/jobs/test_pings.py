@@ -414,6 +414,7 @@ async def test_the_guides_example_reports_a_failed_backup(site):
         ("?status=down&msg=disk%20full&ping=", "?status=up&msg=OK&ping="),
         ("?status=error&msg=disk+full", "?status=OK"),
         ("?success=false&error=disk%20full", "?success=true&error="),
+        ("?success=0&error=disk%20full", "?success=1"),
         ("?state=fail&message=disk%20full", "?state=complete"),
     ],
 )
