@@ -6,9 +6,15 @@ from fivenines_core.wire.traffic import FailingTraffic
 
 def is_mere_stop(*affected: AffectedService) -> bool:
     """Return whether the requests of these services have stopped, and nothing is known to have failed."""
-    return bool(affected) and all(
-        each.only_traffic and each.only_traffic.has_stopped and not each.downtime_seconds for each in affected
-    )
+    return bool(affected) and all(map(_has_merely_stopped, affected))
+
+
+def _has_merely_stopped(affected: AffectedService) -> bool:
+    stop = affected.only_traffic
+    if stop is None or not stop.has_stopped:
+        return False
+    # While some parts are locked out, the others go on, and their stray errors cost a little downtime.
+    return stop.is_limited_to_parts or not affected.downtime_seconds
 
 
 def still_counting(stop: FailingTraffic) -> list[str]:
