@@ -14,6 +14,9 @@ from tests.worlds.writers.oracle import differences_at_pager
 from tests.worlds.writers.pages import lost_pages
 from tests.worlds.writers.tickets import tickets_of
 
+TICKET_WAIT_SECONDS = 30.0
+"""The manual says that the ticket for locked-out parts waits half a minute."""
+
 
 def wrong_messages_for_refusals(truth: RefusalTruth) -> Iterator[Violation]:
     """Apply every rule to one service."""
@@ -27,11 +30,11 @@ def wrong_messages_for_refusals(truth: RefusalTruth) -> Iterator[Violation]:
     yield from differences_at_pager(truth)
 
 
-def _deadline(truth: RefusalTruth, refusal: Refusal) -> float:
+def _deadline(truth: RefusalTruth, refusal: Refusal, wait: float = 2 * TICK) -> float:
     """Return when the message is due, because the last tenant is known to have been refused for three minutes."""
     clock_ahead = max(0, *(-each.behind for each in truth.timetables))  # such a writer dates the start later
     known_at = known_by(truth, refusal.events[-1].at + STOP_SECONDS)
-    return truth.sent_by(refusal.at, known_at + clock_ahead + 2 * TICK)
+    return truth.sent_by(refusal.at, known_at + clock_ahead + wait)
 
 
 def _wrong_pages(truth: RefusalTruth, refusal: Refusal) -> Iterator[Violation]:
@@ -64,7 +67,7 @@ def _tickets_about(truth: RefusalTruth, refusal: Refusal) -> list[Message]:
 def _wrong_tickets(truth: RefusalTruth, refusal: Refusal) -> Iterator[Violation]:
     """All tenants share one ticket. It may come before a page, because the first is seen before the third."""
     tickets = _tickets_about(truth, refusal)
-    deadline = _deadline(truth, refusal)
+    deadline = _deadline(truth, refusal, wait=TICKET_WAIT_SECONDS if refusal.events[0].part else 2 * TICK)
     if refusal.owed is Owed.TICKET and not any(each.at <= deadline for each in tickets):
         yield truth.violation(deadline, "missing_ticket", f"there is no ticket although {refusal}")
 
