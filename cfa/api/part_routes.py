@@ -101,6 +101,10 @@ class PartsApi:
         ranking = await live.ranking()
         lines = ranking.lines if ranking else []
         found = _search(lines, request.query.get("q", ""))
+        traffic = self._engine.evaluator.traffic
+        locked_out = traffic.locked_out_parts(service) if traffic else []
+        # A refusal is no downtime, so the ranking would leave these parts among the healthy ones.
+        found = sorted(found, key=lambda line: line.part not in locked_out)
         now = self._engine.now()
         overflowing = self._overflowing(service)
         body = Parts(
@@ -115,6 +119,7 @@ class PartsApi:
             parts=msgspec.convert(found[page], list[ListedPart], from_attributes=True),
             overflowing=list(overflowing),
             warning=overflow_warning(service, label, overflowing) if overflowing else None,
+            locked_out=locked_out,
         )
         return json_response(body)
 

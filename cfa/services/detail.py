@@ -76,6 +76,7 @@ def service_detail(
         matrix=msgspec.convert(current_cells(matrix, evaluator.config), list[Cell]),
         parts=current_lines,
         parts_omitted=len(series_numbers) - len(series_numbers[:limit]),
+        locked_out=evaluator.traffic.locked_out_parts(row.name) if evaluator.traffic else [],
         zones=list(zones),
         checks=list(_checks(evaluator, row.name, board.at)),
         time_zone=evaluator.config.inventory.time_zone,

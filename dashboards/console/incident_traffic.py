@@ -38,12 +38,14 @@ def worst_parts(incident: Incident) -> list[WorstPart]:
         # Counts that are pushed without a ``part`` setting have no page or graph by part.
         if label := traffic.part_label:
             for each in traffic.worst_parts:
-                parts.append(WorstPart(service, label, each.name, each.downtime_seconds or 0.0, _detail(each)))
+                detail = _detail(each, traffic)
+                parts.append(WorstPart(service, label, each.name, each.downtime_seconds or 0.0, detail))
     return sorted(parts, key=lambda part: -part.downtime_seconds)[:PARTS_MAX]
 
 
-def _detail(part: FailedShare) -> str:
-    text = f"{wording.failed_percent(part.share)} of its requests failed"
+def _detail(part: FailedShare, traffic: FailingTraffic) -> str:
+    outcome = "were refused" if traffic.has_stopped else "failed"
+    text = f"{wording.failed_percent(part.share)} of its requests {outcome}"
     if part.failures:
         text += f", {wording.whole(part.failures)} in all"
     return f"{text}; it is over its 30-day budget" if part.is_over_budget else text
@@ -100,7 +102,7 @@ def _stop_findings(stop: FailingTraffic) -> Iterator[tuple[str, str]]:
     yield _STOP_LABELS.get(stop.stop_kind, "Requests stopped at"), wording.listing([each.name for each in stop.sources])
     yield f"Only {stop.part_label or 'part'}", stop.only_part or ""
     if stop.is_limited_to_parts and not stop.only_part:
-        yield f"By {stop.part_label or 'part'}", _shares(stop.worst_parts)
+        yield f"By {stop.part_label or 'part'}", _shares(stop.worst_parts, "refused")
     yield "No longer read" if stop.stop_kind == "lost_writer" else "Down", wording.listing(stop.lost_writers)
     yield "Expected", f"{stop.stopped_per_minute:,.0f} a minute"
     if stop.missing_share:
@@ -134,5 +136,5 @@ def _traffic_by_service(incident: Incident) -> list[tuple[str, FailingTraffic]]:
     return [(each.service, each.traffic) for each in incident.affected[:SERVICES_MAX] if each.traffic]
 
 
-def _shares(shares: Iterable[FailedShare]) -> str:
-    return ", ".join(f"{each.name} ({wording.failed_percent(each.share)} failed)" for each in shares)
+def _shares(shares: Iterable[FailedShare], outcome: str = "failed") -> str:
+    return ", ".join(f"{each.name} ({wording.failed_percent(each.share)} {outcome})" for each in shares)

@@ -196,6 +196,11 @@ def traffic_label(service: ServiceDetail, part: ServiceComponent) -> str:
     return f"{_part_name(part)} ({SOURCES.get(part.source, part.source)})"
 
 
+def is_locked_out(service: ServiceDetail, part: ServiceComponent) -> bool:
+    """Return whether a page or a ticket says that the real requests of a part are refused."""
+    return bool(traffic_label(service, part)) and _part_name(part) in service.locked_out
+
+
 def part_label(service: ServiceDetail, part: ServiceComponent) -> str:
     """Name a part of a service, such as "check shop-home" or "table orders, counted by servers"."""
     if label := traffic_label(service, part):

@@ -78,6 +78,7 @@ class Parts(msgspec.Struct, frozen=True, kw_only=True):
     * ``counts``: all parts but ``other``, by ``uptime_verdict``. ``summary`` says it in a sentence, with the worst.
     * ``total``: the parts that match the query.
     * ``overflowing``: the sources that have reached ``parts_max``. ``warning`` gives the remedy.
+    * ``locked_out``: the parts whose requests are refused now, as a page or a ticket says. They are listed first.
     """
 
     at: float
@@ -91,6 +92,7 @@ class Parts(msgspec.Struct, frozen=True, kw_only=True):
     parts: list[Part] = []
     overflowing: list[str] = []
     warning: str | None = None
+    locked_out: list[str] = []
 
     @property
     def is_being_computed(self) -> bool:

@@ -293,7 +293,7 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     ``sources`` is empty for a service without real traffic. ``counted_at`` and ``reading_past`` are as in ``Services``.
     ``budget_spent_seconds`` is the downtime so far after each 24 hours of the last 30 days, or null if they are unwatched.
     ``gaps`` are the times in those days in which it had no requests, although it usually has some. They are listed only
-    if they would spend its error budget, were they counted as downtime.
+    if they would spend its error budget, were they counted as downtime. ``locked_out`` is as in ``Parts``.
     """
 
     at: float = 0.0
@@ -303,6 +303,7 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     matrix: list[Cell] = []
     parts: list[ServiceComponent] = []
     parts_omitted: int = 0
+    locked_out: list[str] = []
     zones: list[ZoneCell] = []
     checks: list[Check] = []
     sources: list[SourceFigures] = []

@@ -107,6 +107,8 @@ class FailingTraffic:
     """The share of the usual good requests that is missing: in a stop, or after the errors of an outage have ceased."""
     refusal: FailedShare | None = None
     """The commonest 4xx that has replaced the good requests, such as ``HTTP 404``, with its share of all requests."""
+    last_part_since: Timestamp | None = None
+    """If parts are locked out, when that began for the last of them. ``since`` is when it did for the first."""
     leads: Leads | None = field(default=None, compare=False)
     """What sets the failed requests apart. Comparisons ignore it, so that a change of the leads alone causes no message."""
 

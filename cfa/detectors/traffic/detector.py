@@ -171,6 +171,10 @@ class TrafficDetector:
         """Return how the requests of one part fail now, or None if they do not."""
         return fault_of(self._state.services.get(service, ServiceTraffic()), part, self._state.ticked_at)
 
+    def locked_out_parts(self, service: str) -> list[str]:
+        """Return the parts of a service of which a page or a ticket says that they are locked out."""
+        return sorted(self._state.services.get(service, ServiceTraffic()).stops.lock_outs.announced_parts)
+
     def history_of(self, service: str, source: str) -> CountHistory:
         """Return a source's counts of the last day, which are empty if it has had none."""
         sources = self._state.services.get(service, ServiceTraffic()).sources

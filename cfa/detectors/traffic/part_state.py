@@ -28,7 +28,7 @@ def fault_of(traffic: ServiceTraffic, part: str, now: float) -> PartFault | None
     if "degraded" in faults or _may_share_general_failure(traffic, part):
         return "degraded"
     # A part that is locked out has no failed request, and nothing shows that it works.
-    if traffic.stops.lock_outs.has_told_of(part):
+    if part in traffic.stops.lock_outs.announced_parts:
         return "unknown"
     # One readable source that sees no fault is enough.
     return "unknown" if faults == {"unknown"} else None

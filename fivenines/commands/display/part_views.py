@@ -7,7 +7,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from dashboards.console import part_wording
+from dashboards.console import part_wording, wording
 from fivenines.commands.display.views import escape_for_terminal
 from fivenines_core.model.formatting import duration, local_time, objective_percent
 from fivenines_core.model.uptime_wording import uptime_text
@@ -18,10 +18,12 @@ MAX_OUTAGES = 15
 
 
 def parts_lines(parts: Parts | None) -> Iterator[Text]:
-    """Yield the line on the parts that missed the objective, and the warning that there are too many."""
+    """Yield the lines on the parts that missed the objective or are refused, and the warning that there are too many."""
     if parts is None or not parts.label:
         return
     yield _line(part_wording.summary(parts), "red" if parts.counts.get("missed") else "")
+    if parts.locked_out:
+        yield _line(f"Refused now, which is not downtime: {wording.listing(parts.locked_out)}.", "red")
     if parts.warning:
         yield _line(parts.warning, "yellow")
 

@@ -18,7 +18,7 @@ from dashboards.console import overload, wording
 from dashboards.console.banner import choose_banner
 from dashboards.console.incident import notification_summary, was_muted
 from dashboards.console.scopes import late_detection_note
-from dashboards.console.service_detail import counts_heading, traffic_label, window_headings
+from dashboards.console.service_detail import counts_heading, is_locked_out, traffic_label, window_headings
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines.commands.display.lead_tables import lead_section
 from fivenines_core.model.faults import fault_text
@@ -274,7 +274,7 @@ def _describe_times(incident: Incident) -> str:
 def breakdown_table(service: ServiceDetail) -> Table:
     """Render the rolling availability of a service and of its parts, such as its checks.
 
-    The parts with the most failures in the last five minutes come first.
+    Locked-out parts come first, and then those with the most failures in the last five minutes.
     """
     table = _new_table(counts_heading(service) if service.has_uptime else "Rolling availability")
     key_labels = {"endpoint": "check" if service.kind == "service" else "endpoint"}
@@ -285,10 +285,12 @@ def breakdown_table(service: ServiceDetail) -> Table:
     for heading in headings.values():
         table.add_column(heading.lower(), justify="right", no_wrap=True)
     rows = [("all checks" if service.counters else "all", service.windows)]
-    for part in sorted(service.parts, key=lambda part: -part.windows["5m"].bad):
+    for part in sorted(service.parts, key=lambda part: (not is_locked_out(service, part), -part.windows["5m"].bad)):
         name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.scope.items()) or "all"
         if part.source != "canary":
             name = traffic_label(service, part) or f"{name} ({part.source}s)"
+        if is_locked_out(service, part):
+            name += " ✖ refused now"
         rows.append((name, part.windows))
     for name, windows in rows:
         table.add_row(Text(escape_for_terminal(name)), *(format_percent(windows[key].availability) for key in headings))

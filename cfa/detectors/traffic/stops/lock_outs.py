@@ -36,10 +36,10 @@ class LockOuts(msgspec.Struct):
         """Those that belong to the service's alert."""
         return [each for each in self.open if each.stop.pages]
 
-    def has_told_of(self, part: str) -> bool:
-        """Return whether a page or a ticket says that a part is locked out."""
-        own = (parts.open[part] for parts in self.by_source.values() if part in parts.open)
-        return any(each.stop.pages or each.is_in_ticket for each in own)
+    @property
+    def announced_parts(self) -> set[str]:
+        """The parts of which a page or a ticket says that they are locked out."""
+        return {each.part for each in self.open if each.stop.pages or each.is_in_ticket}
 
     def follow(self, shortfalls: Mapping[TrafficSource, Shortfall], known: KnownOfService, now: float) -> None:
         """Forget the lock-outs that are over or resolved, follow the others, and look for new ones."""
@@ -119,6 +119,7 @@ def describe_lock_outs(lock_outs: Sequence[LockOut]) -> FailingTraffic:
     return replace(
         stops[0].describe(),
         since=min(stop.since for stop in stops),
+        last_part_since=max(stop.since for stop in stops),
         stopped_per_minute=60 * usual_rate,
         missing_share=fmean([part.share for part in parts], weights=rates),
         refusal=FailedShare(status, min(1.0, statuses[status])),
