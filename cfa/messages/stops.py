@@ -6,7 +6,7 @@ stop that release 0.5.0 stored has neither a kind nor a ``missing_share``. Here,
 """
 
 from cfa.phrases.names import MAX_NAME_CHARS, some_of
-from fivenines_core.model.formatting import failed_percent, join_names
+from fivenines_core.model.formatting import duration, failed_percent, join_names
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.stops import still_counting
@@ -14,6 +14,8 @@ from fivenines_core.wire.traffic import FailingTraffic
 
 NEARLY_ALL = 0.95
 """If this share is missing, "next to no requests" are left."""
+TOGETHER_SECONDS = 30.0
+"""Parts whose starts are at most so far apart are given one start, since counts date them only roughly."""
 MAX_WRITER_CHARS = 100
 """The paths of files differ only at their end, so they get more room than other names."""
 
@@ -91,6 +93,12 @@ def _how_much_is_missing(stop: FailingTraffic, since: str, usual: str) -> str:
         return f"The {sources} have counted next to no requests {since}; {usual} a minute were expected."
     share = failed_percent(stop.missing_share or 0.0)
     which = f"the good {_whose_requests(stop)}" if stop.is_limited_to_parts else "all good requests"
+    last_part_after = (stop.last_part_since or stop.since) - stop.since
+    if last_part_after > TOGETHER_SECONDS:
+        return (
+            f"{share} of {which} are missing at the {sources}; {usual} a minute were expected. "
+            f"The first {_label(stop)} has been refused {since}, and the last followed {duration(last_part_after)} later."
+        )
     return f"{share} of {which} have been missing at the {sources} {since}; {usual} a minute were expected."
 
 

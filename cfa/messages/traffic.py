@@ -144,7 +144,7 @@ def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
     if worst := outstanding_parts(traffic):
         yield Fact(f"Worst by {_label(traffic)}", worst)
     if later := _failed_later(traffic):
-        yield Fact("Failed later", ", then ".join(shorten(name, MAX_NAME_CHARS) for name in later))
+        yield Fact("Failed later", join_names(sorted(shorten(name, MAX_NAME_CHARS) for name in later)))
 
 
 def _failed_later(traffic: FailingTraffic) -> Sequence[str]:

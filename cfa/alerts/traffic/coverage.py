@@ -218,7 +218,7 @@ class Coverage(msgspec.Struct):
         if is_late_to_show(failure.traced_to, worked_at, max(told_at, dark_at)) and self._began_with(failure, known):
             return True
         # Whoever was paged for many parts expects one more small part to fail too.
-        shares = [each.share_of_all for each in known if each.source == failure.source]
+        shares = [each.share_of_all for each in known if each.source == failure.source and not each.is_stop]
         if len(shares) >= MANY_PARTS and failure.share_of_all <= SMALL_FRACTION * sum(shares):
             return True
         # The same part may be known already from the other source, which counts the same requests.
@@ -233,7 +233,9 @@ class Coverage(msgspec.Struct):
         has_stopped_with_checks = have_checks_paged and is_late_to_show(stop.since, stop.worked_at, told_at)
         have_callers_given_up = any(each.is_general and each.share >= DOWN_SHARE for each in known)
         # A quiet part is found to be locked out later than the busy ones with which it began.
-        is_late_part = stop.part != WHOLE and stop.since <= told_at and any(each.is_stop for each in known)
+        # Only a page about a stop counts for that, and not a later one about failed requests.
+        stops_told_at = [self.covered[each.series].told_at or told_at for each in known if each.is_stop]
+        is_late_part = stop.part != WHOLE and stop.since <= max(stops_told_at, default=NEVER)
         return dark_at > stop.since or has_stopped_with_checks or have_callers_given_up or is_late_part
 
     def _began_with(self, failure: TrafficFailure, known: Sequence[TrafficFailure]) -> bool:
@@ -246,6 +248,8 @@ class Coverage(msgspec.Struct):
             return True
         for paged in known:
             if failure.is_general and not paged.is_general:  # a page about some tenants says nothing of the rest
+                continue
+            if paged.is_stop and not failure.is_general:  # nor does one about missing requests, of a part's errors
                 continue
             # ``traced_to`` is the earliest start that a failure's counts suggest. ``down_by`` and ``began_by`` are
             # times by which it had certainly begun. The former is earlier, and is set if a quiet part was found late.

@@ -99,7 +99,7 @@ def test_each_further_tenant_pages():
     story.play(90, tenants_down("elm", "dogwood", "birch"))
     assert len(story.pages()) == 3
     assert "tenants birch, dogwood and elm are down" in story.text(story.to()[-1])
-    assert "dogwood, then birch" in story.text(story.to()[-1])
+    assert "Failed later: birch and dogwood" in story.text(story.to()[-1])
 
 
 @pytest.mark.slow

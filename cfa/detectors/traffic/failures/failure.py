@@ -49,6 +49,8 @@ class OpenFailure(msgspec.Struct, kw_only=True):
     """The tick since which only missing good requests keep it open."""
     is_due: bool = False
     """True once it has lasted for long enough to page."""
+    due_at: Timestamp = NEVER
+    """The tick at which it had. It is not set if it took ``is_due`` over from another failure."""
     acknowledged_at: Timestamp | None = None
     acknowledged_share: float = 0.0
     """When somebody first acknowledged it at about its present share, and that share."""

@@ -198,6 +198,7 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             if not failure.is_due and failure.failed_at == tick.at:
                 seconds = lasted_seconds(failure, tracked.counts_of(part, tick.table, in_whole), tick)
                 failure.is_due = seconds >= tick.policy.wait_seconds
+                failure.due_at = tick.at if failure.is_due else NEVER
 
     def _follow_failures(self, tick: Tick) -> None:
         tracked = self.tracked

@@ -56,6 +56,7 @@ class Judged:
         return TrafficFailure(
             series=TrafficSeries(self.name, part, self.kind),
             is_due=failure.is_due,
+            noticed_at=max(failure.found_at, failure.due_at),
             first_count=failure.first_count,
             last_count=failure.last_count,
             fraction_of_first=_failing_fraction(failure.first_count, failure, counts, tick),

@@ -154,9 +154,10 @@ def _lock_outs_to_describe(
     """Return the lock-outs that a message is about. There are none if failed requests are the wider or the later news."""
     going_on = [each for each in lock_outs if not each.stop.end_reason]
     unmuted = [each for each in going_on if each.part not in muted]
-    latest = max((each.stop.since for each in unmuted), default=NEVER)
+    # A lock-out takes minutes to find, so it may be the later news even if it began first.
+    latest = max((each.stop.found_at for each in unmuted), default=NEVER)
     due = [each for each in failures if each.is_due and each.is_failing and not each.is_muted]
-    if any(each.is_general or each.since > latest for each in due):
+    if any(each.is_general or each.noticed_at >= latest for each in due):
         return []
     return unmuted or going_on or lock_outs
 

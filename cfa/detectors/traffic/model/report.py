@@ -55,6 +55,8 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     series: TrafficSeries = msgspec.field(name="subject")
     is_due: bool
     """True once it has lasted for long enough to deserve a page or a ticket."""
+    noticed_at: Timestamp = NEVER
+    """The tick at which its failed requests were found, or later became due."""
     first_count: tuple[Timestamp, Timestamp]
     last_count: tuple[Timestamp, Timestamp]
     """The times that its first and its latest count with a failure cover."""

@@ -117,7 +117,8 @@ def _find(name: TrafficSource, part: str, shortfall: Shortfall, usual_of_all: fl
     end = shortfall.history.until
     left = shortfall.rate_between(end - LOCKED_SECONDS, end)
     is_busy = missing.rate * INTERVAL_SECONDS >= thresholds.BUSY_REQUESTS
-    if left and not is_busy:  # a few callers can halve a quiet part by themselves
+    # A few callers can halve a quiet part by themselves, so it must have no good request left. A stray 5xx is none.
+    if not is_busy and shortfall.totals.good_between(end - LOCKED_SECONDS, end) >= 1:
         return None
     by_status = shortfall.history.refusals_between(missing.since, end)
     status = max(by_status, key=lambda each: by_status[each])

@@ -154,3 +154,53 @@ def test_a_new_part_setting_closes_the_page():
     story.restart({"api": {"counters": COUNTED | {"part": "route"}}})
     (ending,) = story.serve(600, LOCKED).titles()[1:]
     assert "no longer monitored" in ending
+
+
+def until_paged(story: TenantsStory, statuses) -> TenantsStory:
+    """Serve up to the next page, and acknowledge it at once."""
+    pages = len(story.pages())
+    for _ in range(30):
+        if len(story.serve(10, statuses).pages()) > pages:
+            break
+    story.act("acknowledge", story.sent[-1].incident.id)
+    return story
+
+
+@pytest.mark.parametrize("refused", [THREE, TENANTS[:7]], ids=["some parts", "the whole service"])
+def test_errors_of_another_tenant_just_after_the_page_are_a_page(refused):
+    story = until_paged(TenantsStory(), get(403, refused)).serve(60, get(403, refused) | get(500, ["ivy"]))
+    assert len(story.pages()) == 2
+
+
+@pytest.mark.parametrize("begin_together", [False, True])
+def test_a_lock_out_around_the_page_for_the_errors_of_another_tenant_is_a_page(begin_together):
+    errors = get(500, ["ivy"])
+    story = until_paged(TenantsStory(), errors | LOCKED if begin_together else errors).serve(240, errors | LOCKED)
+    assert story.pages() == ["PAGE api: tenant ivy is down", PAGE]
+
+
+def test_a_page_for_errors_does_not_let_an_old_lock_out_cover_a_new_one():
+    six = get(403, TENANTS[:6])
+    story = until_paged(TenantsStory(TWENTY), LOCKED).serve(600, LOCKED).serve(30, six)
+    until_paged(story, six | get(500, ["ivy"])).serve(240, six | get(500, ["ivy"]))
+    assert len(story.pages()) == 3
+
+
+def test_a_stray_error_neither_delays_the_page_for_quiet_tenants_nor_changes_its_all_clear():
+    story = TenantsStory(dict.fromkeys(TENANTS, 0.5)).serve(100, LOCKED)
+    story.serve(10, LOCKED, get(500, ["acme"], 0.2)).serve(100, LOCKED)
+    assert story.titles() == [PAGE]
+    assert "acme, birch and cedar succeed again" in story.serve(100, LOCKED).serve(100).titles()[-1]
+
+
+def test_tenants_that_were_locked_out_later_do_not_get_the_first_ones_start():
+    story = TenantsStory().serve(240, get(403, ["acme"])).serve(210, LOCKED)
+    text = " ".join(story.text(story.to()[-1]).split())
+    assert "have been missing" not in text
+    assert "The first tenant has been refused since" in text
+    assert "the last followed 4 min later" in text
+
+
+def test_tenants_that_fail_together_after_the_page_are_given_no_order():
+    story = until_paged(TenantsStory(), LOCKED).serve(60, get(500))
+    assert "Failed later: acme, birch and cedar" in story.text(story.to()[-1])
