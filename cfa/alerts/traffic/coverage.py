@@ -289,7 +289,10 @@ class Coverage(msgspec.Struct):
         parts, they are news even if only one address fails, or only some probes do.
         """
         are_like_any_request = any(failure.is_general for failure in known)
-        are_covered = are_like_any_request or is_late_to_show(checks.since, checks.worked_at, told_at)
+        # A page that has gone out about locked-out parts does not say that anything fails.
+        is_about_lock_outs = told_at < now and bool(known) and all(failure.is_stop for failure in known)
+        are_late_to_show = not is_about_lock_outs and is_late_to_show(checks.since, checks.worked_at, told_at)
+        are_covered = are_like_any_request or are_late_to_show
         if not are_covered:
             if not has_lasted_as_return(checks.since, checks.seconds, self.checks_recovered_at):
                 return  # they fail again soon after a recovery, which is news only once it has lasted

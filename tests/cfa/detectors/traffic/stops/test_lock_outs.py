@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cfa.detectors.traffic.story import COUNTED
+from tests.cfa.detectors.traffic.story import ALL_THREE, COUNTED, TrafficStory, failing
 from tests.cfa.detectors.traffic.tenants_story import TENANTS, THREE, TenantsStory, get
 
 pytestmark = pytest.mark.slow
@@ -204,3 +204,17 @@ def test_tenants_that_were_locked_out_later_do_not_get_the_first_ones_start():
 def test_tenants_that_fail_together_after_the_page_are_given_no_order():
     story = until_paged(TenantsStory(), LOCKED).serve(60, get(500))
     assert "Failed later: acme, birch and cedar" in story.text(story.to()[-1])
+
+
+def test_checks_that_fail_just_after_the_page_are_a_page():
+    story = TrafficStory({"api": {key: value for key, value in ALL_THREE.items() if key != "clients"}}, every=10)
+    story.per_second = dict.fromkeys(TENANTS, 2.0)
+    story.play(320)
+    story.refused = lambda requests: sum(failing(1.0, part=tenant)(requests) for tenant in THREE)
+    for _ in range(240):
+        if not story.pages():
+            story.play(1)
+    assert len(story.pages()) == 1
+    story.acknowledge()
+    story.play(30, checks=lambda _: True)
+    assert len(story.pages()) == 2
