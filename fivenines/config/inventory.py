@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
+from hashlib import sha256
 from typing import NamedTuple
 
 from canary.config import CanaryConfig
@@ -55,6 +56,7 @@ def build_inventory(
     part_labels = _part_labels(collector)  # it has every service with traffic, also those without parts
     part_patterns = _part_patterns(collector)
     failure_rules = _failure_rules(collector, tenants)
+    counting_digests = _counting_digests(collector)
     sample_seconds = _sample_seconds(collector)
     with_tables = [endpoint.service for endpoint in canary.endpoints if endpoint.service]
     # These services have an uptime. One with a job is missing here unless it also has tables or traffic; see below.
@@ -88,6 +90,7 @@ def build_inventory(
             part_labels=part_labels.get(name, {}),
             part_patterns=part_patterns.get(name, {}),
             failure_rules=failure_rules.get(name, {}),
+            counting_digests=counting_digests.get(name, {}),
             sample_seconds=sample_seconds.get(name, {}),
             polled_sources=polled.get(name, frozenset()),
             logged_sources=logged.get(name, frozenset()),
@@ -136,6 +139,16 @@ def _failure_rules(collector: CollectorConfig, tenants: Collection[str]) -> dict
         by_service.setdefault(counters.service, {})[counters.counted_by] = counters_rule(counters, tenants)
     for log in collector.logs:
         by_service.setdefault(log.service, {})[log.counted_by] = failure_rule(log, tenants)
+    return by_service
+
+
+def _counting_digests(collector: CollectorConfig) -> dict[str, dict[TrafficSource, str]]:
+    """Return for each service's sources a digest of the settings that say which requests fail, or are left out."""
+    by_service: dict[str, dict[TrafficSource, str]] = {}
+    for sources in (collector.customers.pushed_sources, collector.service_counters, collector.logs):
+        for source in sources:
+            settings = source.model_dump_json(include={"total", "excluded", "bad", "errors", "fails_after_seconds"})
+            by_service.setdefault(source.service, {})[source.counted_by] = sha256(settings.encode()).hexdigest()
     return by_service
 
 

@@ -76,6 +76,8 @@ class MonitoredService:
     """The time between two counts of each source that is no log."""
     failure_rules: Mapping[TrafficSource, str] = field(default_factory=dict)
     """For each source, the words that tell a customer which requests count as failed, and which are left out."""
+    counting_digests: Mapping[TrafficSource, str] = field(default_factory=dict)
+    """For each source, a digest of the settings behind those words. The words hide hosts, so they miss some changes."""
     probed_parts: Mapping[str, str] = field(default_factory=dict)
     """For each check whose probes the servers count among the real requests, the part in which they count them.
 

@@ -111,6 +111,7 @@ class ServiceTraffic(msgspec.Struct):
         tracked = source.tracked
         if name in service.part_labels:
             source.follow_label(service.part_labels[name], service.part_patterns.get(name, ""), policy, now)
+            source.follow_counting(service.counting_digests.get(name, ""), now)
         tracked.muted = known.muted_among(tracked.history.columns)
         arrived = source.take_counts(now)
         has_lone_client = name == "clients" and bool(self.lone_client.failures)

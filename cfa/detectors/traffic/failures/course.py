@@ -130,6 +130,7 @@ class Quiet:
     """A failure's quiet time, which has lasted for ``seconds`` and is known ``until`` a time.
 
     ``sums`` has its requests and the failed ones among them. Requests that got a 4xx are left out.
+    ``delivered_until`` says how far the failing writers' requests are known, even if the series has had none.
     """
 
     def __init__(self, failure: OpenFailure, counts: CountTable, tick: Tick) -> None:
@@ -143,7 +144,8 @@ class Quiet:
         # log has since had lines that are not understood, and may hide failures.
         latest_at = counts.until[counts.requests > counts.refused].max(initial=failure.failed_by)
         shown_until = (_shown_until(name, writer, failure, counts) for name, writer in awaited.items())
-        self.until = min(float(latest_at), tick.writers.doubtful_since or inf, *shown_until)
+        self.delivered_until = min([tick.writers.doubtful_since or inf, *shown_until])
+        self.until = min(float(latest_at), self.delivered_until)
         self.seconds = self.until - failure.failed_by
         later = counts.rows(counts.until > failure.failed_by)
         failed = later.between(-inf, self.until).failed

@@ -2,7 +2,7 @@
 
 from cfa.detectors.traffic.failures import course
 from cfa.detectors.traffic.failures.failure import OpenFailure
-from cfa.detectors.traffic.failures.source import SourceTraffic
+from cfa.detectors.traffic.failures.source import RELABEL_SECONDS, SourceTraffic
 from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import CountTable
@@ -13,6 +13,8 @@ from cfa.statistics.count_policy import PAUSES_VANISHED, VANISHED_SECONDS
 
 GOES_ON = ""
 """The reason of a failure that does not end."""
+PAUSES_UNCOUNTED = 10
+"""Failed requests that come at random leave a gap of so many mean pauses once in 20,000 times."""
 
 
 def keep_open_without_successes(failure: OpenFailure, everything: CountTable, tick: Tick) -> None:
@@ -33,7 +35,7 @@ def keep_open_without_successes(failure: OpenFailure, everything: CountTable, ti
 
 def end_reason(part: str, failure: OpenFailure, source: SourceTraffic, tick: Tick, *, has_stop: bool) -> str:
     """Return why a failure ends in this tick. ``has_stop`` says that the service has a stop or a refusal."""
-    if failure.is_out_of_sight:
+    if failure.is_out_of_sight or _is_no_longer_counted(part, failure, source, tick):
         return NO_LONGER_WATCHED
     if not failure.have_errors_ceased:
         # Without requests, a part will never show a recovery. The whole service is waited for, however long it takes.
@@ -48,6 +50,30 @@ def end_reason(part: str, failure: OpenFailure, source: SourceTraffic, tick: Tic
     # A writer that was lost while it failed may be dead, or may still fail its requests.
     is_unconfirmed = any(tick.writers.is_given_up(name, tick.at) for name in failure.writers)
     return NO_RECENT_RESULTS if is_unconfirmed else RECOVERED
+
+
+def _is_no_longer_counted(part: str, failure: OpenFailure, source: SourceTraffic, tick: Tick) -> bool:
+    """Return whether a failure has ceased with a change of settings such as ``excluded``. That is no recovery."""
+    changed_at = source.counting_changed_at
+    has_failed_since = failure.failed_by > changed_at + RELABEL_SECONDS
+    had_ceased_before = failure.waiting_since is not None and failure.waiting_since < changed_at
+    if has_failed_since or had_ceased_before:
+        return False
+    if failure.have_errors_ceased:
+        return True
+    # A part that is left out has no good requests to show that its errors have ceased, so only time can tell.
+    counts = source.tracked.counts_of(part, tick.table, source.tracked.in_whole(tick.table))
+    known_until = min(tick.end, course.Quiet(failure, counts, tick).delivered_until)
+    return known_until - max(changed_at, failure.failed_by) >= _longest_expected_pause(failure, counts, tick)
+
+
+def _longest_expected_pause(failure: OpenFailure, counts: CountTable, tick: Tick) -> float:
+    """Return for how long a failure that goes on may show no failed request, as a quiet or bursty tenant's does."""
+    mean_pause = (failure.failed_by - failure.began_after) / max(1.0, failure.counted.failed)
+    failing = counts.rows(failure.covers(counts) & (counts.failed > 0))
+    gaps = failing.since[1:] - failing.until[:-1]
+    longest_pause = float(gaps.max(initial=0.0)) + tick.sample_seconds
+    return max(thresholds.UNREAD_SECONDS, PAUSES_UNCOUNTED * mean_pause, 2 * longest_pause)
 
 
 def _has_gone_quiet(part: str, failure: OpenFailure, source: SourceTraffic, tick: Tick) -> bool:

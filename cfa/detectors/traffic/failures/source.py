@@ -36,7 +36,7 @@ from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import UNSPLIT, TrafficSource
 
 RELABEL_SECONDS = 1.5 * TICK_SECONDS
-"""Counts by the old ``part`` setting may arrive for this long after a reload."""
+"""Counts by the old settings may arrive for this long after a reload."""
 KEPT_SAMPLE_LENGTHS = 9
 
 
@@ -58,6 +58,9 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
     """The settings ``part`` and ``part_pattern``. They are None if the source only pushes, and was never configured."""
     split_at: Timestamp = NEVER
     """When those settings last changed."""
+    counting_digest: str | None = None
+    """Stands for the settings that say which requests fail, or are left out. It is None until they are known."""
+    counting_changed_at: Timestamp = NEVER
     overflowed_at: Timestamp = NEVER
     """The time of the latest count from a collector that has reached ``parts_max``."""
 
@@ -133,6 +136,12 @@ class SourceTraffic(msgspec.Struct, kw_only=True):
             tracked.failures[WHOLE] = worst
         # The empty mask forgets all parts, because their names may come from the old setting.
         tracked.keep_parts(tracked.history.mask([]))
+
+    def follow_counting(self, digest: str, now: float) -> None:
+        """Note the settings that say which requests fail, or are left out."""
+        if self.counting_digest not in (None, digest):
+            self.counting_changed_at = now
+        self.counting_digest = digest
 
     # --- Counts ---
 
