@@ -21,7 +21,7 @@ from cfa.detectors.checks.rates import FAILURES_TO_OPEN, KEPT_FAILURES, ChronicT
 from cfa.detectors.checks.target import Target, TargetKey
 from cfa.detectors.checks.votes import ServiceVotes
 from cfa.incidents.recovery_reasons import RECOVERED
-from fivenines_core.wire.incident import Severity
+from fivenines_core.wire.incident import LEARNED_LATE, Severity
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 MISSING_FAILURES = 10
@@ -63,6 +63,17 @@ class ChronicRule(msgspec.Struct, array_like=True):
             return False
         chronic_checks = {key.check for key in self.alert.targets}
         return any(key.check in chronic_checks for key in outage.targets)
+
+    def page_during(self, ended: Alert) -> Alert | None:
+        """Return the chronic alert if it has paged for the time of an outage that was learned of late.
+
+        In an overload, a few timeouts in a row often arrive after the next success. They need no ticket of their own.
+        """
+        alert = self.alert
+        if alert is None or ended.end_reason != LEARNED_LATE or not alert.incident_id:
+            return None
+        is_covered = alert.severity == "page" and alert.is_failing and alert.started_at <= ended.started_at
+        return alert if is_covered and self.has_grown_into(ended) else None
 
     def record_planned_successes(self, count: int) -> None:
         """Count successes towards the number between one failure and the next."""

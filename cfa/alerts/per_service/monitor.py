@@ -144,6 +144,9 @@ class ServiceMonitor:
                 self.joint.record_member_end(alert)
                 alert.incident_id = self.joint.alert.incident_id
                 self._ended_members.append(alert)
+            elif chronic_page := self._chronic.page_during(alert):
+                alert.incident_id = chronic_page.incident_id
+                self._ended_members.append(alert)
             else:
                 self._ended.append(alert)
 

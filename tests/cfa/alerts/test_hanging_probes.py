@@ -61,3 +61,14 @@ def test_a_stray_timeout_after_the_recovery_does_not_prolong_a_blip():
     story = hanging(120, lambda probe: 10 <= probe.second < 36 or probe.second in (42, 44))
     assert endings(story) == ["blip"]
     assert story.messages() == []
+
+
+@pytest.mark.slow
+def test_a_short_hang_under_a_page_for_chronic_timeouts_is_no_ticket_of_its_own():
+    def hangs(probe):
+        return (probe.second < 100 and probe.second % 12 == 0) or 110 <= probe.second < 116
+
+    story = hanging(150, hangs, page_after="3s")
+    assert story.kinds() == ["trigger"]
+    [incident] = story.evaluator.incidents()
+    assert incident.affected[0].downtime_seconds == pytest.approx(9 + 6, abs=1)
