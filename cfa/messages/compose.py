@@ -6,7 +6,7 @@ from dataclasses import replace
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.notification import REMINDER, Change, Notification
 from cfa.incidents.recovery_reasons import STANDING_ERRORS
-from cfa.incidents.removal import NO_RECENT_RESULTS
+from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.changes import WhatChanged, what_changed
 from cfa.messages.checks import MAX_ROWS
 from cfa.messages.cost import cost_facts
@@ -28,6 +28,7 @@ The facts that say where the failed requests are (``Description.where``) come on
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
 _CLOSING_LABELS: dict[str | None, str] = {
     LEARNED_LATE: "TICKET",
+    NO_LONGER_WATCHED: "CLOSED",
     NO_RECENT_RESULTS: "CLOSED",
     STANDING_ERRORS: "CLOSED",
 }

@@ -171,7 +171,7 @@ def test_a_check_that_becomes_unusable_later_has_its_own_ticket():
     ]
     story.reload(only={"blog": ("az2",)})
     story.run(5)
-    assert story.titles()[2:] == ["RESOLVED check blog at location az1: no longer monitored"]
+    assert story.titles()[2:] == ["CLOSED check blog at location az1: no longer monitored"]
 
 
 def test_a_check_without_a_location_is_a_ticket_until_one_runs_it():

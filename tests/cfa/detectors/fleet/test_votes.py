@@ -72,7 +72,7 @@ def test_the_ticket_of_a_location_ends_unconfirmed_when_the_check_is_taken_from_
     story.run(60, between(60, 999, "az2"))
     story.reload(only={"shop": ("az1", "az3")})
     story.run(5)
-    assert story.titles()[1:] == ["RESOLVED shop from az2: no longer monitored"]
+    assert story.titles()[1:] == ["CLOSED shop from az2: no longer monitored"]
 
 
 @pytest.mark.slow
