@@ -5,8 +5,10 @@ from typing import TYPE_CHECKING, Annotated, Literal
 from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, Field
+from pydantic.json_schema import SkipJsonSchema
 
 from fivenines_core.model.input_kinds import ListOf, Names
+from fivenines_core.model.inventory import ClusterObject
 from fivenines_core.model.settings import Frozen, Holds, Public
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, WhenTrafficStops
 
@@ -87,6 +89,8 @@ class ServiceAlertSettings(AlertSettings):
     needs: Names = Field((), description="The services that this service depends on.")
     uptime_from: UptimeSources = Field(ALL_SOURCES, description="The sources whose failures count as downtime.")
     when_traffic_stops: WhenTrafficStops = Field("page", description="What to send when its good requests go missing.")
+    discovered_from: SkipJsonSchema[tuple[ClusterObject, ...]] = ()
+    """The objects in Kubernetes that serve its host. Users do not write it."""
 
 
 class Alerts(Frozen):

@@ -39,6 +39,7 @@ from fivenines.config.counters import shared_host_problems, shared_name_problems
 from fivenines.config.customer_checks import customer_problems, customer_warnings
 from fivenines.config.customer_mail import CustomerMail
 from fivenines.config.customers import Customers, ShortSupplier, build_customers, names_of
+from fivenines.config.discover import Discover
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.groups import group_problems, group_warnings, with_members_of_groups
@@ -99,6 +100,9 @@ class Config(Watched):
     backup: Annotated[Backup | None, NeededBy.BACKUP] = Field(
         None, description="The folder or bucket to which `fivenines up` or the collector writes backups, and how often."
     )
+    discover: Annotated[Discover | None, NeededBy.PROBES] = Field(
+        None, description="The Kubernetes clusters whose hosts `fivenines up` watches besides the services."
+    )
     status_pages: StatusPages = Field(
         {}, description="A status page for each customer, by name. Each is served at /status/for/NAME."
     )
@@ -148,6 +152,11 @@ class Config(Watched):
     def origin(self) -> Origin:
         """The files and variables that this configuration was read from, and the warnings about them."""
         return self._origin
+
+    @property
+    def is_demo(self) -> bool:
+        """True if it names nothing of the user's own to watch, so that ``up`` runs the demo."""
+        return not self.services and self.discover is None
 
     def with_inventory(self) -> Self:
         """Return a copy in which each section has the inventory, or whatever else it needs from other sections.

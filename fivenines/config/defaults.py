@@ -30,7 +30,7 @@ def _parse_reminder(value: Any) -> float:
 
 
 Objective = Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)]
-_Seconds = Annotated[float, BeforeValidator(parse_seconds, json_schema_input_type=str | float)]
+Seconds = Annotated[float, BeforeValidator(parse_seconds, json_schema_input_type=str | float)]
 PositiveSeconds = Annotated[float, BeforeValidator(_parse_positive_seconds, json_schema_input_type=str | float)]
 _Reminder = Annotated[float, BeforeValidator(_parse_reminder, json_schema_input_type=str | float | bool)]
 
@@ -67,7 +67,7 @@ class Defaults(ServiceSettings, ProxySettings, LocationChoice):
     min_days: Annotated[float | None, NeededBy.PROBES, Inherited.IF_NOT_WRITTEN] = Field(
         None, ge=0, description="A ticket is opened when a certificate expires in fewer than this many days."
     )
-    page_after: Annotated[_Seconds | None, Duration.SECONDS, Holds.PUBLIC] = Field(
+    page_after: Annotated[Seconds | None, Duration.SECONDS, Holds.PUBLIC] = Field(
         None,
         description="How long checks must fail before they page, such as 2m. If unset, the time is derived from "
         "the availability objective.",

@@ -294,6 +294,7 @@ def _with_settings(service: MonitoredService, cfa: CfaConfig) -> MonitoredServic
         uptime_from=own.uptime_from,
         when_traffic_stops=own.when_traffic_stops,
         slow_ms=cfa.objectives.slow[name].limit_ms if name in cfa.objectives.slow else None,
+        discovered_from=own.discovered_from,
         title=own.title or "",
         runbook=own.runbook or "",
         owner=own.owner or "",

@@ -37,6 +37,19 @@ class MonitoredCheck:
     addresses: tuple[str, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class ClusterObject:
+    """An Ingress or an HTTPRoute in Kubernetes. ``deleted_at`` is when it was found to serve the host no longer."""
+
+    kind: str
+    namespace: str
+    name: str
+    deleted_at: float | None = None
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.namespace}/{self.name}"
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MonitoredService:
     """A service: what a user names, promises an ``objective`` for, and is paged about.
@@ -63,6 +76,8 @@ class MonitoredService:
     team: str = ""
     group: str = ""
     """The title under which people see it listed, or "" for none. Detectors and alerts never use it."""
+    discovered_from: tuple[ClusterObject, ...] = field(default=(), compare=False)  # canaries do not use it
+    """The objects that serve its host, if it was found in Kubernetes and is not written in the file."""
     job: JobSchedule | None = None
     slow_ms: float | None = None
     is_measured: bool = True
