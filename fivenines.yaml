@@ -79,6 +79,8 @@ customer_mail:
   rate: null                        # the most mails to send, e.g. 14/s, 30/min or 2000/day
 # Scheduled backups (docs/reference/backup.md), e.g. {to: /var/backups/fivenines, every: 24h, keep: 14}.
 backup: null
+# Services from Kubernetes (docs/guide/kubernetes-discovery.md), e.g. {kubernetes: {domains: [example.org]}}.
+discover: null
 
 # The bundled demo store: its zones, routers, storage nodes, DNS names and tables.
 cluster:

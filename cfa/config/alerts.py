@@ -43,7 +43,8 @@ if TYPE_CHECKING:
 else:
     _SourceName = Literal[EvidenceSource, "counters"]
 UptimeSources = Annotated[tuple[_SourceName, ...], ListOf.WORDS, AfterValidator(_source_names)]
-Line = Annotated[str, Field(max_length=60), AfterValidator(_validate_line)]
+MAX_LINE_CHARS = 60
+Line = Annotated[str, Field(max_length=MAX_LINE_CHARS), AfterValidator(_validate_line)]
 Link = Annotated[str, Field(max_length=500), AfterValidator(_validate_link)]
 
 

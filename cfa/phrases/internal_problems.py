@@ -58,6 +58,19 @@ INTERNAL_PROBLEM_WORDING = {
         "check the name servers in that machine's /etc/resolv.conf, and the network that leads to them",
         "answering again",
     ),
+    InternalProblemKind.DISCOVERY_FAILED: InternalProblemWording(
+        "discovery by fivenines",
+        "fivenines cannot discover the hosts in Kubernetes",
+        "The hosts that it knows are still watched. New ones are not.",
+        "remove the cause; `fivenines config check --ask` tries it",
+    ),
+    InternalProblemKind.HOSTS_NOT_WATCHED: InternalProblemWording(
+        "hosts in Kubernetes",
+        "some hosts in Kubernetes are not watched as their objects say",
+        "Their outages could go unnoticed.",
+        "repair them, or set fivenines/path, fivenines/status or fivenines/ignore; `fivenines config check --ask` lists them",
+        "all watched again",
+    ),
     InternalProblemKind.BACKUP_FAILED: InternalProblemWording(
         "backup of fivenines",
         "the backup of fivenines failed",

@@ -84,7 +84,7 @@ class Instance(msgspec.Struct, frozen=True, kw_only=True):
             gateway_folder=config.gateway_folder.path,
             gateway_address=str(config.gateway.address),
             time_zone=cfa.time_zone,
-            has_other_regions=not config.services and len(config.cluster.region_names) > 1,
+            has_other_regions=config.is_demo and len(config.cluster.region_names) > 1,
             zones=tuple(canary.zones),
             services=frozenset({*config.services, *inventory.services, *checked_services}),
             endpoints=checks | {endpoint.name for endpoint in canary.endpoints},

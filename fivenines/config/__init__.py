@@ -13,7 +13,7 @@ shorthand is already expanded, and it has the derived values.
 """
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any, Self, TypeVar
@@ -39,7 +39,7 @@ from fivenines.config.counters import shared_host_problems, shared_name_problems
 from fivenines.config.customer_checks import customer_problems, customer_warnings
 from fivenines.config.customer_mail import CustomerMail
 from fivenines.config.customers import Customers, ShortSupplier, build_customers, names_of
-from fivenines.config.discover import Discover
+from fivenines.config.discover import Discover, DiscoveredService, KubernetesEntry
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.groups import group_problems, group_warnings, with_members_of_groups
@@ -54,7 +54,7 @@ from fivenines.config.report import report_problems, report_warnings
 from fivenines.config.sample_traffic import TrafficConfig
 from fivenines.config.services import Service
 from fivenines.config.shares import EntryCache, Shares
-from fivenines.config.shorthand import Watched, expand_shorthand, team_problems
+from fivenines.config.shorthand import Watched, expand_shorthand, team_problems, values_for_services
 from fivenines.config.sla_sources import sample_warnings, source_problems
 from fivenines.config.slas import Slas
 from fivenines.config.source import MergedFiles
@@ -147,6 +147,8 @@ class Config(Watched):
 
     _origin: Origin = PrivateAttr(Origin())
     _share_entries: EntryCache = PrivateAttr(default_factory=EntryCache)
+    _values_for_services: dict[str, Any] = PrivateAttr(default_factory=dict)
+    """With ``discover``, the file's values that are needed to expand further services."""
 
     @property
     def origin(self) -> Origin:
@@ -157,6 +159,32 @@ class Config(Watched):
     def is_demo(self) -> bool:
         """True if it names nothing of the user's own to watch, so that ``up`` runs the demo."""
         return not self.services and self.discover is None
+
+    @property
+    def discovery_entries(self) -> tuple[KubernetesEntry, ...]:
+        """The entries of ``discover``."""
+        return self.discover.kubernetes if self.discover else ()
+
+    def with_discovered(self, discovered: Mapping[str, DiscoveredService]) -> Self:
+        """Return a copy with these services added, as if the file had them. No file is read again."""
+        services = self._values_for_services.get("services", {}) | {
+            name: service.settings for name, service in discovered.items()
+        }
+        values = expand_shorthand(self._values_for_services | {"services": services})
+        expanded = Config.model_validate_json(json.dumps(values, default=str))
+        alerts = dict(expanded.cfa.alerts.services)
+        for name, service in discovered.items():
+            alerts[name] = alerts[name].model_copy(update={"discovered_from": service.origins})
+        objectives = {"tables": expanded.cfa.objectives.tables | self.cfa.objectives.tables}
+        cfa = {key: getattr(expanded.cfa, key) for key in ("services", "routes", "escalations", "report", "reports")}
+        cfa["alerts"] = expanded.cfa.alerts.model_copy(update={"services": alerts})
+        cfa["objectives"] = self.cfa.objectives.model_copy(update=objectives)
+        sections = {
+            "services": expanded.services,
+            "canary": self.canary.model_copy(update={"checks": expanded.canary.checks}),
+            "cfa": with_members_of_groups(self.cfa.model_copy(update=cfa)),
+        }
+        return self.model_copy(update=sections).with_inventory()
 
     def with_inventory(self) -> Self:
         """Return a copy in which each section has the inventory, or whatever else it needs from other sections.
@@ -298,6 +326,8 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     if errors := [*_service_errors(config), *_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     config._origin = source.origin(_file_warnings(config, source.tree))
+    if config.discover:
+        config._values_for_services = values_for_services(source.values())
     # These are kept apart, because they change whenever a location joins or leaves.
     config._origin = replace(config.origin, location_warnings=_location_warnings(config))
     return config
@@ -444,7 +474,7 @@ def _as_written(location: KeyPath, checks: list[KeyPath]) -> KeyPath:
 def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
     """Yield the problems that concern several services: their teams, reports, pages, renames, hosts and number."""
     # A report for an unknown team has no services, so the reports are checked only once the teams are right.
-    problems = list(team_problems(config)) or report_problems(config.cfa, config.report)
+    problems = list(team_problems(config, config.discovery_entries)) or report_problems(config.cfa, config.report)
     yield from (_error(*problem) for problem in problems)
     yield from (_error(*problem) for problem in public_problems(config.console, config.cfa.inventory))
     yield from (_error(*problem) for problem in page_problems(config.status_pages, config.cfa.inventory))

@@ -4,7 +4,7 @@
 """
 
 import re
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal, NamedTuple
 from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BeforeValidator, Field
@@ -14,6 +14,7 @@ from fivenines.config.by_zone import NOT_EMPTY, as_nonempty_list
 from fivenines.config.defaults import Objective, PositiveSeconds, Seconds
 from fivenines_core.model.host_names import to_ascii_name
 from fivenines_core.model.input_kinds import Duration, ListOf, Names, Words
+from fivenines_core.model.inventory import ClusterObject
 from fivenines_core.model.settings import CaFile, Frozen, Holds, Public, TokenFile, Url
 
 HOST_NAME = re.compile(r"([a-z0-9]([-a-z0-9]*[a-z0-9])?\.)*[a-z]([-a-z0-9]*[a-z0-9])?")
@@ -98,3 +99,10 @@ class Discover(Frozen):
         tuple[KubernetesEntry, ...],
         BeforeValidator(as_nonempty_list, json_schema_input_type=KubernetesEntry | list[KubernetesEntry]),
     ] = Field(description="One entry, or a list. An object that several entries match belongs to the first.")
+
+
+class DiscoveredService(NamedTuple):
+    """A host's ``settings``, as one would write them under ``services``, and the objects that serve it."""
+
+    settings: dict[str, Any]
+    origins: tuple[ClusterObject, ...]

@@ -36,7 +36,7 @@ _PORTS = ("collector.port", "cfa.port", "console.port", "traffic.admin_port")
 def region_configs(config: Config) -> dict[str, Config]:
     """Return the configuration of each region that ``fivenines up`` starts; the first is ``config`` itself."""
     names = config.cluster.region_names
-    if config.services or config.cluster.region != names[0]:
+    if not config.is_demo or config.cluster.region != names[0]:
         return {config.cluster.region: config}
     return {
         name: _derive_region_config(config, name, number) if number else config for number, name in enumerate(names)

@@ -40,6 +40,12 @@ _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _CHECK_SETTINGS = ("every", "within", "ca_file", *SHARED_OPTIONS, "quorum")
 OWN_LOCATION = "local"
 """The location of the canary that ``fivenines up`` runs for ``services``."""
+OWN_MACHINE_SETTINGS = {
+    "canary": {"zones": [OWN_LOCATION], "hosts_per_zone": 1},
+    # The Parquet history takes 30 MB more memory, so it is off unless the user enables it.
+    "collector": {"history": {"enabled": False}},
+}
+"""The defaults for watching services, in place of those for the demo."""
 ENDPOINT_KEYS = ("table", "replicas", "profile", "signing_region", "access_key_id", "secret_access_key_file")
 """The keys of a ``dynamodb`` service that its endpoint has too."""
 GLOBAL_OBJECTIVE = 0.99999
@@ -318,9 +324,8 @@ def expand_services(services: Mapping[str, Service], defaults: Defaults, used_na
     }
     jobs = {name: definition.heartbeat.settings for name, definition in services.items() if definition.heartbeat}
     return {
-        "canary": {"zones": [OWN_LOCATION], "hosts_per_zone": 1, **probe_settings},
-        # The Parquet history takes 30 MB more memory, so it is off unless the user enables it.
-        "collector": {"history": {"enabled": False}, **_traffic_settings(services)},
+        "canary": probe_settings,
+        "collector": _traffic_settings(services),
         "cfa": {"objectives": {"tables": availability_objectives, "slow": latency_objectives}, "jobs": jobs},
     }
 

@@ -6,7 +6,7 @@ except over the alert settings, ``defaults.objective`` and ``time_zone``.
 """
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Annotated, Any
 
 from pydantic import Field, ValidationError
@@ -14,10 +14,11 @@ from pydantic import Field, ValidationError
 from canary.config import CanaryConfig
 from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.config.defaults import Defaults
+from fivenines.config.discover import KubernetesEntry
 from fivenines.config.misfits import nearest_name
 from fivenines.config.notify import Notices
 from fivenines.config.report import Reports
-from fivenines.config.services import Services, expand_services
+from fivenines.config.services import OWN_MACHINE_SETTINGS, Services, expand_services
 from fivenines.config.teams import Teams, routes_to
 from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.name_lists import split_names
@@ -55,10 +56,13 @@ class Watched(Frozen):
         return {name: service.team or self.defaults.team for name, service in self.services.items()}
 
 
-def team_problems(watched: Watched) -> Iterator[tuple[KeyPath, str]]:
+def team_problems(watched: Watched, entries: Sequence[KubernetesEntry] = ()) -> Iterator[tuple[KeyPath, str]]:
     """Yield the place and the message for each reference to a team that does not exist or cannot serve there."""
     references: dict[KeyPath, str | None] = {("defaults", "team"): watched.defaults.team}
     references |= {("services", name, "team"): service.team for name, service in watched.services.items()}
+    for index, entry in enumerate(entries):
+        references["discover", "kubernetes", index, "team"] = entry.team
+        references |= {("discover", "kubernetes", index, "teams", n): team for n, team in enumerate(entry.teams)}
     for index, report in enumerate(watched.report if isinstance(watched.report, tuple) else [watched.report]):
         references["report", index, "team"] = report.team if report else None
         if report and report.team and report.services:
@@ -95,6 +99,8 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
     except ValidationError:
         return values  # the caller's validation reports it, with the file's other errors
     settings = expand_services(watched.services, watched.defaults, _explicit_names(values.get("canary")))
+    if watched.services or values.get("discover"):
+        settings = merge_settings(settings, OWN_MACHINE_SETTINGS)
     settings = merge_settings({"cfa": _build_routes(watched) | _cadences(watched, values.get("canary"))}, settings)
     if isinstance(watched.report, tuple):
         reports = [entry.settings(watched.service_teams) for entry in watched.report]
@@ -107,6 +113,13 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
             values = values | {"cfa": cfa | {"report": {}}}
     expanded: dict[str, Any] = _override(merge_settings(values, settings), _alert_settings(watched))
     return expanded
+
+
+def values_for_services(values: dict[str, Any]) -> dict[str, Any]:
+    """Return those of a file's values from which the settings of services are derived. None of them reads a file."""
+    needed = {key: values[key] for key in (*Watched.model_fields, "canary", "discover") if key in values}
+    cfa = values.get("cfa", {})
+    return needed | {"cfa": {key: cfa[key] for key in cfa if key not in ("objectives", "burn_rate_rules")}}
 
 
 def _alert_settings(watched: Watched) -> dict[str, Any]:

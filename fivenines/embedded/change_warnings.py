@@ -20,7 +20,7 @@ def change_warnings(config: Config) -> list[str]:
 
     The engine is queried only if this state folder has been used: another may be listening on the same port.
     """
-    previous = saved_settings(config.state_dir) if config.services else {}
+    previous = {} if config.is_demo else saved_settings(config.state_dir)
     if not previous:
         return []
     return [*rename_hints(config, previous), *removed_customers(config, previous), *_misfit_mutes(config, previous)]

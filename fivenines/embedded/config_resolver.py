@@ -4,6 +4,7 @@ Resolving also names the checks, and a check takes its name from the configurati
 old configuration again, its checks would therefore take their names from the one that has just failed.
 """
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 from fivenines.config import Config, with_renames
@@ -20,9 +21,11 @@ class ConfigResolver:
     """Remembers the resolved form of each configuration that a reload may still ask for.
 
     Each reading of the file makes one ``Config``, which the reload passes around. So ``is`` recognises it.
+    ``join`` adds the discovered services.
     """
 
-    def __init__(self, given: Config, resolved: Config) -> None:
+    def __init__(self, given: Config, resolved: Config, join: Callable[[Config], Config]) -> None:
+        self._join = join
         self._in_effect = _Resolution(given, resolved)
         self._replaced: _Resolution | None = None
         """What was in effect before, to which a rollback returns."""
@@ -34,7 +37,7 @@ class ConfigResolver:
         for known in (self._in_effect, self._replaced, self._candidate):
             if known is not None and known.given is given:
                 return _with_recorded_renames(known.resolved)
-        named = keep_names(given, as_saved(self._in_effect.resolved))
+        named = keep_names(self._join(given), as_saved(self._in_effect.resolved))
         resolved = resolve_monitoring(named, given.state_dir.resolve())
         self._candidate = _Resolution(given, resolved)
         return resolved

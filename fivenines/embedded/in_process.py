@@ -6,12 +6,14 @@ This is how ``fivenines up`` and ``fivenines watch`` monitor the user's own serv
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 
 from prometheus_client import disable_created_metrics
 
 from canary.running.live_config import LiveConfig
+from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
 from fivenines.config.successors import keep_names, rename_hints
 from fivenines.embedded import preflight, secrets, used_folder
@@ -21,6 +23,7 @@ from fivenines.embedded.component_runner import ReloadRejected
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, gateway_settings, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.config_resolver import ConfigResolver
+from fivenines.embedded.discovering import Discovering
 from fivenines.embedded.logs import LogFile
 from fivenines.embedded.loop_thread import run_in_own_loop
 from fivenines.embedded.programs import component_coroutine
@@ -56,14 +59,17 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
     state_dir = config.state_dir.resolve()
     with preflight.lock_state_dir(state_dir, listener_url(config.console.host, config.console.port)):
         preflight.check_ports(_with_gateway(config, listen))
-        resolved = _prepare_folder(reloader, state_dir)
+        discovering = Discovering(reloader)
+        resolved = _prepare_folder(reloader, discovering.join(config), state_dir)
+        components = _MonitoringComponents(ConfigResolver(config, resolved, discovering.join), listen)
         for program in PROGRAMS:  # imported late, because most commands need none of them
             import_module(program)
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         tune_gc()
         async with (
             announcing_unusable_destinations(reloader),
-            _MonitoringComponents(config, resolved, listen).running(reloader),
+            components.running(reloader),
+            discovering.polling(partial(components.engine, reloader), partial(components.apply_discovered, reloader)),
             taking_backups(reloader, run_by_up=True),
         ):
             used_folder.remember_files(resolved)
@@ -71,13 +77,16 @@ async def run_monitoring(reloader: Reloader, listen: ListenAddress | None = None
             yield resolved
 
 
-def _prepare_folder(reloader: Reloader, state_dir: Path) -> Config:
-    """Resolve the configuration against what the folder remembers, save it, and report what the folder has lost."""
+def _prepare_folder(reloader: Reloader, joined: Config, state_dir: Path) -> Config:
+    """Resolve the configuration against what the folder remembers, save it, and report what the folder has lost.
+
+    ``joined`` is the reloader's configuration with the discovered services.
+    """
     config, previous = reloader.config, saved_settings(state_dir)
     if problems := list(used_folder.reused_name_problems(config)):
         raise preflight.StartupConflict("\n".join(problems))
     secrets.ensure(state_dir)
-    resolved = resolve_monitoring(keep_names(config, previous), state_dir)
+    resolved = resolve_monitoring(keep_names(joined, previous), state_dir)
     configure_logging(LogFile(log_file(state_dir)))
     lost = list(used_folder.lost_files(resolved))
     for warning in (*rename_hints(config, previous), *lost):
@@ -103,16 +112,26 @@ def _with_gateway(config: Config, listen: ListenAddress | None) -> tuple[Compone
 class _MonitoringComponents(ComponentTasks):
     """The components of ``up``, as a reload sees them."""
 
-    followed = ("backup",)
+    followed = ("backup", "discover")
 
     restarts_components = True
 
-    def __init__(self, given: Config, resolved: Config, listen: ListenAddress | None = None) -> None:
+    def __init__(self, resolver: ConfigResolver, listen: ListenAddress | None = None) -> None:
         super().__init__(listen)
-        self._resolver = ConfigResolver(given, resolved)
+        self._resolver = resolver
+
+    def engine(self, reloader: Reloader) -> AlarmEngineClient:
+        return AlarmEngineClient.from_config(self._resolver.resolve(reloader.config).cfa)
+
+    async def apply_discovered(self, reloader: Reloader) -> list[str]:
+        """Reload with the latest discovered services, and return the problems. It leaves the file's last outcome alone."""
+        outcome = await reloader.apply_again(self)
+        self._resolver.end_reload()
+        release_free_memory()
+        return list(outcome.problems)
 
     def resolve(self, config: Config) -> Config:
-        if not config.services:
+        if config.is_demo:
             raise ReloadRejected("services is empty; to watch nothing, stop fivenines")
         return self._resolver.resolve(config)
 

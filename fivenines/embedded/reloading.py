@@ -53,7 +53,7 @@ REGISTRY_RETRY_SECONDS = 30.0
 GATEWAY_FOLDER_POLL_SECONDS = 2.0
 _SHARED_KEYS = (
     "state_dir", "time_zone", "defaults", "services", "notify", "teams", "status_pages", "status_url",
-    "status_page_url", "slas", "customers", "supplier", "customer_mail",
+    "status_page_url", "slas", "customers", "supplier", "customer_mail", "discover",
 )  # fmt: skip
 """The top-level settings that belong to no single component."""
 _STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}
@@ -148,6 +148,10 @@ class Reloader:
             yield
             for task in tasks:
                 task.cancel()
+
+    async def apply_again(self, runner: ComponentRunner) -> ReloadOutcome:
+        """Resolve and apply the configuration in effect anew, without reading the file."""
+        return await self._try_reload(runner, lambda: self.config.model_copy(), apply=True)  # noqa: PLW0108 -- it may change while the lock is awaited
 
     async def _handle_request(self, runner: ComponentRunner, request: ReloadRequest) -> ReloadOutcome | None:
         """Validate or apply the file. Return None if the request is for another file than this process reads."""

@@ -53,7 +53,7 @@ def _running(given: Config, resolved: Config) -> Running:
         url=instance.engine_url,
         token_files=[str(file.absolute()) for file in (instance.read_token_file, instance.operator_token_file) if file],
         state_dir=str(resolved.state_dir.absolute()),
-        is_demo=not given.services,
+        is_demo=given.is_demo,
         instance=instance,
     )
 

@@ -11,6 +11,7 @@ from fivenines.config.check_names import renamed_check_problems
 from fivenines.embedded.backups import taking_backups
 from fivenines.embedded.component_specs import ComponentSpec, gateway_component, gateway_settings, monitoring_components
 from fivenines.embedded.component_tasks import ComponentTasks
+from fivenines.embedded.config_files import place_of
 from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
@@ -18,6 +19,13 @@ from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.supervision import Supervision
 from fivenines.embedded.unusable_destinations import announcing_unusable_destinations
 from fivenines_core.model.listening import ListenAddress
+
+
+def discovery_problems(config: Config) -> list[str]:
+    """Refuse ``discover``, because separate components would not agree on the services."""
+    if config.discover is None:
+        return []
+    return [f"{place_of(config, 'discover')}: discover works only under `fivenines up`; remove it, or run that"]
 
 
 class _SingleComponent(ComponentTasks):
@@ -38,7 +46,7 @@ class _SingleComponent(ComponentTasks):
     def problems(self, old: Config, new: Config) -> list[str]:
         # Components on different machines share only the file, so here the file alone must decide the checks' names.
         renamed = renamed_check_problems(old, new) if self._kind in ("canary", "cfa", "gateway") else []
-        return [*renamed, *missing_tokens(new, (self._kind,))]
+        return [*renamed, *missing_tokens(new, (self._kind,)), *discovery_problems(new)]
 
     def components(self, config: Config) -> tuple[ComponentSpec, ...]:
         if self._kind == "gateway":

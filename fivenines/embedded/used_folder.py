@@ -47,7 +47,7 @@ def reused_name_problems(config: Config) -> Iterator[str]:
 
 def demo_problem(config: Config) -> str | None:
     """Return why the demo must not run with this configuration's state folder, or None if it may."""
-    if config.services or not (names := _monitored_services(config.state_dir)):
+    if not config.is_demo or not (names := _monitored_services(config.state_dir)):
         return None
     more = [f"{len(names) - MAX_NAMES_SHOWN:,} more"] if len(names) > MAX_NAMES_SHOWN else []
     return (

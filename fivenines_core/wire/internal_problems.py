@@ -22,6 +22,8 @@ class InternalProblemKind(StrEnum):
     OUT_OF_FILES = "out_of_files"
     OVERLOADED = "overloaded"
     NAME_SERVERS_SILENT = "name_servers_silent"
+    DISCOVERY_FAILED = "discovery_failed"
+    HOSTS_NOT_WATCHED = "hosts_not_watched"
     BACKUP_FAILED = "backup_failed"
     EVALUATION_FAILED = "evaluation_failed"
     ENGINE_NAME_TAKEN = "engine_name_taken"

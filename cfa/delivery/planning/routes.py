@@ -19,6 +19,7 @@ _PROBLEMS_THAT_CAN_WAIT = (
     InternalProblemKind.BACKUP_FAILED,
     InternalProblemKind.ENGINE_NAME_TAKEN,
     InternalProblemKind.RELOAD_REJECTED,
+    InternalProblemKind.HOSTS_NOT_WATCHED,
 )
 """The problems of fivenines itself whose tickets wait for a route's ``ticket_hours``, such as office hours.
 

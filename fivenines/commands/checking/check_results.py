@@ -3,7 +3,7 @@
 ``fivenines watch`` and ``fivenines config check --ask`` print these results.
 """
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -17,9 +17,18 @@ from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.attributes import BODY, response_headers
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
-OK, FAILS, WARNING, SETUP = "ok", "FAILS", "WARNS", "SETUP"
+OK, FAILS, WARNING, SETUP, SKIPPED = "ok", "FAILS", "WARNS", "SETUP", "skips"
 MISCONFIGURED = "misconfigured"
 """The reason in JSON of a check that this machine cannot run."""
+
+
+class DiscoveryResult(NamedTuple):
+    """What discovery does with one ``host`` of one object, its ``source``. ``label`` is the outcome in a word."""
+
+    label: str
+    host: str
+    source: str
+    said: str
 
 
 class CheckResult(msgspec.Struct, frozen=True):

@@ -20,7 +20,7 @@ from fivenines.commands.checking.check_counters import CounterCheckResult, check
 from fivenines.commands.checking.check_customer_mail import MailAccountResult, check_customer_mail
 from fivenines.commands.checking.check_jobs import JobCheckResult, check_jobs, console_url
 from fivenines.commands.checking.check_pushed import check_pushed
-from fivenines.commands.checking.check_results import FAILS, OK, WARNING
+from fivenines.commands.checking.check_results import FAILS, OK, WARNING, DiscoveryResult
 from fivenines.commands.checking.check_status_pages import StatusPageResult, check_status_pages
 from fivenines.commands.checking.check_table import TableCheckResult, check_tables
 from fivenines.commands.checking.probe_once import run_configured_checks
@@ -42,11 +42,13 @@ class PreflightResults(msgspec.Struct, frozen=True):
     api_keys: list[ApiKeyResult] = []
     customer_mail: MailAccountResult | None = None
     status_pages: list[StatusPageResult] = []
+    discovered: list[DiscoveryResult] = []
 
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
         return [
             *(row for result in self.checks for row in check_results.format_rows(result)),
+            *self.discovered,
             *(
                 (_status_label(result.error), result.endpoint, f"table {result.table}", result.error or "active")
                 for result in self.tables
@@ -87,6 +89,10 @@ class PreflightResults(msgspec.Struct, frozen=True):
         mail = self.customer_mail
         return {
             "checks": [check_results.as_json(result) for result in self.checks],
+            "discovered": [
+                {"host": each.host, "source": each.source, "ok": each.label == OK, "said": each.said}
+                for each in self.discovered
+            ],
             "endpoints": [
                 {"name": result.endpoint, "ok": result.error is None, "error": result.error} for result in self.tables
             ],
@@ -147,7 +153,16 @@ async def run_preflight(config: Config, by: str, running: RunningSettings) -> Pr
         api_keys=api_keys,
         customer_mail=await check_customer_mail(config.cfa),
         status_pages=await check_status_pages(config.cfa),
+        discovered=await _check_discovery(config),
     )
+
+
+async def _check_discovery(config: Config) -> list[DiscoveryResult]:
+    if config.discover is None:
+        return []
+    from fivenines.commands.checking.check_discovery import check_discovery  # noqa: PLC0415 -- only if it is used
+
+    return await check_discovery(config)
 
 
 def _check_log_files(config: Config) -> Iterator[CounterCheckResult]:

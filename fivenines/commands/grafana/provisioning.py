@@ -56,7 +56,7 @@ def _as_started(config: Config) -> Config:
     """
     if "collector" in config.cfa.model_fields_set:
         return config
-    if config.services:
+    if not config.is_demo:
         return resolve_monitoring(config, config.state_dir)
     demo: Config = definition_at(RESOLVE_DEMO)(config)
     return demo

@@ -26,7 +26,7 @@ from fivenines.embedded.resolved import read_resolved
 from fivenines.embedded.runtime import configure_logging
 from fivenines.embedded.saved_variables import saved_variables
 from fivenines.embedded.sign_in import missing_tokens
-from fivenines.embedded.single import serve
+from fivenines.embedded.single import discovery_problems, serve
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.model.listening import ListenAddress
 
@@ -154,8 +154,8 @@ def _make_reloader(path: Path | None, section: str, zone: str | None = None) -> 
 def _serve(
     kind: str, reloader: Reloader, zone: str | None, region: str | None = None, listen: ListenAddress | None = None
 ) -> None:
-    if missing := "\n".join(missing_tokens(reloader.config, (kind,))):
-        fail(missing)
+    if problems := [*missing_tokens(reloader.config, (kind,)), *discovery_problems(reloader.config)]:
+        fail("\n".join(problems))
     configure_logging()
     try:
         serve(kind, reloader, zone, region, listen)

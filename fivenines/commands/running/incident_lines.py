@@ -36,7 +36,7 @@ async def print_incident_changes(
         silent_rounds = 0
         return True
 
-    is_demo = not reloader.config.services
+    is_demo = reloader.config.is_demo
     sees_changes = not is_demo and _ENGINE_LOG.isEnabledFor(logging.INFO)
     _ENGINE_LOG.addFilter(note_change)
     try:

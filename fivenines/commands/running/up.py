@@ -61,7 +61,7 @@ def up(
     address = parse_listen_option(listen)
     reloader = make_reloader(config, state_dir, auto_reload=auto_reload)
     loaded = reloader.config
-    if not loaded.services:
+    if loaded.is_demo:
         if address or loaded.gateway.listen:
             fail("fivenines up: other locations need something to probe; add services to fivenines.yaml first.")
         if auto_reload:
@@ -83,7 +83,9 @@ def up(
 def _print_welcome(config: Config, listen: ListenAddress | None = None, *, auto_reload: bool = False) -> None:
     names = list(config.services)
     more = f" and {len(names) - MAX_NAMED_SERVICES:,} more" if len(names) > MAX_NAMED_SERVICES else ""
-    typer.echo(f"\n  Watching  {' · '.join(names[:MAX_NAMED_SERVICES])}{more}")
+    typer.echo(f"\n  Watching  {' · '.join(names[:MAX_NAMED_SERVICES]) or 'nothing yet'}{more}")
+    if domains := dict.fromkeys(domain for entry in config.discovery_entries for domain in entry.domains):
+        typer.echo(f"  Discover  the hosts in {join_names(domains)}, from Kubernetes")
     typer.echo(f"  Console   {listener_url(config.console.host, config.console.port)}")
     for line in (*_location_lines(config, listen), *welcome_lines(config)):
         typer.echo(line)

@@ -91,7 +91,7 @@ def _register(config: Config, name: str, token_file: Path | None, *, replace: bo
     """Return the location's token: the one in ``token_file`` if that is valid, or else a new one."""
     # Until the file has services or zones, ``canary.zones`` has the demo's zones. The centre's own location will be
     # ``OWN_LOCATION`` instead.
-    has_real_zones = config.services or "zones" in config.canary.model_fields_set
+    has_real_zones = not config.is_demo or "zones" in config.canary.model_fields_set
     zones = config.canary.zones if has_real_zones else (OWN_LOCATION,)
     if name in zones:
         fail(f"{name} is a location in canary.zones, whose canary reads the file itself. Choose another name.")

@@ -45,7 +45,7 @@ class _SupervisedComponents(ComponentRunner):
         """All regions but the witness, which is not monitored. A reload restarts a component in each of them."""
 
     def resolve(self, config: Config) -> Config:
-        if config.services:
+        if not config.is_demo:
             raise ReloadRejected("services cannot be added beside the bundled store; restart for them")
         return _resolve_for_stack(config, self._stack)
 

@@ -1,0 +1,33 @@
+"""Decide when a deleted route is no longer probed. Its deletion may be the outage, so that is not at once (pure)."""
+
+from collections.abc import Mapping, Sequence
+
+from msgspec.structs import replace
+
+from fivenines.discovery.route import Route
+from fivenines.discovery.services import service_name
+from fivenines_core.model.time_units import HOUR_SECONDS
+
+
+def without_replaced(routes: Sequence[Route]) -> list[Route]:
+    """Drop the deleted routes whose host and path another object serves, as after a move to an HTTPRoute."""
+    served = {(route.host, route.probed_path) for route in routes if route.scheme and route.deleted_at is None}
+    return [route for route in routes if route.deleted_at is None or (route.host, route.probed_path) not in served]
+
+
+def without_expired(routes: Sequence[Route], pages: Mapping[str, str], now: float) -> list[Route]:
+    """Drop the deleted routes whose page has ended, or that have had none for an hour.
+
+    ``pages`` has the incident of each service whose page is open.
+    """
+    kept = []
+    for route in routes:
+        if route.deleted_at is None:
+            kept.append(route)
+            continue
+        incident = pages.get(service_name(route.host), "")
+        # After a page was resolved by hand, the failure soon opens another incident.
+        has_page_ended = bool(route.incident) and incident != route.incident
+        if not has_page_ended and (incident or now - route.deleted_at < HOUR_SECONDS):
+            kept.append(replace(route, incident=incident))
+    return kept

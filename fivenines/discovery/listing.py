@@ -1,0 +1,141 @@
+"""Bring the remembered routes up to date with what the API server has listed (pure).
+
+A route that is no longer listed is marked as deleted. :mod:`fivenines.discovery.deleted` decides when it is dropped.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from fivenines.config.discover import HOST_NAME, KubernetesEntry
+from fivenines.discovery.annotations import is_ignored, mistake_in, own_annotations
+from fivenines.discovery.objects import RoutingObject
+from fivenines.discovery.route import Route, oldest_first, query_of
+
+MAX_ROUTES = 2_000
+MAX_ROUTES_OF_NAMESPACE = 1_000
+"""This keeps one namespace from taking all the room."""
+
+
+class Listing(NamedTuple):
+    """The objects of one entry. They are None if they could not be listed."""
+
+    entry: KubernetesEntry
+    objects: Sequence[RoutingObject] | None
+
+
+class Remark(NamedTuple):
+    """Why a route is not watched, or not as its object says. ``needs_attention`` is False if that is likely intended."""
+
+    route: Route
+    reason: str
+    needs_attention: bool = True
+
+    def __str__(self) -> str:
+        return f"{self.route.host} ({self.route.origin}): {self.reason}"
+
+
+def follow_listings(
+    remembered: Sequence[Route], listings: Sequence[Listing], now: float
+) -> tuple[list[Route], list[Remark]]:
+    """Return the routes to remember, the oldest first, and the remarks on those that are skipped."""
+    entries = [listing.entry for listing in listings]
+    unanswered = {query_of(listing.entry) for listing in listings if listing.objects is None}
+    # Routes whose entry has had no answer stay as they are.
+    kept = {route.key: route for route in remembered if route.query in unanswered}
+    earlier = {route.key: route for route in remembered if route.key not in kept}
+    listed, remarks = _listed_routes(listings, now)
+    listed = [_with_memory(route, earlier.get(route.key)) for route in listed if route.key not in kept]
+
+    owners = _owners([*remembered, *listed])
+    namespaces = [route.namespace for route in remembered]
+    for route in sorted(listed, key=oldest_first):
+        last_form = earlier.pop(route.key, None)
+        entry = route.entry_among(entries)
+        assert entry is not None
+        if is_ignored(route):
+            remarks.append(Remark(route, "it has fivenines/ignore", needs_attention=False))
+        elif route.namespace != owners[route.host]:
+            remarks.append(Remark(route, f"the host belongs to the namespace {owners[route.host]}"))
+        elif mistake := mistake_in(route, entry):
+            remarks.append(Remark(route, f"{mistake}; it keeps its last good form" if last_form else mistake))
+            if last_form:
+                kept[route.key] = replace(last_form, deleted_at=None, incident="")
+        elif last_form:
+            kept[route.key] = route
+        elif len(namespaces) >= MAX_ROUTES or namespaces.count(route.namespace) >= MAX_ROUTES_OF_NAMESPACE:
+            limits = f"{MAX_ROUTES:,} routes, and {MAX_ROUTES_OF_NAMESPACE:,} in a namespace"
+            remarks.append(Remark(route, f"fivenines discovers at most {limits}"))
+        else:
+            kept[route.key] = route
+            namespaces.append(route.namespace)
+
+    for route in earlier.values():
+        if unlisted := _unlisted(route, entries, now, is_listing_whole=not unanswered):
+            kept[route.key] = unlisted
+    return sorted(kept.values(), key=oldest_first), remarks
+
+
+def _listed_routes(listings: Sequence[Listing], now: float) -> tuple[list[Route], list[Remark]]:
+    """Return each route whose host may be probed once, for the first entry that covers it, and remarks on the others."""
+    covered = {}
+    others = {}
+    for entry, objects in listings:
+        for route in _routes_of(objects or (), query_of(entry), now):
+            if HOST_NAME.fullmatch(route.host) and entry.covers(route.host):
+                covered.setdefault(route.key, route)
+            else:
+                others[route.key] = route
+    skipped = [route for key, route in others.items() if key not in covered]
+    return list(covered.values()), [Remark(route, _why_not(route.host), needs_attention=False) for route in skipped]
+
+
+def _routes_of(objects: Sequence[RoutingObject], query: str, now: float) -> Iterator[Route]:
+    for each in objects:
+        for host, path in each.paths_by_host().items():
+            yield Route(
+                host=host,
+                kind=each.kind_name,
+                namespace=each.metadata.namespace,
+                name=each.metadata.name,
+                created_at=each.metadata.creation_timestamp,
+                path=path,
+                has_tls=each.has_tls(host),
+                annotations=own_annotations(each.metadata.annotations),
+                query=query,
+                found_at=now,
+            )
+
+
+def _why_not(host: str) -> str:
+    if not host:
+        return "it names no host"
+    return "a wildcard names no host to probe" if "*" in host else "the host is outside domains"
+
+
+def _with_memory(listed: Route, earlier: Route | None) -> Route:
+    """Return a listed route with what is known of it. An object that is made anew keeps its claim to the host."""
+    if earlier is None:
+        return listed
+    return replace(listed, created_at=earlier.created_at, found_at=earlier.found_at, scheme=earlier.scheme)
+
+
+def _owners(routes: Sequence[Route]) -> dict[str, str]:
+    """Return the namespace of each host's oldest object.
+
+    A deleted object counts while it is remembered. Otherwise another namespace could end the page about its loss.
+    """
+    return {route.host: route.namespace for route in sorted(routes, key=oldest_first, reverse=True)}
+
+
+def _unlisted(route: Route, entries: Sequence[KubernetesEntry], now: float, *, is_listing_whole: bool) -> Route | None:
+    """Return what is remembered of a route that has not been listed, if anything."""
+    entry = route.entry_among(entries)
+    if entry is None or route.scheme is None:
+        return None
+    if query_of(entry) != route.query:  # its entry was edited, and is meant to leave it out
+        return None if is_listing_whole else route
+    if entry.when_removed == "forget":
+        return None
+    return replace(route, deleted_at=route.deleted_at or now)

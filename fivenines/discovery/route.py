@@ -1,0 +1,75 @@
+"""Define a route, which is one host of one Ingress or HTTPRoute, and what is remembered of it (pure)."""
+
+from collections.abc import Sequence
+from typing import Literal
+
+import msgspec
+
+from fivenines.config.discover import KubernetesEntry
+from fivenines_core.model.inventory import ClusterObject
+
+Scheme = Literal["https", "http"]
+
+
+class Route(msgspec.Struct, frozen=True, kw_only=True):
+    """What the cluster says of a route, followed by what fivenines has found out about it."""
+
+    host: str
+    kind: str
+    namespace: str
+    name: str
+    created_at: str
+    path: str
+    has_tls: bool
+    annotations: dict[str, str]
+    """Those for fivenines, without their prefix."""
+    query: str
+    """The :func:`query_of` the entry that has listed it."""
+
+    found_at: float
+    scheme: Scheme | None = None
+    """The scheme over which it has worked. Until it has, it is not watched."""
+    deleted_at: float | None = None
+    incident: str = ""
+    """The incident in which its service has paged since it was deleted."""
+
+    @property
+    def key(self) -> tuple[str, str, str, str]:
+        """What identifies it from one listing to the next."""
+        return self.host, self.kind, self.namespace, self.name
+
+    @property
+    def origin(self) -> ClusterObject:
+        """Its object."""
+        return ClusterObject(self.kind, self.namespace, self.name, self.deleted_at)
+
+    @property
+    def probed_path(self) -> str:
+        """The path that its check asks for."""
+        return self.annotations.get("path", self.path)
+
+    @property
+    def schemes_to_try(self) -> tuple[Scheme, ...]:
+        """The schemes over which it has yet to be tried, the better first."""
+        if self.deleted_at is not None or self.scheme == "https":
+            return ()
+        # With a certificate, plain HTTP is mostly redirected by the controller, and says nothing about the backend.
+        if self.has_tls:
+            return ("https",)
+        return () if self.scheme else ("https", "http")
+
+    def entry_among(self, entries: Sequence[KubernetesEntry]) -> KubernetesEntry | None:
+        """Return the entry that has listed it. If that has been edited since, any entry for its domain stands in."""
+        covering = [entry for entry in entries if entry.covers(self.host)]
+        own = [entry for entry in covering if query_of(entry) == self.query]
+        return next(iter(own or covering), None)
+
+
+def query_of(entry: KubernetesEntry) -> str:
+    """Return a text for the settings that decide which objects an entry lists."""
+    return f"{entry.server} {','.join(sorted(entry.namespaces))} {entry.selector}"
+
+
+def oldest_first(route: Route) -> tuple[str, tuple[str, ...]]:
+    """Return a key that sorts routes by the age of their objects."""
+    return route.created_at, route.key

@@ -1,0 +1,52 @@
+"""Connect discovery to ``up``, and import it only once the configuration has ``discover`` (shell)."""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Awaitable, Callable
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.config import Config
+from fivenines.embedded.reloading import Reloader
+from fivenines_core.io.restarts import keep_running
+
+if TYPE_CHECKING:
+    from fivenines.discovery.polling import Discovery
+
+
+class Discovering:
+    """The discovery of one ``up``."""
+
+    def __init__(self, reloader: Reloader) -> None:
+        self._reloader = reloader
+
+    @cached_property
+    def _discovery(self) -> "Discovery":
+        from fivenines.discovery.polling import Discovery  # noqa: PLC0415
+
+        return Discovery(self._reloader.config.state_dir)
+
+    def join(self, config: Config) -> Config:
+        """Return the file's configuration with the discovered services, if it asks for any."""
+        return self._discovery.join(config) if config.discover else config
+
+    @contextlib.asynccontextmanager
+    async def polling(
+        self, engine: Callable[[], AlarmEngineClient], reload: Callable[[], Awaitable[list[str]]]
+    ) -> AsyncIterator[None]:
+        """Poll during the block, whenever the configuration has ``discover``."""
+
+        async def poll() -> None:
+            while True:
+                await self._reloader.wait_for(lambda config: config.discover is not None)
+                from fivenines.discovery.polling import RunningUp  # noqa: PLC0415
+
+                await self._discovery.run(RunningUp(lambda: self._reloader.config, engine, reload))
+
+        task = asyncio.create_task(keep_running("discovery", poll), name="discovery")
+        try:
+            yield
+        finally:
+            task.cancel()
+            await asyncio.wait([task])

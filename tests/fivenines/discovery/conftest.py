@@ -1,0 +1,10 @@
+import pytest
+
+from tests.fivenines.discovery.cluster import Cluster
+
+
+@pytest.fixture
+def cluster():
+    server = Cluster()
+    yield server
+    server.stop()
