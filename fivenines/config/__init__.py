@@ -207,6 +207,8 @@ class Config(Watched):
         tenants = names_of(self.customers)
         inventory = build_inventory(self.canary, self.collector, self.cfa, self.joined_locations, tenants)
         inventory = replace(inventory, is_private=self.console.private, sample_until=self.collector.sample_until)
+        if self.discover and not inventory.services:  # nothing has been discovered, so nothing is probed
+            inventory = replace(inventory, expects_results=False)
         shares = self.shares(inventory)
         # Without services the inventory lists no locations, but the zones may still probe DynamoDB endpoints.
         locations = inventory.locations or (self.canary.zones if inventory.endpoints else ())

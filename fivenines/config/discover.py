@@ -1,6 +1,6 @@
 """The ``discover`` section: which hosts of a Kubernetes cluster become services, and how they are probed (pure).
 
-:mod:`fivenines.discovery` does the work, and is imported only if the section is written.
+:mod:`fivenines.kubernetes` does the work, and is imported only if the section is written.
 """
 
 import re

@@ -12,7 +12,7 @@ from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.restarts import keep_running
 
 if TYPE_CHECKING:
-    from fivenines.discovery.polling import Discovery
+    from fivenines.kubernetes.polling import Discovery
 
 
 class Discovering:
@@ -23,7 +23,7 @@ class Discovering:
 
     @cached_property
     def _discovery(self) -> "Discovery":
-        from fivenines.discovery.polling import Discovery  # noqa: PLC0415
+        from fivenines.kubernetes.polling import Discovery  # noqa: PLC0415
 
         return Discovery(self._reloader.config.state_dir)
 
@@ -40,7 +40,7 @@ class Discovering:
         async def poll() -> None:
             while True:
                 await self._reloader.wait_for(lambda config: config.discover is not None)
-                from fivenines.discovery.polling import RunningUp  # noqa: PLC0415
+                from fivenines.kubernetes.polling import RunningUp  # noqa: PLC0415
 
                 await self._discovery.run(RunningUp(lambda: self._reloader.config, engine, reload))
 

@@ -6,10 +6,10 @@ from math import inf
 
 from fivenines.commands.checking.check_results import FAILS, OK, SKIPPED, WARNING, DiscoveryResult
 from fivenines.config import Config
-from fivenines.discovery.finding import NOT_WORKING_REMEDY, Findings, find_routes, nothing_found
-from fivenines.discovery.memory import load_routes
-from fivenines.discovery.route import Route
-from fivenines.discovery.services import service_name, written_names
+from fivenines.kubernetes.finding import NOT_WORKING_REMEDY, Findings, find_routes, nothing_found
+from fivenines.kubernetes.memory import load_routes
+from fivenines.kubernetes.route import Route
+from fivenines.kubernetes.services import service_name, written_names
 from fivenines_core.model.formatting import local_time
 
 

@@ -13,7 +13,7 @@ from pydantic import ValidationError
 
 from fivenines.config.discover import KubernetesEntry
 from fivenines.config.services import Service
-from fivenines.discovery.route import Route, Scheme
+from fivenines.kubernetes.route import Route, Scheme
 from fivenines_core.model.plain_text import one_line, shorten
 
 PREFIX = "fivenines/"

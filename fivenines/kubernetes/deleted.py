@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace
 
-from fivenines.discovery.route import Route
-from fivenines.discovery.services import service_name
+from fivenines.kubernetes.route import Route
+from fivenines.kubernetes.services import service_name
 from fivenines_core.model.time_units import HOUR_SECONDS
 
 

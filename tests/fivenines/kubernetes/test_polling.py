@@ -10,10 +10,10 @@ import pytest
 
 from fivenines.commands.checking.check_discovery import check_discovery
 from fivenines.config import parse
-from fivenines.discovery import polling
-from fivenines.discovery.polling import Discovery, RunningUp
+from fivenines.kubernetes import polling
+from fivenines.kubernetes.polling import Discovery, RunningUp
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
-from tests.fivenines.discovery.cluster import http_route, ingress
+from tests.fivenines.kubernetes.cluster import http_route, ingress
 from tests.ports import free_port
 from tests.processes import running
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 SHOP = "shop.example.org"
 
 
-class Poller:
+class _Poller:
     def __init__(self, cluster, folder, **entry):
         self.config = parse(json.dumps(cluster.settings(folder, **entry)), "fivenines.yaml")
         self.discovery = Discovery(folder)
@@ -51,7 +51,7 @@ def no_gathering(monkeypatch):
 def test_a_host_is_added_once_it_works_and_gets_a_ticket_after_ten_minutes(cluster, tmp_path, status, words):
     cluster.objects = [ingress(SHOP), http_route("blog.example.org")]
     cluster.statuses = {SHOP: status, "blog.example.org": 401}
-    poller = Poller(cluster, tmp_path)
+    poller = _Poller(cluster, tmp_path)
     assert (poller.poll(1000), problems()) == (["blog.example.org"], {})
     poller.poll(1600)
     assert words in problems()["hosts_not_watched"]
@@ -62,7 +62,7 @@ def test_a_host_is_added_once_it_works_and_gets_a_ticket_after_ten_minutes(clust
 
 def test_changes_are_gathered(cluster, tmp_path, monkeypatch):
     monkeypatch.setattr(polling, "RELOAD_SECONDS", 3600.0)
-    poller = Poller(cluster, tmp_path)
+    poller = _Poller(cluster, tmp_path)
     for name in ("a", "b", "c"):
         cluster.objects.append(ingress(f"{name}.example.org", name))
         cluster.statuses[f"{name}.example.org"] = 200
@@ -73,7 +73,7 @@ def test_changes_are_gathered(cluster, tmp_path, monkeypatch):
 @pytest.mark.usefixtures("no_gathering")
 def test_a_rejected_reload_is_tried_again(cluster, tmp_path):
     cluster.objects, cluster.statuses = [ingress(SHOP)], {SHOP: 200}
-    poller = Poller(cluster, tmp_path)
+    poller = _Poller(cluster, tmp_path)
     poller.rejection = ["the disk is full"]
     assert poller.poll(1000) == poller.poll(1060) == []
     assert "the disk is full" in problems()["discovery_failed"]
@@ -83,8 +83,8 @@ def test_a_rejected_reload_is_tried_again(cluster, tmp_path):
 
 def test_the_hosts_stay_without_the_api_also_after_a_restart(cluster, tmp_path):
     cluster.objects, cluster.statuses, cluster.has_gateway_api = [ingress(SHOP)], {SHOP: 200}, False
-    assert Poller(cluster, tmp_path).poll() == [SHOP]
-    poller = Poller(cluster, tmp_path)
+    assert _Poller(cluster, tmp_path).poll() == [SHOP]
+    poller = _Poller(cluster, tmp_path)
     cluster.token = "rotated"
     assert (poller.poll(1000), problems()) == ([SHOP], {})
     assert poller.poll(1060) == [SHOP]
@@ -94,7 +94,7 @@ def test_the_hosts_stay_without_the_api_also_after_a_restart(cluster, tmp_path):
 
 
 def test_finding_nothing_is_said(cluster, tmp_path):
-    poller = Poller(cluster, tmp_path, namespaces=["shpo"])
+    poller = _Poller(cluster, tmp_path, namespaces=["shpo"])
     poller.poll(1000)
     poller.poll(1060)
     assert "no Ingress or HTTPRoute exists in the namespace shpo" in problems()["discovery_failed"]
@@ -104,7 +104,7 @@ def test_config_check_lists_what_is_watched_and_what_is_skipped(cluster, tmp_pat
     hosts = [SHOP, "new.example.org", "*.example.org", "other.test"]
     cluster.objects = [ingress(host, f"web-{number}") for number, host in enumerate(hosts)]
     cluster.statuses = {SHOP: 200}
-    results = asyncio.run(check_discovery(Poller(cluster, tmp_path).config))
+    results = asyncio.run(check_discovery(_Poller(cluster, tmp_path).config))
     assert {each.host: each.label for each in results} == dict(
         zip(hosts, ["ok", "WARNS", "skips", "skips"], strict=True)
     )
@@ -113,7 +113,7 @@ def test_config_check_lists_what_is_watched_and_what_is_skipped(cluster, tmp_pat
 
 
 QUICK_UP = """
-from fivenines.discovery import polling
+from fivenines.kubernetes import polling
 polling.POLL_SECONDS = polling.RELOAD_SECONDS = 0.5
 import runpy
 runpy.run_module("fivenines", run_name="__main__")

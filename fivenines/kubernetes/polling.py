@@ -10,14 +10,14 @@ from typing import NamedTuple
 
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.config import Config
-from fivenines.discovery.deleted import without_expired
-from fivenines.discovery.finding import find_routes
-from fivenines.discovery.memory import load_routes, store_routes
-from fivenines.discovery.route import Route
-from fivenines.discovery.services import services_of
-from fivenines.discovery.tickets import Tickets
+from fivenines.kubernetes.deleted import without_expired
+from fivenines.kubernetes.finding import find_routes
+from fivenines.kubernetes.memory import load_routes, store_routes
+from fivenines.kubernetes.route import Route
+from fivenines.kubernetes.services import services_of
+from fivenines.kubernetes.tickets import Tickets
 
-logger = logging.getLogger("fivenines.discovery")
+logger = logging.getLogger("fivenines.kubernetes")
 
 POLL_SECONDS = 15.0
 TRIAL_SECONDS = 5.0

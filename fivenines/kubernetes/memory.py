@@ -6,11 +6,11 @@ from typing import Literal
 
 import msgspec
 
-from fivenines.discovery.route import Route
+from fivenines.kubernetes.route import Route
 from fivenines_core.io.durable_files import replace_durably
 from fivenines_core.io.full_disk import unless_disk_full
 
-logger = logging.getLogger("fivenines.discovery")
+logger = logging.getLogger("fivenines.kubernetes")
 
 ROUTES_FILE = "discovered.json"
 

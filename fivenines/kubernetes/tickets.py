@@ -3,12 +3,12 @@
 import logging
 
 from fivenines.config import Config
-from fivenines.discovery.finding import Findings, nothing_found
-from fivenines.discovery.listing import Remark
+from fivenines.kubernetes.finding import Findings, nothing_found
+from fivenines.kubernetes.listing import Remark
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
-logger = logging.getLogger("fivenines.discovery")
+logger = logging.getLogger("fivenines.kubernetes")
 
 COMPONENT = "discovery"
 FAILING_SECONDS = 60.0

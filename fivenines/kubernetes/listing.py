@@ -1,6 +1,6 @@
 """Bring the remembered routes up to date with what the API server has listed (pure).
 
-A route that is no longer listed is marked as deleted. :mod:`fivenines.discovery.deleted` decides when it is dropped.
+A route that is no longer listed is marked as deleted. :mod:`fivenines.kubernetes.deleted` decides when it is dropped.
 """
 
 from collections.abc import Iterator, Sequence
@@ -9,9 +9,9 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from fivenines.config.discover import HOST_NAME, KubernetesEntry
-from fivenines.discovery.annotations import is_ignored, mistake_in, own_annotations
-from fivenines.discovery.objects import RoutingObject
-from fivenines.discovery.route import Route, oldest_first, query_of
+from fivenines.kubernetes.annotations import is_ignored, mistake_in, own_annotations
+from fivenines.kubernetes.objects import RoutingObject
+from fivenines.kubernetes.route import Route, oldest_first, query_of
 
 MAX_ROUTES = 2_000
 MAX_ROUTES_OF_NAMESPACE = 1_000
@@ -79,7 +79,7 @@ def follow_listings(
 
 def _listed_routes(listings: Sequence[Listing], now: float) -> tuple[list[Route], list[Remark]]:
     """Return each route whose host may be probed once, for the first entry that covers it, and remarks on the others."""
-    covered = {}
+    covered: dict[tuple[str, ...], Route] = {}
     others = {}
     for entry, objects in listings:
         for route in _routes_of(objects or (), query_of(entry), now):

@@ -8,8 +8,8 @@ from canary.config.checks import AddressedCheck
 from cfa.config.alerts import MAX_LINE_CHARS
 from fivenines.config import Config
 from fivenines.config.discover import DiscoveredService, KubernetesEntry
-from fivenines.discovery.annotations import check_settings, service_settings
-from fivenines.discovery.route import Route
+from fivenines.kubernetes.annotations import check_settings, service_settings
+from fivenines.kubernetes.route import Route
 
 MAX_NAME_CHARS = 64
 _DIGEST_CHARS = 8

@@ -1,6 +1,8 @@
+"""The stand-in for a cluster."""
+
 import pytest
 
-from tests.fivenines.discovery.cluster import Cluster
+from tests.fivenines.kubernetes.cluster import Cluster
 
 
 @pytest.fixture

@@ -7,18 +7,18 @@ import pytest
 from msgspec.structs import replace
 
 from fivenines.config import ConfigError, parse
-from fivenines.discovery import listing
-from fivenines.discovery.deleted import without_expired, without_replaced
-from fivenines.discovery.listing import Listing, follow_listings
-from fivenines.discovery.objects import HttpRoute, Ingress
-from fivenines.discovery.services import service_name, services_of
-from tests.fivenines.discovery.cluster import NEW, http_route, ingress
+from fivenines.kubernetes import listing
+from fivenines.kubernetes.deleted import without_expired, without_replaced
+from fivenines.kubernetes.listing import Listing, follow_listings
+from fivenines.kubernetes.objects import HttpRoute, Ingress
+from fivenines.kubernetes.services import service_name, services_of
+from tests.fivenines.kubernetes.cluster import NEW, http_route, ingress
 
 SHOP = "shop.example.org"
 TEAMS = {name: {"notify": {"webhook": f"http://{name}.test/"}} for name in ("red", "blue", "board")}
 
 
-class Story:
+class _Story:
     """Listings in virtual time, in which every new route works at once."""
 
     def __init__(self, file=None, **entry):
@@ -52,7 +52,7 @@ class Story:
 
 
 def test_a_host_is_a_service_with_a_check_for_each_object():
-    story = Story({"defaults": {"follow": True}})
+    story = _Story({"defaults": {"follow": True}})
     story.list(ingress(SHOP, paths=["/cart", "/"]), ingress(SHOP, "api", paths=["/api(/|$)(.*)"], created=NEW))
     assert (story.shop.group, story.shop.page_after_seconds) == ("shop", 120)
     assert [str(each) for each in story.shop.discovered_from] == ["Ingress shop/web", "Ingress shop/api"]
@@ -63,7 +63,7 @@ def test_a_host_is_a_service_with_a_check_for_each_object():
 
 
 def test_annotations_set_the_service_and_route_it_to_its_team():
-    story = Story(team="red", teams=["blue"], groups=["Storefront"])
+    story = _Story(team="red", teams=["blue"], groups=["Storefront"])
     annotations = {"title": "Shop", "group": "Storefront", "team": "blue", "objective": "99.9 %", "page_after": "5m"}
     story.list(ingress(SHOP, path="/healthz", status="200, 401", text="fine", **annotations))
     shop = story.shop
@@ -95,7 +95,7 @@ def test_annotations_set_the_service_and_route_it_to_its_team():
     ids=str,
 )
 def test_a_bad_annotation_skips_a_new_object_and_leaves_a_known_one_as_it_was(annotation):
-    story = Story()
+    story = _Story()
     other = ingress("blog.example.org", "blog")
     assert story.list(ingress(SHOP, **annotation), other) == ["blog.example.org"]
     assert story.reasons[0].startswith(f"fivenines/{next(iter(annotation))}: ")
@@ -116,17 +116,17 @@ def test_a_bad_annotation_skips_a_new_object_and_leaves_a_known_one_as_it_was(an
     ],
 )
 def test_only_plain_hosts_in_the_domains_are_probed(host, reason):
-    story = Story()
+    story = _Story()
     assert story.list(ingress(host)) == []
     assert reason in story.reasons[0]
 
 
 def test_a_route_that_only_redirects_is_no_check():
-    assert Story().list(http_route(SHOP, rules=[{"filters": [{"type": "RequestRedirect"}]}])) == []
+    assert _Story().list(http_route(SHOP, rules=[{"filters": [{"type": "RequestRedirect"}]}])) == []
 
 
 def test_another_namespace_can_neither_change_a_host_nor_end_the_page_about_its_loss():
-    story = Story()
+    story = _Story()
     stranger = ingress(SHOP, namespace="other", created=NEW, title="Mine", page_after="30d")
     story.list(stranger, ingress(SHOP))
     assert story.reasons == ["the host belongs to the namespace shop"]
@@ -144,21 +144,21 @@ def test_another_namespace_can_neither_change_a_host_nor_end_the_page_about_its_
     ],
 )
 def test_the_file_wins(services):
-    assert Story({"services": services}).list(ingress(SHOP)) == []
+    assert _Story({"services": services}).list(ingress(SHOP)) == []
 
 
 def test_nothing_in_the_file_may_depend_on_a_discovered_service():
     with pytest.raises(ConfigError, match="there is no service"):
-        Story({"services": {"blog": {"url": "https://other.test/", "needs": SHOP}}})
+        _Story({"services": {"blog": {"url": "https://other.test/", "needs": SHOP}}})
 
 
 def test_an_entrys_teams_must_exist():
     with pytest.raises(ConfigError, match=r"discover\.kubernetes.*there is no team 'green'"):
-        Story(teams=["green"])
+        _Story(teams=["green"])
 
 
 def test_a_team_that_the_entry_no_longer_lists_is_not_used():
-    story = Story(teams=["blue"])
+    story = _Story(teams=["blue"])
     story.list(ingress(SHOP, team="blue"))
     story.configure(team="red")
     assert story.shop.team == "red"
@@ -166,21 +166,21 @@ def test_a_team_that_the_entry_no_longer_lists_is_not_used():
 
 def test_long_names_are_cut_and_stay_apart():
     hosts = [f"{'a' * 60}.{word}.example.org" for word in ("one", "two")]
-    story = Story()
+    story = _Story()
     story.list(*(ingress(host, host, "n" * 63) for host in hosts))
     assert set(story.joined.cfa.inventory.services) == set(map(service_name, hosts))
     assert len(story.joined.canary.checks) == 2
 
 
 def test_a_deleted_route_is_probed_for_an_hour():
-    story = Story()
+    story = _Story()
     story.list(ingress(SHOP))
     assert [story.list(now=now) for now in (200, 3799, 3800)] == [[SHOP], [SHOP], []]
 
 
 @pytest.mark.parametrize("afterwards", [{}, {SHOP: "i-2"}], ids=["closed", "paged again"])
 def test_a_deleted_route_is_probed_until_its_page_is_resolved(afterwards):
-    story = Story()
+    story = _Story()
     story.list(ingress(SHOP))
     story.list(now=200)
     assert story.list(now=9000, pages={SHOP: "i-1"}) == [SHOP]
@@ -188,7 +188,7 @@ def test_a_deleted_route_is_probed_until_its_page_is_resolved(afterwards):
 
 
 def test_a_route_that_comes_back_is_no_longer_deleted():
-    story = Story()
+    story = _Story()
     story.list(ingress(SHOP))
     story.list(now=200, pages={SHOP: "i-1"})
     assert story.list(ingress(SHOP, created=NEW), now=300) == [SHOP]
@@ -196,7 +196,7 @@ def test_a_route_that_comes_back_is_no_longer_deleted():
 
 
 def test_what_is_meant_to_vanish_is_dropped_at_once():
-    ignoring, forgetting, narrowed = stories = Story(), Story(when_removed="forget"), Story()
+    ignoring, forgetting, narrowed = stories = _Story(), _Story(when_removed="forget"), _Story()
     for story in stories:
         story.list(ingress(SHOP))
     narrowed.configure(selector="tier=public")
@@ -204,7 +204,7 @@ def test_what_is_meant_to_vanish_is_dropped_at_once():
 
 
 def test_a_move_to_an_http_route_keeps_the_service_and_its_check():
-    story = Story()
+    story = _Story()
     story.list(ingress(SHOP))
     checks = story.joined.canary.checks
     story.list(http_route(SHOP))
@@ -213,7 +213,7 @@ def test_a_move_to_an_http_route_keeps_the_service_and_its_check():
 
 
 def test_a_failed_listing_changes_nothing_even_after_an_edit_of_the_entry():
-    story = Story(when_removed="forget")
+    story = _Story(when_removed="forget")
     story.list(ingress(SHOP))
     assert story.list(fails=True) == [SHOP]
     story.configure(when_removed="forget", namespaces=["shop"])
@@ -223,7 +223,7 @@ def test_a_failed_listing_changes_nothing_even_after_an_edit_of_the_entry():
 def test_beyond_the_limits_new_routes_are_skipped_and_known_ones_stay(monkeypatch):
     monkeypatch.setattr(listing, "MAX_ROUTES", 3)
     monkeypatch.setattr(listing, "MAX_ROUTES_OF_NAMESPACE", 2)
-    story = Story()
+    story = _Story()
     story.list(ingress(SHOP, created=NEW))
     flood = [ingress(f"{name}.example.org", name, name[0]) for name in ("a1", "a2", "a3")]
     assert story.list(*flood, ingress(SHOP, created=NEW)) == ["a1.example.org", "a2.example.org", SHOP]
@@ -233,7 +233,7 @@ def test_beyond_the_limits_new_routes_are_skipped_and_known_ones_stay(monkeypatc
 def test_joining_reads_no_file_again(tmp_path):
     (tmp_path / "customers.csv").write_text("name,sla,services\nacme,gold,blog\n")
     file = {"services": {"blog": "https://other.test/"}, "slas": {"gold": {"target": "99.9 %"}}}
-    story = Story(file | {"customers": str(tmp_path / "customers.csv")})
+    story = _Story(file | {"customers": str(tmp_path / "customers.csv")})
     (tmp_path / "customers.csv").unlink()
     story.list(ingress(SHOP))
     assert list(story.joined.cfa.inventory.services) == ["blog", SHOP]

@@ -18,8 +18,8 @@ from canary.client.trace import Trace
 from canary.kinds.registry import AnyCheck
 from fivenines.config import Config
 from fivenines.config.services import Service, expand_services
-from fivenines.discovery.annotations import check_settings
-from fivenines.discovery.route import Route, Scheme
+from fivenines.kubernetes.annotations import check_settings
+from fivenines.kubernetes.route import Route, Scheme
 from fivenines_core.model.reasons import phrase_of
 
 MAX_CONCURRENT_PROBES = 32

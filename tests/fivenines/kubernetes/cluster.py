@@ -13,9 +13,9 @@ def _metadata(name, namespace, created, annotations):
     return {"name": name, "namespace": namespace, "creationTimestamp": created, "annotations": own}
 
 
-def ingress(host, name="web", namespace="shop", paths=("/",), created=OLD, tls=False, **annotations):
+def ingress(host, name="web", namespace="shop", *, paths=("/",), created=OLD, **annotations):
     rule = {"host": host, "http": {"paths": [{"path": path, "pathType": "Prefix"} for path in paths]}}
-    spec = {"rules": [rule], "tls": [{"hosts": [host]}] if tls else []}
+    spec = {"rules": [rule]}
     return {"kind": "Ingress", "metadata": _metadata(name, namespace, created, annotations), "spec": spec}
 
 
@@ -45,6 +45,7 @@ class Cluster(ThreadingHTTPServer):
         return {"discover": {"kubernetes": own | entry}, "defaults": {"proxy": self.url}, "state_dir": str(folder)}
 
     def stop(self):
+        """Stop serving."""
         self.shutdown()
         self.server_close()
 

@@ -9,7 +9,7 @@ import aiohttp
 import msgspec
 
 from fivenines.config.discover import KubernetesEntry
-from fivenines.discovery.objects import HttpRoute, Ingress, RoutingObject
+from fivenines.kubernetes.objects import HttpRoute, Ingress, RoutingObject
 from fivenines_core.io.certificates import verifying_context
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.secret_file import bearer_header
