@@ -40,6 +40,7 @@ from fivenines.config.customer_checks import customer_problems, customer_warning
 from fivenines.config.customer_mail import CustomerMail
 from fivenines.config.customers import Customers, ShortSupplier, build_customers, names_of
 from fivenines.config.discover import Discover, DiscoveredService, KubernetesEntry
+from fivenines.config.discovery_teams import discovery_teams
 from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.groups import group_problems, group_warnings, with_members_of_groups
@@ -206,7 +207,13 @@ class Config(Watched):
     def _build_inventory(self) -> Inventory:
         tenants = names_of(self.customers)
         inventory = build_inventory(self.canary, self.collector, self.cfa, self.joined_locations, tenants)
-        inventory = replace(inventory, is_private=self.console.private, sample_until=self.collector.sample_until)
+        inventory = replace(
+            inventory,
+            is_private=self.console.private,
+            sample_until=self.collector.sample_until,
+            has_discovery=self.discover is not None,
+            discovery_teams=discovery_teams(self.discover, self),
+        )
         if self.discover and not inventory.services:  # nothing has been discovered, so nothing is probed
             inventory = replace(inventory, expects_results=False)
         shares = self.shares(inventory)

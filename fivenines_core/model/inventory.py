@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from fivenines_core.model.groups import unknown_group
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.model.renames import Renames
+from fivenines_core.model.resources import STORE
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource, WhenTrafficStops
 
 BUDGET_SECONDS = 30 * 86_400.0
@@ -148,6 +149,21 @@ class Inventory:
     """True if the console is private, so that no port may name a service to a reader without a token."""
     sample_until: int | None = None
     """In the demo, the time before which all figures and incidents are made up."""
+    has_discovery: bool = False
+    """True if ``discover`` is set, so that services and groups come and go without a change of the file."""
+    discovery_teams: frozenset[str] = field(default=frozenset(), compare=False)  # only for warnings about the file
+    """The teams that a discovered service may page."""
+
+    def is_discovered(self, name: str) -> bool:
+        """Return whether a service was found in Kubernetes."""
+        return name in self.services and bool(self.services[name].discovered_from)
+
+    def is_public_by_default(self, name: str) -> bool:
+        """Return whether a status page that lists no services may show this one."""
+        if name in self.services:
+            return not self.is_discovered(name)
+        # The counts and incidents of a discovered service outlast it, and nothing in them says where it came from.
+        return not self.has_discovery or name == STORE
 
     def has_traffic_alert(self, name: str | None) -> bool:
         """Return whether requests that are counted for this name are evidence for a service's alert and uptime."""
