@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.messages.deleted_routes import deletion_remarks
 from cfa.messages.description import Description, Situation, latest_start, response_facts, went_down_at
 from cfa.messages.leads import lead_facts
 from cfa.messages.message import Fact, ServiceRow
@@ -54,6 +55,7 @@ def describe_checks(situation: Situation) -> Description:
     rows = _rows(situation, affected_services, with_origin=not _share_locations(situation.inventory, failing))
     sentences = [
         _since_when(situation, failing),
+        *deletion_remarks(situation, failing),
         *_remarks_on_traffic(affected_services),
         *_blip_remark(situation, failing),
     ]

@@ -12,7 +12,7 @@ from cfa.services.states import ServiceStates
 from cfa.services.window_counts import LONGEST, ServiceCounts, counts_in_window
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.model.page_after import PageAfterReason, page_after
-from fivenines_core.wire.api_services import Service, ServiceIncident
+from fivenines_core.wire.api_services import DiscoveredFrom, Service, ServiceIncident
 from fivenines_core.wire.api_status import WindowCounts
 
 
@@ -38,6 +38,7 @@ def service_row(
         owner=(settings and settings.owner) or None,
         team=(settings and settings.team) or None,
         group=inventory.group_of(service.name) or msgspec.UNSET,
+        discovered_from=_discovered_from(settings) or msgspec.UNSET,
         needs=sorted(inventory.dependencies_of(service.name)),
         kind="store" if service.is_store else "service",
         state=state.name,
@@ -91,6 +92,11 @@ def _incident(opened: OpenIncident, inventory: Inventory) -> ServiceIncident:
         recovered_at=opened.recovered_at,
         is_note=is_note(incident),
     )
+
+
+def _discovered_from(settings: MonitoredService | None) -> list[DiscoveredFrom]:
+    routes = settings.discovered_from if settings else ()
+    return msgspec.convert(routes, list[DiscoveredFrom], from_attributes=True)
 
 
 def _page_after(facts: ServiceFacts, settings: MonitoredService | None) -> tuple[float | None, PageAfterReason | None]:

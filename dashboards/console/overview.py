@@ -1,6 +1,6 @@
 """Produce the texts of the console's home page: headline, service states and budgets, monitoring problems (pure)."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, overload, wording
@@ -148,6 +148,13 @@ def page_countdown(service: Service) -> str:
         return ""
     so_far = wording.seconds(int(service.pending_seconds))
     return f"probes have failed for {so_far}, pages at {wording.seconds(service.page_after_seconds)}"
+
+
+def discovered_from(service: Service, now: float, zone: str) -> Iterator[str]:
+    """Yield each object in Kubernetes that a service came from, and when it was deleted."""
+    for route in service.discovered_from or ():
+        deleted = "" if route.deleted_at is None else f", deleted at {wording.moment(route.deleted_at, zone, now)}"
+        yield f"{route.kind} {route.namespace}/{route.name}{deleted}"
 
 
 def page_rule(service: Service) -> str:

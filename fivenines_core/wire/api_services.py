@@ -125,6 +125,15 @@ class Blip(msgspec.Struct, frozen=True, kw_only=True):
         return (self.closed_at or self.first_failure_at) - self.first_failure_at
 
 
+class DiscoveredFrom(msgspec.Struct, frozen=True, kw_only=True):
+    """An Ingress or HTTPRoute in Kubernetes. ``deleted_at`` is when it was found to serve the host no longer."""
+
+    kind: str
+    namespace: str
+    name: str
+    deleted_at: float | None = None
+
+
 class Service(msgspec.Struct, frozen=True, kw_only=True):
     """A row of ``GET /v1/services``. Its figures cover 30 days.
 
@@ -153,6 +162,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     * ``pending_seconds``: the downtime that counts towards the page, while it is down and has not paged.
     * ``page_after_reason``: ``configured``, ``objective`` or ``recent_short_outage``; null without checks.
     * ``job_only``: it has nothing but a heartbeat.
+    * ``discovered_from``: the objects that serve its host; absent if it is written in the file.
     """
 
     name: str
@@ -161,6 +171,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     owner: str | None = None
     team: str | None = None
     group: str | msgspec.UnsetType = msgspec.UNSET
+    discovered_from: list[DiscoveredFrom] | msgspec.UnsetType = msgspec.UNSET
     needs: list[str] = []
     kind: str = "service"
     state: str = "unknown"

@@ -11,7 +11,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from dashboards.console import ages, jobs, locations, sources, wording
-from dashboards.console.overview import page_countdown, page_rule, period
+from dashboards.console.overview import discovered_from, page_countdown, page_rule, period
 from fivenines.commands.display.location_table import location_lines
 from fivenines.commands.display.service_table import STATES, service_lines
 from fivenines.commands.display.views import (
@@ -132,6 +132,7 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
         "Runbook": service.runbook,
     }
     yield from (_line(f"{label}: {text}") for label, text in about.items() if text)
+    yield from (_line(f"Kubernetes: {text}") for text in discovered_from(service, service.at, time_zone))
     if service.job:
         yield from (_line(f"{label}: {text}") for label, text in jobs.facts(service.job, service.at, time_zone).items())
     if rule := page_rule(service):
