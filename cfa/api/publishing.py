@@ -71,7 +71,8 @@ class PublishingApi:
 
     async def _for_notice(self, request: web.Request) -> web.Response:
         names = {counted_form(name) for name in request.query.getall("service", [])}
-        pages = [page for page in self._pages if not names or page.concerned_by(names)]
+        inventory = self._engine.config.inventory
+        pages = [page for page in self._pages if not names or page.concerned_by(names, inventory)]
         return json_response(PageList(pages=self._reached(pages)))
 
     async def _for_maintenance(self, request: web.Request) -> web.Response:

@@ -21,7 +21,7 @@ from cfa.incidents.incident import Incident
 from cfa.services.published_parts import PublishedCounts
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import json_response
-from fivenines_core.model.status_page import StatusPage, main_page, parts_on
+from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, main_page, parts_on
 from fivenines_core.wire.part import WholeService
 from fivenines_core.wire.public_status import Summary
 from fivenines_core.wire.service_points import MAX_SERVICES
@@ -70,10 +70,10 @@ class StatusPageApi:
         if page is None:
             raise web.HTTPNotFound(text="there is no such status page; see GET /v1/status-pages")
         # A visitor can ask for the badge of any name. With ``configured``, that does not reveal the services that are
-        # known only from their metrics.
+        # known only from their metrics, or discovered and not published.
         if "configured" in request.query:
             situation = await self.situation()
-            if not set(names) <= set(situation.configured_services()):
+            if not set(names) <= {*situation.configured_services(), *self._pages[MAIN_PAGE].services}:
                 raise web.HTTPNotFound(text="there is no such configured service")
         content = await self.content(page)
         return json_response(content.summary)

@@ -8,6 +8,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from cfa.incidents.incident import Incident
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.public_updates import pages_of, update_changes
 from fivenines_core.model.status_page import MAIN_PAGE, StatusPage, is_concerned
 from fivenines_core.wire.incident import AffectedService, TimelineEntry
@@ -38,7 +39,9 @@ def _may_spare_some_parts(service: AffectedService) -> bool:
     return service.traffic.is_limited_to_parts or not service.checks
 
 
-def readers_of(addressed: Sequence[str], services: Collection[str], pages: Sequence[StatusPage]) -> Readers:
+def readers_of(
+    addressed: Sequence[str], services: Collection[str], pages: Sequence[StatusPage], inventory: Inventory
+) -> Readers:
     """Return the readers of an update that is ``addressed`` to services, parts or the main page.
 
     ``services`` are those of its incident. A page that shows none of them has no place for the update.
@@ -48,7 +51,7 @@ def readers_of(addressed: Sequence[str], services: Collection[str], pages: Seque
     for page in pages:
         # An update that is addressed to the main page appears there for all of the incident's services.
         is_addressed_itself = page.name == MAIN_PAGE and MAIN_PAGE in addressed
-        if page.concerned_by(services if is_addressed_itself else names):
+        if page.concerned_by(services if is_addressed_itself else names, inventory):
             chosen.append(page)
     return Readers(names, tuple(chosen))
 

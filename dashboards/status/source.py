@@ -16,6 +16,7 @@ from fivenines_core.io.background_refresh import BackgroundRefresh
 from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
 from fivenines_core.wire.part import parse_part
 from fivenines_core.wire.public_status import Service, Summary
+from fivenines_core.wire.service_points import MAX_SERVICES
 
 logger = logging.getLogger("dashboards")
 
@@ -112,7 +113,8 @@ class SummarySource:
             self._refresh.start(self._update())
 
     async def _update(self) -> None:
-        if self._page.name == MAIN_PAGE:
+        # Discovered groups may outgrow the limit. The alarm engine then chooses the worst services of its own list.
+        if self._page.name == MAIN_PAGE and len(self._page.services) <= MAX_SERVICES:
             response = await self._ask_engine(service=self._page.services)
         else:
             response = await self._ask_engine(page=self._page.name)
@@ -158,9 +160,9 @@ def _outdated(snapshot: Snapshot) -> Snapshot:
 
 
 def _without_history(page: StatusPage) -> Snapshot:
-    services = tuple(map(_without_data, page.services))
+    services = tuple(map(_without_data, page.services[:MAX_SERVICES]))
     at = datetime.now(UTC).replace(microsecond=0)
-    summary = Summary(at=at, services=services, services_total=len(services))
+    summary = Summary(at=at, services=services, services_total=len(page.services))
     return Snapshot(_with_titles(summary, page), is_current=False, has_history=False)
 
 

@@ -485,7 +485,7 @@ def _service_errors(config: Config) -> Iterator[dict[str, Any]]:
     # A report for an unknown team has no services, so the reports are checked only once the teams are right.
     problems = list(team_problems(config, config.discovery_entries)) or report_problems(config.cfa, config.report)
     yield from (_error(*problem) for problem in problems)
-    yield from (_error(*problem) for problem in public_problems(config.console, config.cfa.inventory))
+    yield from (_error(*problem) for problem in public_problems(config.console, config.cfa))
     yield from (_error(*problem) for problem in page_problems(config.status_pages, config.cfa.inventory))
     for place, message in customer_problems(config.customers, config.slas, config.status_pages, config.cfa.inventory):
         yield _error(place, message)

@@ -7,7 +7,8 @@ from collections.abc import Iterator
 
 from cfa.config import CfaConfig
 from fivenines_core.io.yaml_node import KeyPath
-from fivenines_core.model.groups import unknown_group
+from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.similar_names import similar_names
 
 
 def with_members_of_groups(cfa: CfaConfig) -> CfaConfig:
@@ -27,19 +28,34 @@ def with_members_of_groups(cfa: CfaConfig) -> CfaConfig:
 def group_problems(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     """Yield the place and the message for each group of a route or an escalation that does not exist.
 
-    This is an error and no warning, because a route that is left without any service would match all.
+    With ``discover`` that is only a warning, since the group may get its services later.
     """
+    if not cfa.inventory.has_discovery:
+        yield from ((place, cfa.inventory.unknown_group(title)) for place, title in _unknown_groups(cfa))
+
+
+def undiscovered_group(title: str, inventory: Inventory) -> str:
+    """Warn of a group that has no service unless one is discovered."""
+    warning = f"the group '{title}' is empty until a service is discovered in it"
+    if close := similar_names(title, inventory.groups()):
+        return f"{warning}; did you mean '{close[0]}'?"
+    return warning
+
+
+def _unknown_groups(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     groups = cfa.inventory.groups()
     titles_by_rule = {("routes", number): route.groups for number, route in enumerate(cfa.routes)}
     titles_by_rule |= {("escalations", number): step.groups for number, step in enumerate(cfa.escalations)}
     for rule, titles in titles_by_rule.items():
         for index, title in enumerate(titles):
             if title not in groups:
-                yield ("cfa", *rule, "groups", index), unknown_group(title, groups)
+                yield ("cfa", *rule, "groups", index), title
 
 
 def group_warnings(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     """Yield the place and a warning for each likely mistake by which a service would miss its group's route."""
+    for place, title in _unknown_groups(cfa):
+        yield place, undiscovered_group(title, cfa.inventory)
     groups = cfa.inventory.groups()
     first_spellings: dict[str, str] = {}
     for title, members in groups.items():

@@ -35,11 +35,11 @@ def misfit_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
 
 
 def is_misfit(name: str, cfa: CfaConfig) -> bool:
-    """Return whether there are services, and a name fits none of them."""
+    """Return whether there are services or they will be discovered, and a name fits none of them."""
     services = cfa.inventory.services
     # "*" stands for all services, and "store" for a monitored DynamoDB store as a whole.
     fits = owner_of(name) in services or name == "*" or (_has_tables(cfa) and name == "store")
-    return bool(services) and not fits
+    return (bool(services) or cfa.inventory.has_discovery) and not fits
 
 
 def _has_tables(cfa: CfaConfig) -> bool:
@@ -62,7 +62,10 @@ def unrouted_services(tree: Node, cfa: CfaConfig) -> Iterator[str]:
         takes_outages = not route.categories or "availability" in route.categories
         if takes_outages and route.severities != ("ticket",):
             names = route.tables or route.scope.get("service") or route.scope.get("table")
-            routed.update(map(owner_of, names or ["*"]))  # a route that names none matches all
+            if names:
+                routed.update(map(owner_of, names))
+            elif not route.groups:
+                routed.add("*")  # a route that names neither services nor groups matches all
     if "*" in routed or not (cfa.routes or any(each.team for each in cfa.destinations)):
         return
     has_owners = any(service.team for service in cfa.inventory.services.values())
@@ -97,6 +100,8 @@ def _resource_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
 
 def misfit_mutes(mutes: Iterable[Mute], inventory: Inventory) -> Iterator[str]:
     """Yield a line for each service or team in a silence or window, as the API lists them, that matches no service."""
+    if inventory.has_discovery:  # they may be for discovered services, which the file does not have
+        return
     for mute in mutes:
         kind = "silence" if mute.kind == "silence" else "maintenance window"
         if mute.teams:  # it covers whichever services the teams own, so only the teams are checked
@@ -119,6 +124,8 @@ def unknown_service(name: str, inventory: Inventory) -> str:
         return f"the service '{name}' is now called '{inventory.renames.name(name)}'; write that"
     if remedy := unknown_name_remedy(name):
         return f"there is no service '{name}'; {remedy}"
+    if inventory.has_discovery and not similar_names(name, inventory.services):
+        return f"the file has no service '{name}'; if it is discovered, write it into the file or name its group"
     return f"there is no service '{name}'{nearest_name(name, inventory.services)}"
 
 

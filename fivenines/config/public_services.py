@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from cfa.config import CfaConfig
 from dashboards.config import ConsoleConfig, PublicGroup
+from fivenines.config.groups import undiscovered_group
 from fivenines.config.misfits import is_misfit, unknown_service
 from fivenines.config.status_pages import name_problem, part_doubt
 from fivenines_core.io.yaml_node import KeyPath
@@ -21,8 +22,23 @@ def with_public_groups(console: ConsoleConfig, inventory: Inventory) -> ConsoleC
     return console.model_copy(update={"public_groups": members})
 
 
-def public_problems(console: ConsoleConfig, inventory: Inventory) -> Iterator[tuple[KeyPath, str]]:
-    """Yield the place and the message for each unknown group, and if the groups make the page too long."""
+def public_problems(console: ConsoleConfig, cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
+    """Yield the place and the message for each entry that the page cannot show."""
+    # Discovery fills and empties groups at any time, which must not make the settings invalid.
+    if cfa.inventory.has_discovery:
+        return _unwritten_services(console, cfa)
+    return _group_problems(console, cfa.inventory)
+
+
+def _unwritten_services(console: ConsoleConfig, cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
+    """Yield each name that is not a service of the file. It would publish whichever host is discovered under it."""
+    for index, entry in enumerate(console.public_services):
+        if isinstance(entry, str) and is_misfit(cfa.inventory.renames.name(entry), cfa):
+            yield (*_PLACE, index), unknown_service(owner_of(entry), cfa.inventory)
+
+
+def _group_problems(console: ConsoleConfig, inventory: Inventory) -> Iterator[tuple[KeyPath, str]]:
+    """Yield each unknown group, and the list if its groups make the page too long."""
     for index, entry in enumerate(console.public_services):
         if isinstance(entry, PublicGroup) and entry.group not in console.public_groups:
             yield (*_PLACE, index, "group"), inventory.unknown_group(entry.group)
@@ -32,8 +48,10 @@ def public_problems(console: ConsoleConfig, inventory: Inventory) -> Iterator[tu
 
 
 def public_warnings(console: ConsoleConfig, cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
-    """Yield the place and the message for each name that will probably never have data."""
+    """Yield the place and the message for each empty group, and each name that will probably never have data."""
     for index, entry in enumerate(console.public_services):
+        if isinstance(entry, PublicGroup) and entry.group not in console.public_groups:
+            yield (*_PLACE, index, "group"), undiscovered_group(entry.group, cfa.inventory)
         if isinstance(entry, str) and (doubt := _name_doubt(entry, cfa)):
             yield (*_PLACE, index), doubt
 

@@ -26,8 +26,9 @@ def paged_destinations(cfa: CfaConfig) -> set[str]:
     for outage in _sample_outages(cfa):
         paged.update(routes.destinations_for(outage, "page"))
         for step in cfa.escalations:
-            if outage.category != "monitoring" and concerns(step.services, outage, None):
+            if outage.category != "monitoring" and concerns(step, outage, None):
                 paged.update(routes.aliases[name] for name in step.to)
+    paged.update(routes.aliases[name] for name in _paged_after_discovery(cfa) if name in routes.accepting("page"))
 
     fallbacks = {name: routes.aliases[each.fallback] for name, each in routes.fallbacks.items() if each.fallback}
     # A fallback may have a fallback of its own.
@@ -35,6 +36,21 @@ def paged_destinations(cfa: CfaConfig) -> set[str]:
         paged |= further
     # Names with the same address count as one destination. ``aliases`` maps each to the first, which ``paged`` has.
     return {name for name, first_name in routes.aliases.items() if first_name in paged}
+
+
+def _paged_after_discovery(cfa: CfaConfig) -> Iterator[str]:
+    """Yield the destinations of the groups and teams that may get their services from discovery."""
+    if not cfa.inventory.has_discovery:
+        return
+    for route in cfa.routes:
+        if route.groups and not _is_for_tickets(route):
+            yield from route.to
+    for step in cfa.escalations:
+        if step.groups:
+            yield from step.to
+    for name, destination in destinations_by_name(cfa.destinations).items():
+        if destination.team in cfa.inventory.discovery_teams:
+            yield name
 
 
 def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
@@ -46,8 +62,8 @@ def _sample_outages(cfa: CfaConfig) -> Iterator[Incident]:
     resources = {name for name in (*services, *named) if has_tables or owner_of(name) in services}
     for name in resources:
         yield _outage({"service": name})
-    if has_tables:
-        yield _outage({})  # the whole store
+    if has_tables or cfa.inventory.has_discovery:
+        yield _outage({})  # the whole store, or a discovered service that no route names
 
     # A route with a scope or with categories may match none of those outages, so each gets samples made to fit it.
     for route in cfa.routes:

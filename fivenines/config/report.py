@@ -7,6 +7,7 @@ from pydantic import BeforeValidator, Discriminator, Field, Tag
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver, ReportConfig, Schedule
+from fivenines.config.groups import undiscovered_group
 from fivenines.config.notify import Mail, as_list
 from fivenines.config.report_targets import split_targets, target_settings
 from fivenines.config.status_pages import name_problem, part_doubt
@@ -125,7 +126,7 @@ def _group_problem(report: ReportConfig, cfa: CfaConfig) -> str | None:
         return "a public report takes no group, since a service that joins it would be disclosed; name its services"
     if report.only:
         return "a report takes only one of group, team and services; remove the others"
-    if report.group not in cfa.inventory.groups():
+    if report.group not in cfa.inventory.groups() and not cfa.inventory.has_discovery:
         return cfa.inventory.unknown_group(report.group or "")
     return None
 
@@ -133,6 +134,8 @@ def _group_problem(report: ReportConfig, cfa: CfaConfig) -> str | None:
 def report_warnings(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[KeyPath, str]]:
     """Yield the place and the message for each doubtful part, and for each report that a customer would get twice."""
     for place, report in _reports_by_place(cfa, written).items():
+        if report.group is not None and report.group not in cfa.inventory.groups():
+            yield (*place, "group"), undiscovered_group(report.group, cfa.inventory)
         for name in report.only:
             if doubt := part_doubt(name, cfa.inventory):
                 yield place, doubt

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.part import Part, ServiceOrPart, parse_name, parse_part, parts_among
 
 MAIN_PAGE = "/status"
@@ -25,7 +26,7 @@ class ServiceGroup:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StatusPage:
-    """One status page. Only the main page may have no services, and it then shows all."""
+    """One status page. Only the main page may have no services, and it then shows all but the discovered ones."""
 
     name: str = MAIN_PAGE
     title: str = "Service status"
@@ -69,10 +70,10 @@ class StatusPage:
         """Return whether its customer's contract is over at this time."""
         return self.ends_at is not None and self.ends_at <= at
 
-    def concerned_by(self, addressed: Collection[str]) -> list[str]:
+    def concerned_by(self, addressed: Collection[str], inventory: Inventory) -> list[str]:
         """Return those of its services and parts that a message about the ``addressed`` ones concerns."""
         if not self.services:
-            return [name for name in addressed if not parse_part(name)]
+            return [name for name in addressed if not parse_part(name) and inventory.is_public_by_default(name)]
         return [str(line) for line in self.shown if is_concerned(line, addressed)]
 
 

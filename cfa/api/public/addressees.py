@@ -26,6 +26,7 @@ class UpdateAddressees:
     ) -> None:
         self._services = services
         self._pages = config.status_pages
+        self._inventory = config.inventory
         self._failed = _failed_parts(incident, services, calculator)
         self._is_about_parts = is_about_parts(incident)
         published = {name for name in config.published_parts if parse_name(name).service in services}
@@ -44,7 +45,8 @@ class UpdateAddressees:
         choices = []
         for name in self._names:
             candidates = pages_showing[name] if parse_part(name) else self._pages
-            pages = tuple(page.name for page in readers_of([name], self._services, candidates).pages)
+            readers = readers_of([name], self._services, candidates, self._inventory)
+            pages = tuple(page.name for page in readers.pages)
             choices.append(Addressee(name=name, pages=pages, has_failed=name in self._failed))
         return tuple(choices)
 
@@ -67,7 +69,7 @@ class UpdateAddressees:
     def readers(self, typed: Sequence[str]) -> Readers:
         """Return the readers of an update to these names. If ``typed`` is empty, return the default readers."""
         addressed = [counted_form(name) for name in typed] or self._by_default()
-        return readers_of(addressed, self._services, self._pages)
+        return readers_of(addressed, self._services, self._pages, self._inventory)
 
     def _by_default(self) -> Sequence[str]:
         if self.must_choose:

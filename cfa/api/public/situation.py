@@ -70,8 +70,9 @@ class StatusSituation:
         self._part_calculators: dict[str, PartCalculator] = {}
 
     def configured_services(self) -> list[str]:
-        """Return the services that an operator has named, the worst first."""
-        return [name for name, number in self.numbers.items() if self.board.is_configured(number)]
+        """Return the services that an operator has named, the worst first. Discovered ones are not among them."""
+        named = (name for name, number in self.numbers.items() if self.board.is_configured(number))
+        return [name for name in named if self.config.inventory.is_public_by_default(name)]
 
     def is_slow(self, part: Part) -> bool:
         """Return whether a part's own responses are slow, or those to its service's checks."""

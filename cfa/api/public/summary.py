@@ -45,6 +45,8 @@ def names_on(page: StatusPage, situation: StatusSituation) -> list[ServiceOrPart
 
     Of those, the members of groups come first, in the order of the file. The others follow by their titles.
     """
+    if len(page.services) > MAX_SERVICES:
+        return _without_healthiest_members(page, situation)
     if page.services:
         return page.shown
     inventory = situation.config.inventory
@@ -54,6 +56,15 @@ def names_on(page: StatusPage, situation: StatusSituation) -> list[ServiceOrPart
     others = [name for name in worst if not inventory.group_of(name)]
     others.sort(key=lambda name: inventory.title_of(name).casefold())
     return [WholeService(name) for name in (*grouped, *others)]
+
+
+def _without_healthiest_members(page: StatusPage, situation: StatusSituation) -> list[ServiceOrPart]:
+    """Cut a page whose groups have outgrown the limit. What it lists by name stays, and so do the worst members."""
+    by_name = [name for group in page.groups if not group.heading for name in group.services]
+    on_page = set(page.services)
+    worst_first = [name for name in situation.numbers if name in on_page and name not in by_name]
+    kept = {*by_name, *worst_first[: MAX_SERVICES - len(by_name)]}
+    return [name for name in page.shown if str(name) in kept]
 
 
 def page_content(page: StatusPage, situation: StatusSituation, counts: Mapping[str, CountsByDay]) -> PageContent:
@@ -146,7 +157,7 @@ def _has_update_for(incident: Incident, page: StatusPage, name: ServiceOrPart) -
 def _notices(page: StatusPage, situation: StatusSituation) -> Iterator[public.Notice]:
     """Yield the current and recent notices, the newest first, except those that are only about others."""
     for notice in reversed(situation.notices):
-        names = page.concerned_by(notice.services)
+        names = page.concerned_by(notice.services, situation.config.inventory)
         is_for_page = bool(names) or not notice.services
         is_recent = notice.ended_at is None or situation.at - notice.ended_at < ENDED_NOTICE_SECONDS
         if is_for_page and is_recent:

@@ -148,7 +148,7 @@ def _add_escalations(
     for escalation in routes.escalations:
         for told in _unacknowledged_pages(tracked, paged_by=now - escalation.after_seconds):
             service = told.service
-            if not concerns(escalation.services, incident, tracked.affected_services.get(service)):
+            if not concerns(escalation, incident, tracked.affected_services.get(service)):
                 continue
             if not may_escalate(tracked, service, told.at + escalation.after_seconds):
                 continue

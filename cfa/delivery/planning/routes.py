@@ -276,20 +276,22 @@ def _matches(route: Route, scope: Scope, further_resources: Collection[str]) -> 
         names_part = key == "service" and scope.resource in values
         if "*" not in values and scope[key] not in values and not names_part:
             return False
-    # Despite its name, ``route.tables`` lists services as well as database tables.
-    return _names_any(route.tables, [scope.resource, *further_resources])
+    # Despite its name, ``route.tables`` lists services as well as database tables, and the members of ``route.groups``.
+    is_for_all = not route.tables and not route.groups
+    return is_for_all or _names_any(route.tables, [scope.resource, *further_resources])
 
 
-def concerns(names: Sequence[str], incident: Incident, affected: AffectedService | None) -> bool:
-    """Return whether ``affected``, or else the whole incident, is about one of the named resources."""
+def concerns(escalation: Escalation, incident: Incident, affected: AffectedService | None) -> bool:
+    """Return whether an escalation is for ``affected``, or else for the whole incident."""
+    is_for_all = not escalation.services and not escalation.groups
     resources = [scope.resource for scope in _scopes(incident, affected)]
-    return _names_any(names, [*resources, *_further_resources(incident, affected)])
+    return is_for_all or _names_any(escalation.services, [*resources, *_further_resources(incident, affected)])
 
 
 def _names_any(names: Sequence[str], resources: Collection[str]) -> bool:
-    """Return whether one of the resources, or its service, is named. Empty ``names`` match everything."""
+    """Return whether one of the resources, or its service, is named."""
     # The part shop/checkout belongs to the service shop.
-    return not names or any(resource in names or owner_of(resource) in names for resource in resources)
+    return any(resource in names or owner_of(resource) in names for resource in resources)
 
 
 def _further_resources(incident: Incident, affected: AffectedService | None) -> Collection[str]:

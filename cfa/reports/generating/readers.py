@@ -6,6 +6,7 @@ from cfa.reports.model.audience import Audience
 from cfa.reports.model.period import Period
 from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.terms import TermsHistory
+from fivenines_core.model.inventory import Inventory
 
 NEWER_GROUP = "The group had no services at the end of this period, so the report has its present ones."
 
@@ -13,7 +14,7 @@ NEWER_GROUP = "The group had no services at the end of this period, so the repor
 def audience_of(report: ReportConfig, period: Period, config: CfaConfig, record: UptimeRecord) -> Audience:
     """Return the readers of one edition. Raise ``ValueError`` for a group that exists neither now nor did then."""
     if report.group is None:
-        return Audience(report.title, tuple(dict.fromkeys(report.only)), report.public)
+        return Audience(report.title, _named_services(report, config.inventory), report.public)
     then = TermsHistory(record.terms, config.inventory.renames).config_at(config, period.end)
     if members := then.inventory.groups().get(report.group):
         return Audience(report.heading, tuple(members))
@@ -21,3 +22,14 @@ def audience_of(report: ReportConfig, period: Period, config: CfaConfig, record:
     if members := config.inventory.groups().get(report.group):
         return Audience(report.heading, tuple(members), note=NEWER_GROUP)
     raise ValueError(config.inventory.unknown_group(report.group))
+
+
+def _named_services(report: ReportConfig, inventory: Inventory) -> tuple[str, ...]:
+    """Return what a report is limited to. A public one leaves out the discovered services, such as those of its team."""
+    names = tuple(dict.fromkeys(report.only))
+    if not report.public:
+        return names
+    written = tuple(name for name in names if not inventory.is_discovered(name))
+    if names and not written:  # a report without names would have all services
+        raise ValueError(f"a public report shows no discovered service; write {names[0]} into the file")
+    return written

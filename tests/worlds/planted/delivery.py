@@ -60,7 +60,7 @@ FAULTS = {
     ),
     "an_escalation_covers_other_teams": Fault(
         "cfa.delivery.planning.owed:_add_escalations",
-        "not concerns(escalation.services, incident, tracked.affected_services.get(service))",
+        "not concerns(escalation, incident, tracked.affected_services.get(service))",
         "False",
     ),
     "a_second_return_wakes_no_pager": Fault(
