@@ -402,7 +402,9 @@ class Engine:
     async def _step_jobs(self) -> None:
         """Apply pings and check the deadlines of jobs, unless a replay has yet to reach the stored state."""
         has_jobs = self.config.jobs or self.evaluator.jobs.open
-        if not has_jobs or self.is_replaying:
+        # While nothing has been discovered, this step alone keeps time and closes what is no longer watched.
+        is_needed = has_jobs or not self.config.inventory.expects_results
+        if not is_needed or self.is_replaying:
             return
         await self.pings.step(self.saver.save_jobs)
         # Normally a feed entry sets the clock and ends the replay. If only jobs are configured, no entry will arrive.

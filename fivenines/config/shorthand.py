@@ -99,9 +99,11 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
     except ValidationError:
         return values  # the caller's validation reports it, with the file's other errors
     settings = expand_services(watched.services, watched.defaults, _explicit_names(values.get("canary")))
-    if watched.services or values.get("discover"):
+    discovers = bool(values.get("discover"))
+    if watched.services or discovers:
         settings = merge_settings(settings, OWN_MACHINE_SETTINGS)
-    settings = merge_settings({"cfa": _build_routes(watched) | _cadences(watched, values.get("canary"))}, settings)
+    routing = _build_routes(watched, discovers=discovers)
+    settings = merge_settings({"cfa": routing | _cadences(watched, values.get("canary"))}, settings)
     if isinstance(watched.report, tuple):
         reports = [entry.settings(watched.service_teams) for entry in watched.report]
         settings = merge_settings({"cfa": {"reports": reports}}, settings)
@@ -172,7 +174,7 @@ def _cadences(watched: Watched, canary: Any) -> dict[str, Any]:
     return {"services": cadences} if cadences else {}
 
 
-def _build_routes(watched: Watched) -> dict[str, Any]:
+def _build_routes(watched: Watched, *, discovers: bool) -> dict[str, Any]:
     """Return the alarm engine's notification destinations and routes.
 
     Destinations in the top-level ``notify`` get all incidents. Those in a service's ``notify`` get only the incidents
@@ -204,10 +206,10 @@ def _build_routes(watched: Watched) -> dict[str, Any]:
             }
         )
     own = {"destinations": _dump_destinations(destinations), "routes": routes}
-    return dict(merge_settings(own, _expand_teams(watched)))
+    return dict(merge_settings(own, _expand_teams(watched, discovers=discovers)))
 
 
-def _expand_teams(watched: Watched) -> dict[str, Any]:
+def _expand_teams(watched: Watched, *, discovers: bool) -> dict[str, Any]:
     """Return the destinations of all teams, and the routes and escalations of those that own services."""
     by_team = {
         name: list(_with_names([notice.destination for notice in team.notify], f"team-{name}-"))
@@ -219,6 +221,8 @@ def _expand_teams(watched: Watched) -> dict[str, Any]:
         if services := [service for service, owner in watched.service_teams.items() if owner == name]:
             cfa["routes"] += team.routes(services, by_team[name])
             cfa["escalations"] += team.escalations(services, by_team)
+        elif discovers and not watched.services:  # somebody must hear why nothing is discovered
+            cfa["routes"] += team.routes([], by_team[name])
     return _without_empty(cfa)
 
 

@@ -51,8 +51,9 @@ class Team(Frozen):
     def routes(self, services: list[str], destinations: Sequence[Destination]) -> Iterator[dict[str, Any]]:
         """Yield the routes for the team's services, and for the monitoring that they rely on."""
         for route in routes_to(destinations):
-            for condition in ({"tables": services}, {"categories": ["monitoring"]}):
-                yield route | condition | {"ticket_hours": self.tickets}
+            if services:  # an empty list would match all
+                yield route | {"tables": services, "ticket_hours": self.tickets}
+            yield route | {"categories": ["monitoring"], "ticket_hours": self.tickets}
 
     def escalations(self, services: list[str], by_team: Mapping[str, list[Destination]]) -> Iterator[dict[str, Any]]:
         """Yield the escalations of the team's services, given the destinations of all teams."""

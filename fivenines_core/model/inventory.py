@@ -125,7 +125,7 @@ class Inventory:
     """All monitored services by name, the locations that probe them, and the reminder interval for other pages.
 
     ``time_zone`` is the IANA name of the zone in which people read times. ``expects_results`` is false if only jobs
-    are monitored, so that no canary runs and the collector has nothing to report. ``joined`` are those of
+    are monitored or nothing is discovered yet, so that the collector has nothing to report. ``joined`` are those of
     ``locations`` whose canaries get their checks from the centre. ``digests`` has the digest of each location's
     assignment, which its canaries report back once they run it. ``endpoints`` has the locations that the ``from`` of
     each DynamoDB endpoint names; empty means all. ``renames`` has the former names of services.

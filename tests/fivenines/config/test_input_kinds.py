@@ -27,6 +27,8 @@ LISTS_OF_TEXT |= {"files"}  # the collector's form of `log`, which has been spli
 LISTS_OF_TEXT |= {"holidays"}  # "Dec 25, 2027" is one date
 FREE_TEXT = {Holds.EXPECTATION, Holds.COMMAND, Holds.FIELDS, Holds.PARAMETERS}
 SAMPLES = {
+    "domains": ["example.org", "example.com"],
+    "namespaces": ["shop", "blog"],
     "connections": ["fresh", "pooled"],
     "days": ["tue", "thu"],
     "formats": ["csv", "json"],

@@ -152,6 +152,11 @@ def test_nothing_in_the_file_may_depend_on_a_discovered_service():
         _Story({"services": {"blog": {"url": "https://other.test/", "needs": SHOP}}})
 
 
+def test_while_nothing_is_discovered_the_teams_hear_of_the_monitoring_and_of_nothing_else():
+    routes = _Story().joined.cfa.routes
+    assert [(route.categories, route.tables) for route in routes] == [(("monitoring",), ())] * len(TEAMS)
+
+
 def test_an_entrys_teams_must_exist():
     with pytest.raises(ConfigError, match=r"discover\.kubernetes.*there is no team 'green'"):
         _Story(teams=["green"])

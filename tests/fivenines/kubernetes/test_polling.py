@@ -150,6 +150,7 @@ def test_up_without_written_services_pages_for_a_deleted_ingress_and_drops_it_wh
         wait_for(lambda: len(cluster.probed) > 3, log)
         cluster.objects, cluster.statuses = [], {}
         page = message(f"PAGE {SHOP}: HTTP 404")
+        assert "A route was deleted: Ingress shop/web at " in page
         assert "private words" not in page
         cluster.objects = [ingress(SHOP, ignore="true")]
         assert "no longer monitored" in message(f"CLOSED {SHOP}")
