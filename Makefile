@@ -87,7 +87,7 @@ lock:  ## update the pinned dependencies in requirements/
 	$(BIN)/uv pip compile --quiet --upgrade pyproject.toml --group build --group dev --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/dev.txt
 	@# What runs is what was tested: the same versions.
 	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/run.txt
-	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --extra apprise --extra grpc --extra postgres --extra redis --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/image.txt
+	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --extra grpc --extra postgres --extra redis --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/image.txt
 	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt requirements/canary.in --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/canary.txt
 	$(BIN)/uv pip compile --quiet --upgrade --group docs --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/docs.txt
 	$(BIN)/uv pip compile --quiet --upgrade --group openapi --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/openapi.txt
