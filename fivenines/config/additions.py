@@ -28,6 +28,8 @@ ServiceSettings = Mapping[str, Mapping[str, Any]]
 Notify = Sequence[Mapping[str, Any]]
 _NEEDS_DOUBLE_QUOTES = re.compile("[\n\x85\u2028\u2029]|^[“„‘]")
 """A line break of any kind, or a typographic quote at the start, of which loading warns in an unquoted value."""
+_NEEDS_QUOTES_IN_BRACKETS = re.compile(r"[\[\]{},?]")
+"""Within brackets, these end an unquoted value. A URL has them in a variable, an IPv6 address or a query."""
 
 
 class NotEditable(Exception):
@@ -173,7 +175,10 @@ def _add_url(text: str, name: str, url: Check) -> str:
     node = _find_node(root, path)
     if isinstance(node, yaml.ScalarNode) and node.value:  # a single URL
         start, end = node.start_mark.index, node.end_mark.index
-        return f"{text[:start]}[{text[start:end]}, {_inline([url])}]{text[end:]}"
+        first = text[start:end]
+        if not node.style and _NEEDS_QUOTES_IN_BRACKETS.search(node.value):
+            first = _inline([node.value])
+        return f"{text[:start]}[{first}, {_inline([url])}]{text[end:]}"
     return _insert(text, path, [url])
 
 

@@ -35,6 +35,7 @@ NEW = f"    - {URL}\n"
             f"services:\n  a: http://a/  # first\n  shop:\n{NEW}  # last\ncfa: {{}}\n",
         ),
         ("services:\n  shop: http://a/  # one\n", f"services:\n  shop: [http://a/, '{URL}']  # one\n"),
+        ("services:\n  shop: http://a/?x=1,2\n", f"services:\n  shop: ['http://a/?x=1,2', '{URL}']\n"),
         ("services:\n  shop: [http://a/]\n", f"services:\n  shop: [http://a/, '{URL}']\n"),
         ("services:\n  shop:\n  - http://a/  # one\n\ncfa: {}\n", f"services:\n  shop:\n  - http://a/  # one\n  - {URL}\n\ncfa: {{}}\n"),
         (
@@ -58,7 +59,6 @@ def test_an_address_is_added_where_people_would_add_it(before: str, after: str) 
         "services: ~\n",
         "- a\n",
         "services: {",
-        "services:\n  shop: http://a/?x=1,2\n",
         "services: 7\n",
     ],
 )
