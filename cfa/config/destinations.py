@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from cfa.config.hours import Hours
+from cfa.config.webhook_headers import WebhookHeaders, has_header
 from fivenines_core.model.http_urls import parse_target
 from fivenines_core.model.input_kinds import ListOf, Names, Recipients, Words
 from fivenines_core.model.listening import is_loopback
@@ -91,7 +92,7 @@ KINDS = {
         title="webhook",
         shorthand="The URL that notifications are posted to.",
         address=("url", "url_file"),
-        options=(*_ACCESS_FIELDS, "secret_file"),
+        options=(*_ACCESS_FIELDS, "secret_file", "headers"),
     ),
     "alertmanager": KindTraits(
         module="alertmanager",
@@ -275,6 +276,9 @@ class Destination(Access):
         None, description="The file with the URL, for a URL that is a secret, as those of Slack and Apprise are."
     )
     secret_file: SecretFile | None = Field(None, description="The file with the secret used to sign webhook requests.")
+    headers: WebhookHeaders = Field(
+        {}, repr=False, description="More headers for a webhook. Their values are secrets, usually given as ${NAME}."
+    )
     routing_key_file: TokenFile | None = Field(None, description="The file with PagerDuty's integration key.")
     routing_key: Annotated[str | None, Holds.SECRET] = Field(
         None, repr=False, description="The key, as ${NAME}, instead of routing_key_file."
@@ -339,7 +343,7 @@ class Destination(Access):
 
     @model_validator(mode="after")
     def _check_fields_for_kind(self) -> Self:
-        present = {name for name in _CONNECTION_FIELDS if getattr(self, name) not in ("", None)}
+        present = {name for name in _CONNECTION_FIELDS if getattr(self, name) not in ("", None, {})}
         traits = self.traits
         if traits.address and len(present.intersection(traits.address)) != 1:
             raise ValueError(f"a destination of kind {self.kind} needs {' or '.join(traits.address)}")
@@ -350,6 +354,14 @@ class Destination(Access):
         if self.group_seconds and traits.reader != "people":
             batching = sorted(kind for kind, each in KINDS.items() if each.reader == "people")
             raise ValueError(f"group_seconds is for {', '.join(batching)}: {self.kind} takes one incident at a time")
+        return self
+
+    @model_validator(mode="after")
+    def _check_headers(self) -> Self:
+        if has_header(self.headers, "Authorization") and (self.token_file or self.password_file):
+            raise ValueError("token_file and password_file set the header Authorization too; keep only one of them")
+        if has_header(self.headers, "X-Scope-OrgID") and self.tenant:
+            raise ValueError("tenant sets the header X-Scope-OrgID too; keep only one of them")
         return self
 
     @model_validator(mode="after")
@@ -385,7 +397,9 @@ class Destination(Access):
         elif self.kind == "log":
             values = []  # there is only one log, wherever its file is
         else:
-            values = [getattr(self, name) for name in names if name not in _API_FIELDS]
+            values = [getattr(self, name) for name in names if name not in (*_API_FIELDS, "headers")]
+            # A header may choose the recipient behind a shared URL. Without headers, the stored digests stay valid.
+            values += sorted(self.headers.items())
         without_folders = [value.name if isinstance(value, Path) else value for value in values]
         return f"{_digest(self.kind, *values)}/{_digest(self.kind, *without_folders)}"
 

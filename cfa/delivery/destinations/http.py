@@ -51,8 +51,10 @@ def read_secret(source: SecretSource) -> str:
 class JsonPoster:
     """A client that posts JSON to one destination. It has its own connection pool, so a stuck one blocks no other."""
 
-    def __init__(self, url: str | SecretSource, access: Access, path: str = "") -> None:
-        """Create the client. ``path`` is appended to ``url``.
+    def __init__(
+        self, url: str | SecretSource, access: Access, path: str = "", secret_headers: dict[str, str] | None = None
+    ) -> None:
+        """Create the client. ``path`` is appended to ``url``, and ``secret_headers`` are sent with each request.
 
         If the URL is secret, ``url`` is its source, and no error message repeats it.
         """
@@ -60,6 +62,7 @@ class JsonPoster:
         """A ``str`` is an ordinary URL. Anything else is the source of a secret one."""
         self._path = path
         self._access = access
+        self._secret_headers = secret_headers or {}
         timeout = aiohttp.ClientTimeout(total=RESPONSE_SECONDS, connect=CONNECT_SECONDS)
         files = (access.ca_file, access.certificate_file, access.key_file)
         custom_tls = client_tls(*files) if any(files) else None
@@ -83,6 +86,7 @@ class JsonPoster:
         url = self._resolve_url()
         try:
             all_headers = {"Content-Type": "application/json", **self._auth_headers(), **(headers or {})}
+            all_headers = self._secret_headers | all_headers
             proxy = proxy_of(url)
             async with self._session.post(
                 url, data=body, headers=all_headers, allow_redirects=False, proxy=proxy
@@ -91,7 +95,7 @@ class JsonPoster:
                     text = (await read_start(response, MAX_RESPONSE_BYTES)).decode(errors="replace").strip()
                     wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
                     secret_url = "" if isinstance(self._url, str) else url
-                    text_without_secrets = describe(text, secret_url)
+                    text_without_secrets = describe(text, secret_url, self._secret_headers.values())
                     raise refusal(response.status, text_without_secrets, wait)  # a DeliveryFailed
                 return await _read_first_chunk(response)
         except aiohttp.ConnectionTimeoutError as error:

@@ -40,13 +40,14 @@ class WebhookDestination:
         access: Access = NO_CREDENTIALS,
         *,
         secret_file: Path | None = None,
+        headers: dict[str, str] | None = None,
         dedup_prefix: str = "",
     ) -> None:
         self.name = name
         self._context = context
         self._secret_file = secret_file
         self._dedup_prefix = dedup_prefix
-        self._poster = JsonPoster(url, access)
+        self._poster = JsonPoster(url, access, secret_headers=headers)
 
     async def send(self, notification: Notification, now: float) -> None:
         """Post one notification. Raises ``DeliveryFailed``."""
@@ -67,5 +68,11 @@ def build(name: str, settings: Destination, config: CfaConfig, context: MessageC
     """Return the client for these settings."""
     url = settings.url_file or settings.url
     return WebhookDestination(
-        name, url, context, settings, secret_file=settings.secret_file, dedup_prefix=config.dedup_prefix
+        name,
+        url,
+        context,
+        settings,
+        secret_file=settings.secret_file,
+        headers=settings.headers,
+        dedup_prefix=config.dedup_prefix,
     )
