@@ -67,7 +67,7 @@ class Filler:
             is_chosen = key not in rivals or key == rivals[self.variant % len(rivals)]
             if is_chosen and key not in values:
                 value = "${VALUE}" if mark is Holds.SECRET else self.file(self.contents.get(mark))
-                values[key] = {"X-Key": value} if key.endswith("_files") else value
+                values[key] = {"X-Key": value} if key.endswith("_files") or key == "headers" else value
         self.filled |= {(model, key) for key in values}
         return values
 
@@ -95,7 +95,7 @@ def shorthand(fill):
     user = {"username": "me"} if fill.variant % 2 else {}
     proxy = f"http://me@{HOST}:9"
     counters = fill("Counters", total="requests_total", bad='code="500"', scrape=[URL], **user)
-    webhook = (*LOGINS, "url_file", "secret_file", "ca_file", "certificate_file", "key_file")
+    webhook = (*LOGINS, "url_file", "secret_file", "ca_file", "certificate_file", "key_file", "headers")
     keys = ("routing_key", "routing_key_file")
     api_keys = ("api_key", "api_key_file")
     api = fill("Destination", *api_keys, only=api_keys, api_url=URL)
