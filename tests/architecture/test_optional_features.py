@@ -39,9 +39,11 @@ def test_a_web_check_pages_without_importing_optional_features(tmp_path):
     settings = {name: {"port": free_port()} for name in ("collector", "cfa", "console")}
     settings["canary"] = {"admin_ports": {"local": free_port()}}
     settings["services"] = {"shop": {"url": f"http://127.0.0.1:{free_port()}/", "page_after": "1s"}}
+    settings["notify"] = {"webhook": f"http://127.0.0.1:{free_port()}/"}
     (tmp_path / "fivenines.yaml").write_text(json.dumps(settings))
     subprocess.run([sys.executable, "-c", PROGRAM], cwd=tmp_path, check=True, timeout=120)
     imported = json.loads((tmp_path / "modules.json").read_text())
     optional = {f"{package}.{name}" for package, names in OPTIONAL.items() for name in names.split()}
     assert "cfa.detectors.checks" in imported
     assert not optional.intersection(imported)
+    assert "apprise" not in imported

@@ -179,7 +179,7 @@ class Plugin:
                 self._call(partial(self._change_alert, url, request.text), harmless_status=HTTPStatus.NOT_FOUND)
 
     def _change_alert(self, url: str, note: str) -> bool:
-        import requests  # noqa: PLC0415 -- comes with Apprise, an extra
+        import requests  # noqa: PLC0415 -- like Apprise, it is loaded only when it is used
 
         body = {"source": self._plugin.app_desc}
         if note:

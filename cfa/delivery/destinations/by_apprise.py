@@ -1,4 +1,4 @@
-"""Send notifications through the optional Apprise library: Telegram, Teams, Matrix, SMS and many more (shell).
+"""Send notifications through the Apprise library: Telegram, Teams, Matrix, SMS and many more (shell).
 
 A destination can have several *receivers*, such as two Telegram chats. Each receiver is served by its own ``Plugin``,
 Apprise's client for that service. Apprise's calls block, so each runs in a thread of its own, and a stuck receiver
@@ -30,13 +30,13 @@ T = TypeVar("T")
 
 
 class MissingPackage(RuntimeError):
-    """An optional package is not installed. The message says how to install it."""
+    """A package is not installed. The message says how to install it."""
 
 
 def import_apprise() -> Any:
     """Import and return the Apprise package. Raises :class:`MissingPackage` if it is not installed."""
     try:
-        import apprise  # noqa: PLC0415 -- an extra
+        import apprise  # noqa: PLC0415 -- it is large, and most set-ups do not use it
     except ImportError as error:
         raise MissingPackage(REMEDY) from error
     for logger in ("apprise", "urllib3"):  # both log URLs, which are secrets
