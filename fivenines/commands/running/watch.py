@@ -2,9 +2,8 @@
 
 import asyncio
 import os.path
-import re
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 
@@ -13,7 +12,10 @@ from fivenines.commands.reporting.log_options import LogFormatOption, SkipOption
 from fivenines.commands.running.up import up
 from fivenines.commands.running.watch_checks import new_checks, service_settings
 from fivenines.commands.running.watch_file import write_additions
+from fivenines.commands.running.watch_notify import parse_notify
+from fivenines.commands.running.watch_summary import summary_line
 from fivenines.commands.running.watch_targets import TriedUrl, try_urls
+from fivenines.commands.setup.importing_files import SecretFiles
 from fivenines.commands.shared.flag_kinds import Duration, Recipients, duration_option, recipients_option
 from fivenines.commands.shared.options import FINDING, fail, load_config_or_exit
 from fivenines.commands.shared.progress import spinner
@@ -31,7 +33,8 @@ NotifyOption = Annotated[
     list[Recipients] | None,
     recipients_option(
         "--notify",
-        "Where to send alerts: webhook:URL, slack:FILE (a file containing the webhook's URL), mailto:ADDRESS or alertmanager:URL. Repeatable.",
+        "Where to send alerts: webhook:URL, slack:FILE (a file containing the webhook's URL), mailto:ADDRESS, "
+        "alertmanager:URL, an Apprise URL such as ntfy://TOPIC, or apprise:FILE. Repeatable.",
     ),
 ]
 PageAfterOption = Annotated[
@@ -150,9 +153,10 @@ def watch(
         make_output_optional()
     config = config or default_file() or DEFAULT_FILES[0]
     loaded = load_config_or_exit(config) if config.exists() else Config()
+    secrets = SecretFiles(config.parent / "secrets")
 
     try:
-        notify_entries = [_parse_notify(value, mail_server) for value in notify or ()]
+        notify_entries = [parse_notify(value, mail_server, secrets) for value in notify or ()]
         service_options = _parse_service_options(page_after, objective)
         with spinner("waiting for the first responses"):
             targets = asyncio.run(try_urls(urls or [], name, loaded, ca_file and ca_file.expanduser()))
@@ -183,8 +187,11 @@ def watch(
         )
         # A service without a URL in this command has no entry yet, and gets --page-after and --objective here.
         settings[service] = settings.get(service, service_options) | source_settings(service, source_options, loaded)
+        services.append(service)
 
-    write_additions(config, loaded, targets, checks, notify_entries, settings)
+    written = write_additions(config, loaded, targets, checks, notify_entries, settings, secrets)
+    for service in dict.fromkeys(services):
+        typer.echo(summary_line(written.cfa.inventory.services[service]))
     if start:
         up(config)
 
@@ -234,26 +241,3 @@ def _describe_version(result: CheckResult, header: str) -> str:
     if version := version_text(header_text(headers.get(header.strip(": ").lower(), ""))):
         return f"  version {version}"
     return f"  no version: the response has no header {header}, only {', '.join(sorted(headers))}"
-
-
-def _parse_notify(value: Recipients, mail_server: str | None) -> dict[str, Any]:
-    """Convert a ``--notify`` value to an entry of the ``notify`` section; raise ``ValueError`` if it is invalid."""
-    text = value.text
-    # This finds a second destination, as in "webhook:URL,slack:FILE" or "webhook:https://a.example mailto:ADDRESS".
-    if re.search(r"[,;\s](webhook|alertmanager|slack):|://.*[,;\s]mailto:", text):
-        raise ValueError("--notify takes one destination; repeat it for each")
-    kind, _, address = text.partition(":")
-    if "@" in kind:  # a bare mail address
-        kind = "mailto"
-    match kind:
-        case "webhook" | "alertmanager" if address:
-            return {kind: address}
-        case "slack" if Path(address).is_file():
-            return {"slack": {"url_file": address}}
-        case "slack":
-            raise ValueError(f"{text}: write the address of Slack's webhook to a file, and name the file: slack:FILE")
-        case "mailto" if mail_server:
-            return {"mail": {"to": value.addresses(), "server": mail_server}}
-        case "mailto":
-            raise ValueError(f"{text}: name the mail server too: --mail-server HOST")
-    raise ValueError(f"{text}: write webhook:URL, slack:FILE, mailto:ADDRESS or alertmanager:URL")

@@ -6,6 +6,7 @@ from typing import Any
 import typer
 
 from fivenines.commands.running.watch_targets import TriedUrl
+from fivenines.commands.setup.importing_files import SecretFiles
 from fivenines.commands.shared.options import fail
 from fivenines.commands.shared.writing import rewrite
 from fivenines.config import Config, ConfigError, parse, read_config_text
@@ -22,14 +23,19 @@ def write_additions(
     checks: dict[str, list[Check]],
     notify: list[dict[str, Any]],
     settings: ServiceSettings,
-) -> None:
-    """Add the checks, destinations and settings to the file, or exit. ``config`` is what the file holds so far."""
+    secrets: SecretFiles,
+) -> Config:
+    """Add the checks, destinations and settings to the file and return what it then holds, or exit.
+
+    ``config`` is what the file holds so far, and ``secrets`` has the secrets that the destinations refer to.
+    """
     with_new_settings = [service for service, values in settings.items() if values]
     _refuse_included_services([*checks, *with_new_settings], config, path)
     has_password = any(holds_password(target.url) for target in targets)
-    _update_config_file(path, checks, notify, settings, is_private=has_password)
+    written = _update_config_file(path, checks, notify, settings, secrets, is_private=has_password)
     if has_password:
         typer.echo(f"{path} holds a password. To keep it out, write ${{NAME}} in its place and set that variable.")
+    return written
 
 
 def _refuse_included_services(services: list[str], config: Config, path: Path) -> None:
@@ -45,22 +51,25 @@ def _update_config_file(
     services: dict[str, list[Check]],
     notify: list[dict[str, Any]],
     settings: ServiceSettings,
+    secrets: SecretFiles,
     *,
     is_private: bool,
-) -> None:
+) -> Config:
     """Add the services and notification entries to the file, provided that the result is a valid configuration."""
     try:
         text = read_config_text(path) if path.exists() else ""
         result = add_to_config(text, services, notify, settings)
-        parse(result, str(path), FOR_COMMANDS)
+        config = parse(result, str(path), FOR_COMMANDS)
     except NotEditable as error:
+        _write_secrets(secrets, notify)  # the lines to add refer to them
         lines = add_to_config("", services, notify, settings)
         shown = without_secrets(lines) if is_private else lines
         fail(f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{shown}")
     except ConfigError as error:
         fail(f"Nothing is written, because this would be wrong:\n{error}")
+    _write_secrets(secrets, notify)
     if result == text:
-        return
+        return config
     try:
         rewrite(path, result, 0o600 if is_private else 0o666)
     except OSError as error:
@@ -68,3 +77,14 @@ def _update_config_file(
     changed = [f"{key} of {name}" for name, values in settings.items() if name not in services for key in values]
     added = [*services, *changed, *(kind for entry in notify for kind in entry)]
     typer.echo(f"{path}: {'added' if text else 'written'}, {', '.join(added)}.")
+    return config
+
+
+def _write_secrets(secrets: SecretFiles, notify: list[dict[str, Any]]) -> None:
+    """Create the files with the Apprise URLs that were typed, or exit."""
+    for file in secrets.missing([entry["apprise"].get("url_file", "") for entry in notify if "apprise" in entry]):
+        try:
+            secrets.write([file])
+        except OSError as error:
+            fail(f"{file}: {error.strerror}. Write the URL to another file, and name that: --notify apprise:FILE")
+        typer.echo(f"{file}: written, with the Apprise URL, which is a secret.")
