@@ -114,6 +114,7 @@ def shorthand(fill):
         "status_pages": {"acme": fill("PageSettings", services="shop", logo_file=fill.file(LOGO, ".svg"))},
         "slas": {"standard": {"target": 0.999}},
         "customers": fill.file("name;sla;services;to\nacme;standard;shop;it@acme.example\n", ".csv"),
+        "discover": {"kubernetes": fill("KubernetesEntry", domains="example.org", server=URL)},
         "supplier": fill("Supplier", logo_file=fill.file(LOGO, ".svg")),
         "customer_mail": fill("CustomerMail", server=HOST, username="status@example.org", security="tls"),
         "teams": {"db": {"notify": {"slack": fill.file(URL + SECRET)}}},
