@@ -85,6 +85,7 @@ class LoggedRequests(SortedRequests):
     )
     good: Matching | None = Field(None, description=GOOD_DESCRIPTION)
     fails_after_seconds: float | None = Field(None, gt=0, description="A success that takes this long has failed.")
+    slow_ms: float | None = Field(None, gt=0, description="The service's `slow`, at which one latency bucket ends.")
     past_seconds: float = Field(0.0, ge=0, description="How much to read of the time before counting began.")
     past_files: Annotated[tuple[LogPath, ...], ListOf.NAMES] = Field(
         (), description="For pushed lines, the copies of the servers' files from which the past is read."

@@ -404,6 +404,8 @@ def _traffic_settings(services: Mapping[str, Service]) -> dict[str, Any]:
     for source in counters:
         # Slow requests can be counted only if ``duration`` names a histogram of their durations.
         source["slow_ms"] = limits.get(source["service"]) if source["duration"] else None
+    for log in logs:
+        log["slow_ms"] = limits.get(log["service"])
     slow_ms = {source["service"]: limits[source["service"]] for source in pushed if source["service"] in limits}
     # ``collector.customers`` configures the receivers of pushed metrics. It is not about customers with an SLA.
     pushed_metrics = {"service_hosts": hosts, "pushed": pushed, "slow_ms": slow_ms}
