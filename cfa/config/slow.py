@@ -8,7 +8,7 @@ from bisect import bisect
 from pydantic import Field
 
 from fivenines_core.model.settings import Frozen
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
+from fivenines_core.wire.latency_limit import latency_bounds
 
 
 class UnmeasurableLimit(ValueError):
@@ -20,14 +20,16 @@ class UnmeasurableLimit(ValueError):
         self.remedy = remedy
 
 
-def check_latency_limit(limit_ms: float) -> float:
-    """Return the limit if it is a latency bucket bound; otherwise raise ``ValueError`` naming the nearest two."""
-    if limit_ms not in LATENCY_BOUNDS_MS:
-        index = min(max(bisect(LATENCY_BOUNDS_MS, limit_ms), 1), len(LATENCY_BOUNDS_MS) - 1)
-        below, above = LATENCY_BOUNDS_MS[index - 1 : index + 1]
-        raise UnmeasurableLimit(
-            f"only checks can be measured against {limit_ms:g} ms", f"write {below:g} ms or {above:g} ms"
-        )
+def check_latency_limit(limit_ms: float, slow_ms: float | None = None) -> float:
+    """Return the limit if it is a latency bucket bound; otherwise raise ``ValueError`` naming the nearest two.
+
+    ``slow_ms`` is the service's ``slow``, which is among the bounds.
+    """
+    bounds = latency_bounds(slow_ms)
+    if limit_ms not in bounds:
+        index = min(max(bisect(bounds, limit_ms), 1), len(bounds) - 1)
+        below, above = bounds[index - 1 : index + 1]
+        raise UnmeasurableLimit(f"no latency bucket ends at {limit_ms:g} ms", f"write {below:g} ms or {above:g} ms")
     return limit_ms
 
 
@@ -36,7 +38,7 @@ class SlowObjective(Frozen):
 
     limit_ms: float = Field(
         ge=1,
-        description="The latency limit in milliseconds. Checks can have any. For request counters and DynamoDB it must "
+        description="The latency limit in milliseconds. For DynamoDB, and for requests unless it is their service's `slow`, it must "
         "be 1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000 or 5000.",
     )
     objective: float = Field(

@@ -12,7 +12,7 @@ from itertools import pairwise
 from math import ceil, log2
 from typing import NamedTuple
 
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
+from fivenines_core.wire.latency_limit import latency_bounds
 
 EXPONENTIAL_BUCKETS_MAX = 16_384
 """SDKs send 160 by default. Further ones are not read, so that the point's requests count without durations."""
@@ -29,14 +29,16 @@ class ExponentialBuckets(NamedTuple):
     counts: Sequence[int]
 
 
-def with_fixed_bounds(buckets: ExponentialBuckets, unit_ms: float) -> tuple[list[int], tuple[float, ...]]:
+def with_fixed_bounds(
+    buckets: ExponentialBuckets, unit_ms: float, slow_ms: float | None
+) -> tuple[list[int], tuple[float, ...]]:
     """Return the counts in the ledger's buckets, and their bounds in the histogram's unit. Both may be empty.
 
     A bucket that spans a bound counts as below it, so that a request is slow only if it surely was.
     """
     if buckets.scale not in _SCALES:
         return [], ()
-    bounds = tuple(bound_ms / unit_ms for bound_ms in LATENCY_BOUNDS_MS)
+    bounds = tuple(bound_ms / unit_ms for bound_ms in latency_bounds(slow_ms))
     # For each bound, the position in ``buckets.counts`` of the first bucket that lies wholly above it. This solves
     # ``2 ** (n / 2**scale) >= bound`` for the bucket's number ``n``.
     first_above = [max(0, ceil(log2(bound) * 2.0**buckets.scale) - buckets.offset) for bound in bounds]

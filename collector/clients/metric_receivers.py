@@ -145,12 +145,18 @@ class MetricReceivers:
             return "labels_too_long"
         if not point.values:
             return "stale"
+        slow_ms = None
         if dimensions.is_of_service:
             dimensions = self._services.sort(dimensions, metric, point)  # finds the part, and applies ``excluded``
+            slow_ms = self._config.slow_ms.get(owner_of(dimensions.resource))
+        if slow_ms and point.exponential:  # it was decoded before its service, and so its limit, was known
+            point = otlp.with_exponential_buckets(point, metric.name, point.exponential, slow_ms)
         stream_point = otlp.to_stream_point(metric, point, dimensions.part_attribute)
         if dimensions.is_of_service:
             self._look_for_doubts(dimensions, metric, point, stream_point)
-        return self._count(dimensions, stream_point, lambda increase: otlp.latency_buckets(metric, point, increase))
+        return self._count(
+            dimensions, stream_point, lambda increase: otlp.latency_buckets(metric, point, increase, slow_ms)
+        )
 
     def _look_for_doubts(
         self, dimensions: PointDimensions, metric: otlp.OtlpMetric, point: otlp.DataPoint, stream_point: StreamPoint

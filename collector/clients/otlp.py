@@ -8,7 +8,7 @@ The accepted metrics are the durations of OpenTelemetry's semantic conventions a
 import zlib
 from bisect import bisect_right
 from collections.abc import Hashable, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from collector.clients import http_clients, http_servers
@@ -25,7 +25,8 @@ from collector.clients.vocabulary import (
 )
 from collector.config.customers import CustomersConfig
 from fivenines_core.model.plain_text import one_line
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Level, OperationClass, Outcome, Source
+from fivenines_core.wire.categories import Level, OperationClass, Outcome, Source
+from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import NUMBER_SIGN, UNSPLIT
 
@@ -99,6 +100,8 @@ class DataPoint:
     at_ns: int
     values: tuple[int, ...]
     bounds: tuple[float, ...] = ()
+    exponential: ExponentialBuckets | None = field(default=None, compare=False)
+    """The buckets as they were sent, if ``values`` was made from an exponential histogram."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -143,18 +146,20 @@ def to_counts(*values: float | None) -> tuple[int, ...]:
     return ()
 
 
-def with_exponential_buckets(point: DataPoint, name: str, buckets: ExponentialBuckets) -> DataPoint:
-    """Give a point of an exponential histogram, which has only its count so far, the buckets of an ordinary one.
+def with_exponential_buckets(
+    point: DataPoint, name: str, buckets: ExponentialBuckets, slow_ms: float | None = None
+) -> DataPoint:
+    """Give a point of an exponential histogram the buckets of an ordinary one.
 
     ``name`` is the name of its metric. If the buckets are unusable, the point is returned as it is.
     """
     if name not in DURATIONS or not point.values:
         return point
     _, unit_ms = DURATIONS[name]
-    counts, bounds = with_fixed_bounds(buckets, unit_ms)
+    counts, bounds = with_fixed_bounds(buckets, unit_ms, slow_ms)
     if sum(counts) != point.values[COUNT] or not to_counts(*counts):
         return point  # its requests count all the same
-    return replace(point, values=(*point.values, *counts), bounds=bounds)
+    return replace(point, values=(point.values[COUNT], *counts), bounds=bounds, exponential=buckets)
 
 
 def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig) -> PointDimensions | str:
@@ -270,7 +275,9 @@ def to_stream_point(metric: OtlpMetric, point: DataPoint, part_attribute: str | 
     )
 
 
-def latency_buckets(metric: OtlpMetric, point: DataPoint, increase: Values) -> dict[int, int]:
+def latency_buckets(
+    metric: OtlpMetric, point: DataPoint, increase: Values, slow_ms: float | None = None
+) -> dict[int, int]:
     """Map a histogram's increase to the ledger's latency buckets, as counts by bucket index.
 
     A bucket that spans several ledger buckets goes to the fastest, so that a call counts as slow only if it surely was.
@@ -287,7 +294,7 @@ def latency_buckets(metric: OtlpMetric, point: DataPoint, increase: Values) -> d
     lower_ends = (0.0, *(round(bound * unit_ms, 6) for bound in point.bounds))
     for lower, count in zip(lower_ends, counts, strict=True):
         if count:
-            index = bisect_right(LATENCY_BOUNDS_MS, lower)
+            index = bisect_right(latency_bounds(slow_ms), lower)
             by_bucket[index] = by_bucket.get(index, 0) + count
     return by_bucket
 

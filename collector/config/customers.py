@@ -129,8 +129,8 @@ class CustomersConfig(Frozen):
     )
     slow_ms: dict[str, float] = Field(
         {},
-        description="Maps a service whose metrics are pushed to its latency limit, to warn of histograms that cannot "
-        "show it. This is filled in from each service's `slow`.",
+        description="Maps a service whose metrics are pushed to its latency limit, at which one latency bucket "
+        "ends. This is filled in from each service's `slow`.",
     )
     counters: tuple[CounterRule, ...] = Field(
         DEFAULT_RULES, description="The Prometheus counters to ingest from remote write."

@@ -256,7 +256,7 @@ class LineCounter:
         return [
             replace(parts, has_overflowed=self._places.has_overflowed, writer=writer, timeout_seconds=timeouts[writer])
             for writer, requests in by_writer.items()
-            for parts in readings(requests, list(self._judge.parts), series_of(self._log), now)
+            for parts in readings(requests, list(self._judge.parts), series_of(self._log), now, self._log.slow_ms)
         ]
 
     def _submission(self, by_writer: Mapping[str, Requests], now: float, *, is_doubtful: bool) -> ScrapeSubmission:

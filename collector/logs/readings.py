@@ -15,8 +15,9 @@ from collector.logs.judging import Requests
 from collector.logs.verdicts import FAILURES, LEFT_OUT, Verdict
 from collector.scrape.statuses import commonest
 from fivenines_core.model.late_counts import FRESH_SECONDS
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, OperationClass, Outcome
+from fivenines_core.wire.categories import OperationClass, Outcome
 from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.status_counts import StatusCounts, commonest_of
@@ -43,12 +44,14 @@ def steps_of(ended_at: NDArray[np.float64], now: float) -> NDArray[np.float64]:
     return middles
 
 
-def readings(requests: Requests, parts: Sequence[str], series: Series, now: float) -> Iterator[PartReadings]:
+def readings(
+    requests: Requests, parts: Sequence[str], series: Series, now: float, slow_ms: float | None
+) -> Iterator[PartReadings]:
     """Yield a reading for each step that has requests of the service, the oldest first."""
     steps = _Steps(requests, parts, now)
     by_outcome = _by_outcome(requests)
     counts = {outcome: steps.counts(of_outcome) for outcome, of_outcome in by_outcome.items()}
-    latencies = steps.latencies(by_outcome[Outcome.SUCCESS])
+    latencies = steps.latencies(by_outcome[Outcome.SUCCESS], slow_ms)
     failures_by_status = _by_status(by_outcome[Outcome.SERVER_FAULT])
     statuses = {status: steps.counts(failures) for status, failures in failures_by_status.items()}
     left_out = by_outcome[Outcome.CUSTOMER_FAULT]
@@ -112,10 +115,10 @@ class _Steps:
         cells, counts = np.unique(self._cells_of(requests), return_counts=True)
         return self._by_step_and_part(cells, counts.tolist())
 
-    def latencies(self, good: Requests) -> dict[int, dict[str, tuple[int, ...]]]:
+    def latencies(self, good: Requests, slow_ms: float | None) -> dict[int, dict[str, tuple[int, ...]]]:
         """Return a histogram by step and part. WebSockets are left out, since they last as long as a connection."""
         timed = good.where(~np.isnan(good.seconds) & (good.status != HTTPStatus.SWITCHING_PROTOCOLS))
-        buckets = np.searchsorted(LATENCY_BOUNDS_MS, np.round(1000 * timed.seconds, 6))
+        buckets = np.searchsorted(latency_bounds(slow_ms), np.round(1000 * timed.seconds, 6))
         cells, rows = np.unique(self._cells_of(timed), return_inverse=True)
         # Count each pair of cell and bucket under one number, then reshape the counts into a histogram for each cell.
         table = np.bincount(rows * BUCKETS + buckets, minlength=len(cells) * BUCKETS).reshape(-1, BUCKETS)

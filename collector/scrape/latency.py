@@ -1,4 +1,4 @@
-"""Convert the increase of a Prometheus histogram to the fixed latency buckets that the collector stores (pure)."""
+"""Convert the increase of a Prometheus histogram to the latency buckets that the collector stores (pure)."""
 
 import re
 from bisect import bisect_right
@@ -7,8 +7,8 @@ from itertools import pairwise
 from math import inf
 
 from collector.config.scrape import CountedRequests, ServiceCounters
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.latency_limit import latency_bounds
 
 _UNITS_MS = {"s": 1000.0, "ms": 1.0, "us": 0.001, "ns": 0.000001}
 _UNIT_BY_NAME = {
@@ -56,8 +56,8 @@ def unit_ms(counters: CountedRequests, bounds: Iterable[float]) -> float | None:
     return None if any(_SECONDS_BOUND_MAX <= bound < inf for bound in bounds) else _UNITS_MS["s"]
 
 
-def to_ledger_buckets(cumulative: Mapping[float, int]) -> tuple[int, ...]:
-    """Return the number of requests in each of the collector's latency buckets.
+def to_ledger_buckets(cumulative: Mapping[float, int], slow_ms: float | None = None) -> tuple[int, ...]:
+    """Return the number of requests in each of the collector's latency buckets, of which one ends at ``slow_ms``.
 
     ``cumulative`` maps upper bounds of the Prometheus histogram, in milliseconds, to the number of requests that took
     at most that long. It must include the bounds without requests. If one Prometheus bucket spans several of the
@@ -66,6 +66,6 @@ def to_ledger_buckets(cumulative: Mapping[float, int]) -> tuple[int, ...]:
     buckets, already_counted, lower_bound = [0] * BUCKETS, 0, 0.0
     for bound in sorted(cumulative):
         count = max(already_counted, cumulative[bound])
-        buckets[bisect_right(LATENCY_BOUNDS_MS, round(lower_bound, 6))] += count - already_counted
+        buckets[bisect_right(latency_bounds(slow_ms), round(lower_bound, 6))] += count - already_counted
         already_counted, lower_bound = count, bound
     return tuple(buckets)

@@ -119,5 +119,6 @@ class ReadingBuilder:
         by_part: defaultdict[str, list[tuple[int, ...]]] = defaultdict(list)
         for (part, _), by_bound in histograms.items():
             if any(by_bound.values()) and is_countable(by_bound) and (unit := unit_ms(self._config, by_bound)):
-                by_part[part].append(to_ledger_buckets({bound * unit: count for bound, count in by_bound.items()}))
+                by_bound_ms = {bound * unit: count for bound, count in by_bound.items()}
+                by_part[part].append(to_ledger_buckets(by_bound_ms, self._config.slow_ms))
         return {part: tuple(map(sum, zip(*rows, strict=True))) for part, rows in by_part.items()}

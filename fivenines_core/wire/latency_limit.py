@@ -1,7 +1,7 @@
 """Count a service's responses against any latency limit, in a histogram with a fixed number of buckets (pure).
 
-For the checks of a service whose limit is not a standard bound, the limit takes the place of the next higher bound, or
-of the highest. No response is then in a bucket that lies on both sides of the limit.
+If a service's limit is not a standard bound, it takes the place of the next higher bound, or of the highest.
+No response is then in a bucket that lies on both sides of the limit.
 """
 
 from bisect import bisect_left

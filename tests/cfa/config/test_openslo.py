@@ -183,7 +183,7 @@ def test_a_latency_limit_becomes_a_separate_objective(text: str, limit_ms: float
     [
         (of_metric("latency"), 15, "0.5 has no unit; name a metric that ends in _seconds or _ms"),
         (of_metric("latency_ms or latency_seconds"), 15, "0.5 has no unit"),
-        (of_metric(TIMES).replace("0.5", "0.3"), 15, "measured against 300 ms; write 200 ms or 500 ms"),
+        (of_metric(TIMES).replace("0.5", "0.3"), 15, "no latency bucket ends at 300 ms; write 200 ms or 500 ms"),
         (of_metric(TIMES).replace("0.5", "fast"), 15, "write one number"),
         (of_metric(TIMES).replace("lte", "gte"), 15, "write op: lte and a value"),
         (of_metric(TIMES).replace("op: lte, ", ""), 15, "write op: lte and a value"),
