@@ -513,25 +513,37 @@ def _alert_errors(config: Config) -> Iterator[dict[str, Any]]:
 
 
 def _latency_errors(config: Config) -> Iterator[dict[str, Any]]:
-    """Yield an error for each latency limit that is not a bound of the standard histogram, but has to be.
+    """Yield an error for each latency limit at which no bucket ends.
 
-    A service that has only checks may have any limit, because each probe is compared with it.
+    One bucket ends at a service's own ``slow``, so that may be any limit. Those of its parts and of DynamoDB may not.
     """
-    only_probed = {name for name, service in config.cfa.inventory.services.items() if service.checks}
-    only_probed -= {counters.service for counters in config.collector.service_counters if counters.duration}
-    only_probed -= {log.service for log in config.collector.logs}
-    only_probed -= {source.service for source in config.collector.customers.pushed_sources}
+    collector = config.collector
+    timed = [counters for counters in collector.service_counters if counters.duration]
+    # For each service, the ``slow`` by which each of its sources sorts durations into buckets.
+    sorted_by: dict[str, list[float | None]] = {}
+    for counters in timed:
+        sorted_by.setdefault(counters.service, []).append(counters.slow_ms)
+    for log in collector.logs:
+        sorted_by.setdefault(log.service, []).append(log.slow_ms)
+    for pushed in collector.customers.pushed_sources:
+        sorted_by.setdefault(pushed.service, []).append(collector.customers.slow_ms.get(pushed.service))
+    # Each probe is compared with the limit itself, and counters without durations are compared with nothing.
+    unbound = {name for name, service in config.cfa.inventory.services.items() if service.checks}
+    unbound |= {counters.service for counters in collector.service_counters}
     # A resource is a DynamoDB table, a service, or a part such as api/acme, whose owner is the service api.
     for resource, objective in config.cfa.objectives.slow.items():
+        if resource in unbound and resource not in sorted_by:
+            continue
         try:
-            if resource not in only_probed:
-                check_latency_limit(objective.limit_ms)
+            for slow_ms in sorted_by.get(owner_of(resource), [None]):
+                check_latency_limit(objective.limit_ms, slow_ms)
         except ValueError as error:
-            is_shorthand = (service := config.services.get(owner_of(resource))) and service.slow
+            service = config.services.get(owner_of(resource))
+            is_shorthand = service and service.slow and service.slow.limit == objective.limit_ms
             location = (
                 ("services", owner_of(resource), "slow") if is_shorthand else ("cfa", "objectives", "slow", resource)
             )
-            yield _error(location, f"{error}, which are bounds of the histogram for request counters and DynamoDB")
+            yield _error(location, str(error))
 
 
 def _error(location: KeyPath, message: str) -> dict[str, Any]:

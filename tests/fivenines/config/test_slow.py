@@ -63,16 +63,27 @@ def test_explicit_settings_win() -> None:
     }
 
 
-@pytest.mark.parametrize(
-    "service",
-    [
-        "dynamodb: https://db.example",
-        "url: https://a.example\n    counters: {scrape: 'a:1', total: t, bad: 'code=\"500\"', duration: d_seconds}",
-    ],
-)
-def test_other_sources_than_checks_need_a_standard_bound(service: str) -> None:
-    with pytest.raises(ConfigError, match=r"services.shop.slow: only checks .* write 200 ms or 500 ms"):
-        slow_of("300 ms", service)
+COUNTERS = "counters: {scrape: 'a:1', total: t, bad: 'code=\"500\"', duration: d_seconds}"
+
+
+def test_dynamodb_needs_a_standard_bound() -> None:
+    with pytest.raises(ConfigError, match=r"services.shop.slow: no latency bucket .* write 200 ms or 500 ms"):
+        slow_of("300 ms", "dynamodb: https://db.example")
+
+
+def test_every_source_of_requests_gets_any_limit() -> None:
+    sources = [COUNTERS, "clients: {log: /var/log/access.log}", "clients: {hosts: a.example}"]
+    services = "".join(f"  s{number}: {{slow: 250 ms, {source}}}\n" for number, source in enumerate(sources))
+    collector = parse(f"services:\n{services}", "my.yaml").collector
+    assert [collector.service_counters[0].slow_ms, collector.logs[0].slow_ms] == [250, 250]
+    assert collector.customers.slow_ms == {"s2": 250}
+
+
+@pytest.mark.parametrize("resource", ["shop", "shop/cart"])
+def test_another_limit_cannot_be_the_bound_that_slow_has_replaced(resource: str) -> None:
+    by_hand = f"cfa: {{objectives: {{slow: {{{resource}: {{limit_ms: 500}}}}}}}}"
+    with pytest.raises(ConfigError, match="no latency bucket ends at 500 ms; write 250 ms or 1000 ms"):
+        parse(f"services: {{shop: {{slow: 250 ms, {COUNTERS}}}}}\n{by_hand}", "my.yaml")
 
 
 def test_a_limit_above_the_timeout_is_warned_of() -> None:
