@@ -171,7 +171,9 @@ class HistoryApi:
             since = _counted_since(calculator, service, starts)
             own_outcomes = [point for point in outcomes if point.service == name]
             own_latencies = [point for point in latencies if point.service == name]
-            graph = request_graph(source, starts, own_outcomes, own_latencies, (since, now))
+            slow = self._engine.config.objectives.slow.get(service)
+            slow_ms = slow.limit_ms if slow else None
+            graph = request_graph(source, starts, own_outcomes, own_latencies, (since, now), slow_ms=slow_ms)
             among_good = refused_successes(self._engine.evaluator, about, source, starts)
             graph = with_refusals(graph, starts, [point for point in left_out if point.service == name], among_good)
             own_incidents = [

@@ -15,12 +15,17 @@ YOUNG_STEP_SECONDS = 30
 
 
 def request_graph(
-    source: str, starts: range, outcomes: Sequence[Point], latencies: Sequence[Point], counted: Span
+    source: str,
+    starts: range,
+    outcomes: Sequence[Point],
+    latencies: Sequence[Point],
+    counted: Span,
+    *,
+    slow_ms: float | None = None,
 ) -> Graph:
     """Return one source's counts, rate and latency. ``counted`` runs from the start of counting to the present."""
     own = [point for point in outcomes if TRAFFIC_SOURCES.get(point.source) == source]
-    # Unlike those of probes, the latency buckets of real requests do not depend on the service's ``slow``.
-    graph = build_graph(starts, own, latencies, slow_ms=None)
+    graph = build_graph(starts, own, latencies, slow_ms=slow_ms)
     rates = [
         _rate(good or 0, bad or 0, (start, start + starts.step), counted)
         for start, good, bad in zip(starts, graph.good, graph.bad, strict=True)
