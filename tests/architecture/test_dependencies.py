@@ -12,8 +12,6 @@ from packaging.utils import canonicalize_name
 
 from tests.architecture.source_tree import PACKAGES, ROOT
 
-FOR_DEVELOPERS = {"promql_parser"}
-"""dashboards/check.py uses it where it is installed, and works without it."""
 NEWER_STANDARD_LIBRARY = {"compression"}
 """It comes with Python 3.14. Before that, a declared backport is imported in its place."""
 
@@ -39,7 +37,7 @@ def declared_modules() -> set[str]:
 
 @pytest.mark.slow
 def test_every_imported_package_is_declared() -> None:
-    known = {*sys.stdlib_module_names, *NEWER_STANDARD_LIBRARY, *PACKAGES, *FOR_DEVELOPERS, *declared_modules()}
+    known = {*sys.stdlib_module_names, *NEWER_STANDARD_LIBRARY, *PACKAGES, *declared_modules()}
     undeclared = []
     for package in PACKAGES:
         for file in (ROOT / package).rglob("*.py"):
