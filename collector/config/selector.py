@@ -20,6 +20,7 @@ _MATCHER = re.compile(
 )
 _ESCAPE = re.compile(r"""\\([\\"'nt])""")
 _ESCAPED = {"n": "\n", "t": "\t"}
+_NEGATED = {"=": "!=", "!=": "=", "=~": "!~", "!~": "=~"}
 
 
 class Matcher(NamedTuple):
@@ -33,6 +34,10 @@ class Matcher(NamedTuple):
     def is_negative(self) -> bool:
         """True for ``!=`` and ``!~``."""
         return self.operator.startswith("!")
+
+    def negated(self) -> "Matcher":
+        """Return the opposite condition."""
+        return self._replace(operator=_NEGATED[self.operator])
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Return whether ``labels`` satisfy the condition."""

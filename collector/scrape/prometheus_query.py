@@ -28,7 +28,6 @@ LOOKBACK_SECONDS = 120
 LOOKBACK = f"{LOOKBACK_SECONDS // 60}m"
 ASKED_MAX = 50
 """The limit on the instances in one query."""
-_NEGATED = {"=": "!=", "!=": "=", "=~": "!~", "!~": "=~"}
 
 
 def query_url(server: str, query: str, at: int | None = None) -> str:
@@ -157,7 +156,7 @@ def _success_matchers(config: CountedRequests) -> Matchers:
     conditions = (*parse_alternatives(config.bad), *parse_alternatives(config.excluded))
     # The opposite of "a and b" needs an "or", which a selector does not have.
     single = [matchers[0] for matchers in conditions if len(matchers) == 1]
-    return tuple(matcher._replace(operator=_NEGATED[matcher.operator]) for matcher in single)
+    return tuple(matcher.negated() for matcher in single)
 
 
 def _latest(names: Iterable[str], matchers: Matchers) -> str:

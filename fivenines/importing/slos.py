@@ -1,0 +1,182 @@
+"""Turn SLOs into services that read their counters from Prometheus (pure).
+
+Each SLO of availability becomes a service. An SLO of latency becomes the ``slow`` of the one with the same requests.
+"""
+
+from collections import Counter
+from collections.abc import Sequence
+
+from cfa.config.openslo import PERIODS
+from collector.config.scrape import CountedRequests
+from collector.config.selector import Matcher, format_matchers, match_all
+from collector.ingest.status_labels import is_status_label
+from collector.scrape.latency import unit_ms
+from fivenines.importing.model import Entry, Findings, Settings
+from fivenines.importing.slo_files import Slo
+from fivenines.importing.slo_queries import Ratio, Selector, ratio_of
+from fivenines.importing.texts import ALL_STATUSES, one_or_list, service_name
+
+PAST = "62d"
+"""On any day, this covers the whole of last month."""
+_DOWNTIME_NOTE = (
+    "an SLO divides failed requests by all requests, but fivenines judges its objective by downtime, so a quiet hour "
+    "weighs more than before; the report shows both figures"
+)
+_ALERTS_NOTE = "the SLOs' alerts, labels and annotations are not imported; fivenines pages by its own rule"
+_PAST_NOTE = f"fivenines up reads the last {PAST} of requests, as far as Prometheus has kept them"
+_SLOW_NOTE = "slow requests give a ticket and no page, have no past, and are counted among the successful ones only"
+
+
+def import_slos(slos: Sequence[Slo], prometheus: str | None, findings: Findings) -> None:
+    """Add an entry for each SLO to ``findings``, except for those that become another entry's ``slow``."""
+    availabilities: list[tuple[Slo, Ratio]] = []
+    latencies: list[tuple[Slo, Ratio]] = []
+    for slo in slos:
+        if slo.entry.omission:
+            continue
+        with slo.entry.translating():
+            ratio = ratio_of(slo)
+            if not prometheus:
+                raise ValueError("add --prometheus URL, to say where its counters are")
+            if ratio.subset.name.endswith("_bucket"):
+                latencies.append((slo, ratio))
+            else:
+                _write_counters(slo, ratio, prometheus)
+                availabilities.append((slo, ratio))
+    _name_services([slo for slo, _ in availabilities])
+
+    merged = set()
+    for slo, ratio in latencies:
+        with slo.entry.translating():
+            _add_slow(slo, ratio, availabilities)
+            merged.add(slo.entry)
+    findings.entries += [slo.entry for slo in slos if slo.entry not in merged]
+    if availabilities:
+        findings.notes += [_DOWNTIME_NOTE, _ALERTS_NOTE, _PAST_NOTE]
+    if merged:
+        findings.notes.append(_SLOW_NOTE)
+
+
+def _write_counters(slo: Slo, ratio: Ratio, prometheus: str) -> None:
+    counters = {"prometheus": prometheus, "total": str(ratio.total), **_failure_settings(ratio), "past": PAST}
+    if len(ratio.grouping) == 1:
+        counters["part"] = ratio.grouping[0]
+    elif ratio.grouping:
+        labels = ", ".join(ratio.grouping)
+        slo.entry.changes.append(f"its requests are not divided by {labels}; choose one of these labels as part")
+    slo.entry.settings = {"objective": _percent(slo.target), "counters": counters}
+    if not slo.has_paged:
+        slo.entry.changes.append("its pages were turned off, but it pages now")
+    _note_window(slo, slo.entry)
+
+
+def _failure_settings(ratio: Ratio) -> Settings:
+    """Return the setting ``bad`` or ``errors``."""
+    total, subset = ratio.total, ratio.subset
+    if subset.name != total.name:
+        if ratio.is_subset_good:
+            raise ValueError(f"its good requests have a counter of their own, {subset.name}; count the failed ones")
+        return {"errors": str(subset)}
+    for condition in total.matchers:
+        if not _implies(subset, condition):
+            raise ValueError(f"only its total has {format_matchers((condition,))}, so its queries count other requests")
+    further = tuple(matcher for matcher in subset.matchers if matcher not in total.matchers)
+    if not further:
+        raise ValueError("both of its queries count the same requests")
+    if ratio.is_subset_good:
+        # A request has failed if it misses any one condition, and a list in ``bad`` means any of its entries.
+        return {"bad": one_or_list([format_matchers((matcher.negated(),)) for matcher in further])}
+    return {"bad": format_matchers(further)}
+
+
+def _implies(selector: Selector, condition: Matcher) -> bool:
+    """Return True if all that a selector counts surely meets a condition, as ``code=~"5.."`` does ``code!="404"``."""
+    if condition in selector.matchers:
+        return True
+    label = condition.label
+    own = tuple(matcher for matcher in selector.matchers if matcher.label == label)
+    values = [matcher.value for matcher in own if matcher.operator == "="]
+    if not values and is_status_label(label):
+        values = [str(status) for status in ALL_STATUSES if match_all(own, {label: str(status)})]
+    return bool(own and values) and all(condition.matches({label: value}) for value in values)
+
+
+def _name_services(slos: Sequence[Slo]) -> None:
+    """Name each service as its file does. If the file gives it several SLOs, their names are added."""
+    slos_of_service = Counter(slo.service for slo in slos)
+    for slo in slos:
+        is_only_one = slo.service and slos_of_service[slo.service] == 1
+        if is_only_one:
+            name = slo.service
+        elif slo.entry.name.startswith(slo.service):
+            name = slo.entry.name
+        else:
+            name = f"{slo.service}-{slo.entry.name}"
+        slo.entry.service = service_name(name)
+
+
+def _add_slow(slo: Slo, ratio: Ratio, availabilities: Sequence[tuple[Slo, Ratio]]) -> None:
+    """Give a latency objective to the entry that counts the same requests."""
+    if not ratio.is_subset_good:
+        raise ValueError("it counts the fast requests as the bad ones")
+    if _request_conditions(ratio.subset) != _request_conditions(ratio.total):
+        raise ValueError("its bucket and its total count other requests")
+    histogram = ratio.subset.name.removesuffix("_bucket")
+    limit = f"{_limit_ms(ratio.subset):.12g} ms"
+    entries = [
+        other.entry
+        for other, counted in availabilities
+        if other.service == slo.service and _has_same_requests(counted.total, ratio.total)
+    ]
+    if not entries:
+        raise ValueError(
+            f"no SLO counts the failures of the same requests; write counters for them with duration: {histogram}, "
+            f"and slow: {limit}"
+        )
+    entry = entries[0]
+    if "slow" in entry.settings:
+        raise ValueError(f"a service has one latency limit, and {entry.service} has one already")
+    entry.settings["slow"] = {"limit": limit, "objective": _percent(slo.target)}
+    entry.settings["counters"]["duration"] = histogram
+    entry.notes.append(f"its slow is the SLO {slo.entry.name}")
+    entry.changes += [f"{slo.entry.name}: {change}" for change in slo.entry.changes]
+    _note_window(slo, entry)
+
+
+def _has_same_requests(counter: Selector, histogram: Selector) -> bool:
+    """Return True if the histogram can be the counter's ``duration``, which is read with the counter's conditions."""
+    conditions = _request_conditions(counter)
+    if conditions != _request_conditions(histogram):
+        return False
+    # Without conditions, only the first word of a metric's name says which program it is from.
+    return bool(conditions) or counter.name.split("_")[0] == histogram.name.split("_")[0]
+
+
+def _request_conditions(selector: Selector) -> set[Matcher]:
+    """Return the conditions that say which requests are meant, however they ended and however long they took."""
+    return {matcher for matcher in selector.matchers if matcher.label != "le" and not is_status_label(matcher.label)}
+
+
+def _limit_ms(bucket: Selector) -> float:
+    """Return a bucket's bound. Prometheus 3 writes 1 as 1.0, so a pattern may allow both spellings."""
+    written = "|".join(
+        matcher.value for matcher in bucket.matchers if matcher.label == "le" and not matcher.is_negative
+    )
+    spellings = written.replace("\\", "").replace("(.0)?", "").split("|")
+    try:
+        (bound,) = set(map(float, spellings))
+    except ValueError:
+        raise ValueError('its bucket needs exactly one bound, such as le="0.25"') from None
+    unit = unit_ms(CountedRequests(total=bucket.name, duration=bucket.name), [bound])
+    if unit is None:
+        raise ValueError(f"the name {bucket.name} does not say the unit of its bounds")
+    return bound * unit
+
+
+def _note_window(slo: Slo, entry: Entry) -> None:
+    if slo.window and slo.window not in PERIODS:
+        entry.notes.append(f"the error budget is for 30 days, and not for {slo.window}")
+
+
+def _percent(ratio: float) -> str:
+    return f"{ratio * 100:.10g} %"
