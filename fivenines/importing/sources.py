@@ -8,6 +8,7 @@ from fivenines.importing.documents import SOURCE_KEYS, Files, children, has_key,
 from fivenines.importing.gatus import import_gatus
 from fivenines.importing.kuma import import_kuma
 from fivenines.importing.model import Findings
+from fivenines.importing.slo_files import SLO_KEYS, find_slos
 from fivenines.importing.texts import scalars
 from fivenines.importing.upptime import import_upptime
 from fivenines.importing.url_list import read_url_list
@@ -23,10 +24,13 @@ _OTHER_FORMATS = {
 }
 
 
-def read_sources(named: Sequence[str], found: Sequence[str], files: Files, environ: Mapping[str, str]) -> Findings:
+def read_sources(
+    named: Sequence[str], found: Sequence[str], files: Files, environ: Mapping[str, str], prometheus: str | None = None
+) -> Findings:
     """Read the files that the user ``named``, those ``found`` in folders, and the Prometheus files they refer to.
 
-    A file in a folder is skipped if nothing in it looks like one of the tools' settings.
+    A file in a folder is skipped if nothing in it looks like one of the tools' settings. ``prometheus`` is the URL of
+    the server that has the counters of any SLOs.
     """
     findings = Findings()
     nodes: list[Node] = []
@@ -38,7 +42,7 @@ def read_sources(named: Sequence[str], found: Sequence[str], files: Files, envir
             in_file = []
             if text.lstrip().startswith("{") and '"monitorList"' in text:
                 import_kuma(text, file, findings)
-            elif SOURCE_KEYS.search(text):
+            elif SOURCE_KEYS.search(text) or SLO_KEYS.search(text):
                 in_file = list(mappings(parse_source(text, file), findings.problems))
             elif file in named:
                 in_file = _read_other(text, file, findings)
@@ -51,6 +55,10 @@ def read_sources(named: Sequence[str], found: Sequence[str], files: Files, envir
     import_gatus(nodes, files, environ, findings)
     import_blackbox(nodes, files, environ, findings)
     import_upptime(nodes, environ, findings)
+    if slos := find_slos(nodes, findings):
+        from fivenines.importing.slos import import_slos  # noqa: PLC0415 -- only SLO files need the PromQL parser
+
+        import_slos(slos, prometheus, findings)
     for entry in findings.entries:
         if any(key in _BODY_SEARCHES for key, _ in scalars(entry.checks)):
             entry.notes.append("only the first 1 MiB of the body is searched, so a longer page may fail")

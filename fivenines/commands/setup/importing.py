@@ -29,8 +29,8 @@ from fivenines_core.model.plain_text import one_line
 
 _NOTHING_FOUND = (
     "fivenines import: no checks found. It reads a Gatus configuration, a blackbox.yml together with its "
-    "prometheus.yml or Probe resources, an .upptimerc.yml, Uptime Kuma's kuma.db or JSON backup, and a list or CSV "
-    "file of URLs. To add a few by hand: fivenines watch URL..."
+    "prometheus.yml or Probe resources, an .upptimerc.yml, Uptime Kuma's kuma.db or JSON backup, the SLOs of Sloth, "
+    "Pyrra or OpenSLO, and a list or CSV file of URLs. To add a few by hand: fivenines watch URL..."
 )
 
 
@@ -40,6 +40,12 @@ def import_checks(
     ],
     config: Annotated[
         Path | None, typer.Option("--config", "-c", help="The file to write or extend. Default: fivenines.yaml.")
+    ] = None,
+    prometheus: Annotated[
+        str | None,
+        typer.Option(
+            metavar="URL", help="For files of Sloth, Pyrra or OpenSLO, the Prometheus that has their counters."
+        ),
     ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Show what would be added, and write nothing.")] = False,
     as_json: JsonOption = False,
@@ -55,11 +61,13 @@ def import_checks(
     Example: fivenines import blackbox.yml prometheus.yml --dry-run
 
     Example: fivenines import kuma.db --json
+
+    Example: fivenines import slos/ --prometheus http://prometheus:9090
     """
     config = config or default_file() or DEFAULT_FILES[0]
     text, existing = _read_existing(config)
     sources, secrets = SourceFiles(paths, config), SecretFiles(config.parent / "secrets")
-    findings = read_sources(sources.named, sources.found, sources, os.environ)
+    findings = read_sources(sources.named, sources.found, sources, os.environ, prometheus)
     if not findings.entries:
         fail("\n".join(map(one_line, (*findings.problems, *findings.notes, _NOTHING_FOUND))))
     _check_apprise_urls(findings)
