@@ -1,0 +1,192 @@
+"""The files of Sloth, Pyrra and OpenSLO become services with counters."""
+
+import json
+import subprocess
+import sys
+
+import pytest
+
+from tests.fivenines.importing.importer import imported, reasons, run, services, statuses, write
+
+pytestmark = pytest.mark.slow
+
+PROMETHEUS = "http://127.0.0.1:9090"
+ALL = 'http_total{job="shop"}'
+FAILED = 'http_total{job="shop",code=~"5.."}'
+GOOD = 'http_total{job="shop",code!~"5.."}'
+TIMED = 'http_seconds_count{job="shop"}'
+FAST = 'http_seconds_bucket{job="shop",le="0.25"}'
+COUNTERS = {"prometheus": PROMETHEUS, "total": ALL, "bad": 'code=~"5.."', "past": "62d"}
+
+
+def rate(selector):
+    return f"sum(rate({selector}[{{{{.window}}}}]))"
+
+
+def events(errors, total, name="served", **more):
+    return {"name": name, "objective": 99.95, "sli": {"events": {"error_query": errors, "total_query": total}}, **more}
+
+
+def raw(query):
+    return {"name": "served", "objective": 99.95, "sli": {"raw": {"error_ratio_query": query}}}
+
+
+def sloth(*slos, service="shop"):
+    return {"version": "prometheus/v1", "service": service, "slos": list(slos)}
+
+
+def pyrra(indicator, name="shop", window="30d"):
+    spec = {"target": "99.95", "window": window, "indicator": indicator}
+    return {
+        "apiVersion": "pyrra.dev/v1alpha1",
+        "kind": "ServiceLevelObjective",
+        "metadata": {"name": name},
+        "spec": spec,
+    }
+
+
+def pyrra_ratio(**more):
+    return {"ratio": {"errors": {"metric": FAILED}, "total": {"metric": ALL}, **more}}
+
+
+def openslo(version="v1", objective=(), **spec):
+    spec = {"service": "shop", "objectives": [{"target": 0.9995, **dict(objective)}], **spec}
+    return {"apiVersion": f"openslo/{version}", "kind": "SLO", "metadata": {"name": "served"}, "spec": spec}
+
+
+def indicator(kind="Prometheus", **queries):
+    sources = {key: {"metricSource": {"type": kind, "spec": {"query": query}}} for key, query in queries.items()}
+    return {"spec": {"ratioMetric": {"counter": True, **sources}}}
+
+
+def report_on(*documents):
+    files = {f"slos/{number}.yaml": document for number, document in enumerate(documents)}
+    return imported(files, "slos", "--prometheus", PROMETHEUS)
+
+
+SERVED = events(rate(FAILED), rate(ALL))
+QUICK = events(f"{rate(TIMED)} - {rate(FAST)}", rate(TIMED), name="quick", objective=99)
+IN_KUBERNETES = {
+    "apiVersion": "sloth.slok.dev/v1",
+    "kind": "PrometheusServiceLevel",
+    "spec": {
+        "service": "shop",
+        "slos": [SERVED | {"sli": {"events": {"errorQuery": rate(FAILED), "totalQuery": rate(ALL)}}}],
+    },
+}
+SLI = {"apiVersion": "openslo/v1", "kind": "SLI", "metadata": {"name": "ok"}} | indicator(good=GOOD, total=ALL)
+ALPHA = {key: {"source": "prometheus", "query": query} for key, query in (("good", GOOD), ("total", ALL))}
+
+
+@pytest.mark.parametrize(
+    "documents",
+    [
+        [sloth(SERVED | {"alerting": {"name": "ShopFails", "page_alert": {"labels": {"severity": "page"}}}})],
+        [IN_KUBERNETES],
+        [sloth(events(f"({rate(FAILED)} or on() vector(0))", f"{rate(ALL)} > 0"))],
+        [sloth(events(f"{rate(ALL)} - {rate(GOOD)}", rate(ALL)))],
+        [sloth(raw(f"{rate(FAILED)} / {rate(ALL)}"))],
+        [sloth(raw(f"1 - ({rate(GOOD)} / {rate(ALL)})"))],
+        [pyrra(pyrra_ratio())],
+        [openslo(indicator=indicator(bad=f"sum({FAILED})", total=f"sum({ALL})"))],
+        [openslo(indicatorRef="ok"), SLI],
+        [openslo("v1alpha", {"ratioMetrics": ALPHA})],
+    ],
+)
+def test_every_spelling_of_a_ratio_gives_the_same_service(documents):
+    report = report_on(*documents)
+    assert list(statuses(report).values()) == ["same"]
+    assert services() == {"shop": {"objective": "99.95 %", "counters": COUNTERS}}
+    assert report_on(*documents)["added"] == [], "a second import adds nothing"
+
+
+@pytest.mark.parametrize(
+    ("errors", "total", "expected"),
+    [
+        (rate("failed_total"), rate("all_total"), {"total": "all_total", "errors": "failed_total"}),
+        (rate('t{code=~"5.."}'), rate('t{code!~"4.."}'), {"total": 't{code!~"4.."}', "bad": 'code=~"5.."'}),
+        (rate(r't{path=~"/a\\.b"}'), rate("t"), {"total": "t", "bad": r'path=~"/a\\.b"'}),
+        (rate("t") + "-" + rate('t{code="200",cut=""}'), rate("t"), {"total": "t", "bad": ['code!="200"', 'cut!=""']}),
+        (rate('t_bucket{le="+Inf",code="500"}'), rate("t_count"), {"total": "t_count", "bad": 'code="500"'}),
+        (rate('t{a="b"}'), "sum by (route) (rate(t[5m]))", {"total": "t", "bad": 'a="b"', "part": "route"}),
+    ],
+)
+def test_the_settings_select_what_the_queries_do(errors, total, expected):
+    report_on(sloth(events(errors, total)))
+    assert services()["shop"]["counters"] == {"prometheus": PROMETHEUS, "past": "62d"} | expected
+
+
+@pytest.mark.parametrize(
+    ("document", "reason"),
+    [
+        (sloth(raw("avg_over_time(queue_age[{{.window}}])")), "it computes avg_over_time(queue_age[5m])"),
+        (sloth(raw("1 - avg_over_time(probe_success[{{.window}}])")), "blackbox_exporter"),
+        (sloth(events(f"2 * {rate(FAILED)}", rate(ALL))), "only a ratio of two counters"),
+        (sloth(events(f"{rate(FAILED)} > bool 0", rate(ALL))), "only a ratio of two counters"),
+        (sloth(events(f"sum(rate({FAILED}[5m] offset 1h))", rate(ALL))), "only a ratio of two counters"),
+        (sloth(events("sum(job:failed:rate5m)", "sum(job:all:rate5m)")), "only a ratio of two counters"),
+        (sloth(events(rate('http_total{code="500"}'), rate(ALL))), 'only its total has job="shop"'),
+        (sloth(events(rate('t{code=~"5..|429"}'), rate('t{code!~"4.."}'))), "only its total has code"),
+        (sloth(events(f"{rate('other')} - {rate(GOOD)}", rate(ALL))), "subtracts from other requests"),
+        (sloth(events(rate(ALL), rate(ALL))), "the same requests"),
+        (sloth(events("sum(", rate(ALL))), "not valid PromQL"),
+        (sloth(events(rate('t{job="{{ .Values.job }}"}'), rate("t"))), "template"),
+        (sloth(events(["a"], rate(ALL))), "is missing"),
+        (sloth(SERVED | {"objective": "high"}), "no number"),
+        (sloth(SERVED | {"sli": {"plugin": {"id": "common/http"}}}), "plugin common/http"),
+        (sloth(QUICK), "duration: http_seconds, and slow: 250 ms"),
+        (pyrra({"latencyNative": {"latency": "1s"}}), "native histogram"),
+        (pyrra({"bool_gauge": {"metric": "up"}}), "counts no requests"),
+        (openslo(indicator=indicator("Datadog", good="a", total="b")), "in Datadog"),
+        (openslo(indicator=indicator(good="ok_total", total="all_total")), "a counter of their own"),
+        (openslo(indicator={"spec": {"thresholdMetric": {}}}), "no ratioMetric"),
+        (openslo(indicatorRef="elsewhere"), "SLI elsewhere"),
+    ],
+)
+def test_anything_else_is_left_out_with_the_reason(document, reason):
+    (check,) = report_on(document)["checks"]
+    assert check["status"] == "left out"
+    assert reason in reasons(check)
+
+
+@pytest.mark.parametrize(("bound", "limit"), [('="0.25"', "250 ms"), (r'=~"1(\\.0)?"', "1000 ms")])
+def test_a_bucket_becomes_the_slow_of_the_service_with_the_same_requests(bound, limit):
+    success = f'http_seconds_bucket{{job="shop",code=~"2..",le{bound}}}'
+    latency = {"success": {"metric": success}, "total": {"metric": 'http_seconds_count{job="shop",code=~"2.."}'}}
+    report_on(pyrra({"latency": latency}, name="quick"), pyrra(pyrra_ratio()))
+    assert services()["shop"]["slow"] == {"limit": limit, "objective": "99.95 %"}
+    assert services()["shop"]["counters"] == COUNTERS | {"duration": "http_seconds"}
+
+
+def test_a_second_limit_and_that_of_another_service_are_left_out():
+    report = report_on(sloth(SERVED, QUICK, QUICK | {"name": "second"}), sloth(QUICK, service="cart"))
+    assert statuses(report) == {"served": "same", "second": "left out", "quick": "left out"}
+    assert services()["shop"]["slow"] == {"limit": "250 ms", "objective": "99 %"}
+
+
+def test_several_slos_of_a_service_are_named_apart():
+    report_on(sloth(SERVED, events(rate('t{a="b"}'), rate("t"), name="shop-paid")))
+    assert list(services()) == ["shop-served", "shop-paid"]
+
+
+def test_each_difference_is_named_once():
+    write({f"{name}.yaml": pyrra(pyrra_ratio(), name, window="2w") for name in "abc"})
+    output = run("import", ".", "--prometheus", PROMETHEUS).output
+    assert [output.count(words) for words in ("not for 2w", "by downtime", "its own rule")] == [1, 1, 1]
+
+
+def test_several_labels_of_a_grouping_are_named():
+    (check,) = report_on(pyrra(pyrra_ratio(grouping=["route", "method"])))["checks"]
+    assert "not divided by route, method" in reasons(check)
+
+
+def test_without_a_prometheus_the_option_is_asked_for():
+    write({"slo.yaml": sloth(SERVED)})
+    result = run("import", "slo.yaml", "--json")
+    assert result.exit_code == 1
+    assert "add --prometheus URL" in reasons(json.loads(result.stdout)["checks"][0])
+
+
+def test_other_imports_do_not_load_the_parser():
+    code = "import sys, fivenines.commands.setup.importing; sys.exit('promql_parser' in sys.modules)"
+    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0
