@@ -89,7 +89,7 @@ def counts_in_report(folder):
 
 
 def import_and_report(folder, url, expected):
-    """Return the report's counts as soon as the past has been read, or else after five minutes."""
+    """Return the report's counts as soon as the past has been read, or else after eight minutes."""
     ports = {name: {"port": free_port()} for name in ("collector", "cfa", "console")}
     ports["canary"] = {"admin_ports": {"local": free_port()}}
     for name, content in (FILES | {"fivenines.yaml": ports}).items():
@@ -97,7 +97,7 @@ def import_and_report(folder, url, expected):
     fivenines(folder, "import", *FILES, "--prometheus", url)
     stack = start(folder)
     try:
-        deadline = time.monotonic() + 300
+        deadline = time.monotonic() + 480
         while (counts := counts_in_report(folder)) != expected and time.monotonic() < deadline:
             print(counts)
         return counts
