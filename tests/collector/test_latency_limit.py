@@ -1,4 +1,4 @@
-"""Every source of requests tells those within a service's ``slow`` from the others, whatever that limit is."""
+"""Logs and pushed metrics tell the requests within a service's ``slow`` from the others, whatever that limit is."""
 
 import time
 from math import ceil, log2
@@ -9,30 +9,15 @@ from collector.clients.http_servers import STABLE_METRIC
 from fivenines.config import parse
 from fivenines_core.wire.codec import decode_feed
 from fivenines_core.wire.latency_limit import buckets_within
-from tests.collector.clients.test_http_servers import as_attributes
 from tests.collector.logs.stored_log import Pushed, lines
 from tests.collector.samples import running
-from tests.collector.scrape.test_service_reader import Ledger, page, readings_of
 
 SCALE = 5
 
 
-def fast_and_slow(latency, limit_ms=250):
-    within = buckets_within(limit_ms)
+def fast_and_slow(latency):
+    within = buckets_within(250)
     return sum(latency[:within]), sum(latency[within:])
-
-
-@pytest.mark.parametrize(("limit_ms", "expected"), [(250, (3, 4)), (400, (6, 1)), (10_000, (6, 1))])
-def test_a_scraped_histogram(limit_ms, expected):
-    def histogram(factor):
-        counts = {"0.1": 1, "0.25": 3, "0.4": 6, "10": 6, "+Inf": 7}
-        buckets = (f'd_seconds_bucket{{code="200",route="/a",le="{le}"}} {n * factor}\n' for le, n in counts.items())
-        return page({("/a", 200): 7 * factor}) + "".join(buckets)
-
-    ledger = Ledger(duration="d_seconds", slow_ms=limit_ms)
-    ledger.read(histogram(1))
-    (reading,) = readings_of(ledger.read(histogram(2)))
-    assert fast_and_slow(reading.latency, limit_ms) == expected
 
 
 def test_a_log():
@@ -59,14 +44,14 @@ async def test_a_pushed_histogram(config_of, kind, buckets):
     async with running(config_of(customers=parse(file, "fivenines.yaml").collector.customers)) as client:
         now = time.time_ns()
         point = {
-            "attributes": as_attributes({"http.response.status_code": 200}),
+            "attributes": [{"key": "http.response.status_code", "value": {"stringValue": "200"}}],
             "startTimeUnixNano": str(now - 10**9),
             "timeUnixNano": str(now),
             "count": "3",
         }
         metric = {"name": STABLE_METRIC, kind: {"aggregationTemporality": 1, "dataPoints": [point | buckets]}}
         report = {
-            "resource": {"attributes": as_attributes({"service.name": "api"})},
+            "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "api"}}]},
             "scopeMetrics": [{"metrics": [metric]}],
         }
         url = f"{client.base}/v1/otlp/v1/metrics"

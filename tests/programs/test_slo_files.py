@@ -15,7 +15,7 @@ import yaml
 from tests.collector.receivers import receiver_of
 from tests.collector.stored_samples import store
 from tests.end_to_end.conftest import FIVENINES, start
-from tests.fivenines.importing.test_slos import events, indicator, openslo, pyrra, rate, sloth
+from tests.fivenines.importing.slo_documents import events, indicator, openslo, pyrra, rate, sloth
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="programs"), pytest.mark.peer("prometheus")]

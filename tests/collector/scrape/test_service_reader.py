@@ -3,6 +3,7 @@
 import pytest
 
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
+from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.traffic import DEFAULT_PARTS_MAX
 from tests.collector.scrape.service_ledger import Ledger, readings_of
 
@@ -155,6 +156,20 @@ def test_durations_of_successes_are_in_the_ledgers_buckets(name: str, unit: floa
     assert {bound: count for bound, count in zip((*LATENCY_BOUNDS_MS, "more"), reading.latency, strict=True) if count} == {
         1: 2, 200: 2, 500: 2, 1000: 2,
     }  # fmt: skip
+
+
+@pytest.mark.parametrize(("limit_ms", "expected"), [(250, (3, 4)), (400, (6, 1)), (10_000, (6, 1))])
+def test_a_bucket_ends_at_the_services_latency_limit(limit_ms, expected):
+    def histogram(factor):
+        counts = {"0.1": 1, "0.25": 3, "0.4": 6, "10": 6, "+Inf": 7}
+        buckets = (f'd_seconds_bucket{{code="200",route="/a",le="{le}"}} {n * factor}\n' for le, n in counts.items())
+        return page({("/a", 200): 7 * factor}) + "".join(buckets)
+
+    ledger = Ledger(duration="d_seconds", slow_ms=limit_ms)
+    ledger.read(histogram(1))
+    (reading,) = readings_of(ledger.read(histogram(2)))
+    within = buckets_within(limit_ms)
+    assert (sum(reading.latency[:within]), sum(reading.latency[within:])) == expected
 
 
 def test_parts_max_raises_the_limit_and_the_counts_say_when_it_is_reached():
