@@ -8,6 +8,7 @@ import os
 import signal
 import time
 from collections.abc import Awaitable, Callable, Coroutine
+from functools import cache
 from typing import Any
 
 from fivenines.embedded.logs import RepeatLimit
@@ -31,6 +32,7 @@ async def run_until_stopped(make_coroutine: Callable[[], Awaitable[None]], paren
         await task
 
 
+@cache  # a second call, at a reload, would exempt the settings and components of that time for good
 def tune_gc() -> None:
     """Exempt everything imported so far from garbage collection, and collect less often.
 
@@ -56,9 +58,10 @@ def keep_heap_small(large_bytes: int = 128 * 1024) -> None:
 
 
 def release_free_memory() -> None:
-    """Make glibc return the free parts of its heap to the system, after work that needed much memory for a moment."""
+    """Free what a start or a reload has left behind, and make glibc return the free parts of its heap to the system."""
     import ctypes  # noqa: PLC0415
 
+    gc.collect()  # a stopped component is full of cycles, and full collections are rare
     with contextlib.suppress(AttributeError, OSError):  # another C library
         ctypes.CDLL(None).malloc_trim(0)
 

@@ -14,7 +14,7 @@ from fivenines.embedded.component_tasks import ComponentTasks
 from fivenines.embedded.config_files import place_of
 from fivenines.embedded.programs import component_coroutine
 from fivenines.embedded.reloading import Reloader
-from fivenines.embedded.runtime import run, run_until_stopped, tune_gc
+from fivenines.embedded.runtime import release_free_memory, run, run_until_stopped, tune_gc
 from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.supervision import Supervision
 from fivenines.embedded.unusable_destinations import announcing_unusable_destinations
@@ -42,6 +42,10 @@ class _SingleComponent(ComponentTasks):
 
     def resolve(self, config: Config) -> Config:
         return config
+
+    def report(self, *, successful: bool) -> None:
+        super().report(successful=successful)
+        release_free_memory()
 
     def problems(self, old: Config, new: Config) -> list[str]:
         # Components on different machines share only the file, so here the file alone must decide the checks' names.

@@ -16,7 +16,7 @@ from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, cast
 
-from aiohttp import StreamReader, web
+from aiohttp import StreamReader, web, web_app
 from aiohttp.typedefs import Handler
 
 from fivenines_core.io.access import READ_METHODS
@@ -297,6 +297,9 @@ class _Listener:
         finally:
             for connection in list(self.connections):
                 connection.drop()
+            # aiohttp keeps the handlers of all applications in one private cache, and with them the stopped component.
+            if cache := getattr(web_app, "_cached_build_middleware", None):
+                cache.cache_clear()
         await asyncio.gather(*self._opening)
 
     async def _add_headers(self, _request: web.Request, response: web.StreamResponse) -> None:
