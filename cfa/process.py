@@ -41,7 +41,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.engine.faults import FaultReporter, LeadFaultLog
 from cfa.engine.internal_problems import InternalProblemMonitor
 from cfa.engine.rebuild import StatisticsRebuilder
-from cfa.engine.retention import delete_expired_periodically
+from cfa.engine.retention import Retention
 from cfa.features import Features, with_generated_pages
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
@@ -56,6 +56,7 @@ from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.data_folder import data_folder
 from fivenines_core.io.disk_watch import watch_disk
+from fivenines_core.io.handover import handing_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
@@ -107,6 +108,7 @@ def look_after_engine(
         INTERNAL_PROBLEMS,
         list(clients.values()),
         committer,
+        urls=list(clients),
         unwatched_services=lambda: unwatched_services(engine.evaluator),
         unchecked_services=lambda: unchecked_services(engine.evaluator),
         idle_services=lambda: idle_services(engine.evaluator),
@@ -195,10 +197,10 @@ async def _run_active(
     ready: asyncio.Event | None,
     pair: "PairMember | None" = None,
 ) -> None:
-    async with (
-        build(config, database, ports, pair) as alarm_engine,
-        listening(alarm_engine.app, config.host, config.port),
-    ):
+    async with AsyncExitStack() as stack:
+        stack.enter_context(handing_over())  # in a pair, an engine also ends while its component goes on
+        alarm_engine = await stack.enter_async_context(build(config, database, ports, pair))
+        await stack.enter_async_context(listening(alarm_engine.app, config.host, config.port))
         logger.info(
             "alarm engine listens on %s and evaluates from entry %d",
             listener_url(config.host, config.port),
@@ -287,7 +289,7 @@ async def build(
         jobs: dict[str, Work] = {"outbox": outbox.run, "dispatch": monitor.run}
         jobs["tickets"] = partial(background.report_failures, committer)
         jobs |= ports.internal_problems(engine, database, committer, stack)
-        jobs["retention"] = partial(delete_expired_periodically, database, ports.clock)
+        jobs["retention"] = Retention(database, ports.clock).run
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
         jobs["earlier-downtime"] = partial(keep_earlier_downtime, engine.evaluator, uptime)
         if divided_services(config.inventory):

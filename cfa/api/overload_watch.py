@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 from aiohttp import web
 
 from cfa.engine.overload import OverloadRule
+from fivenines_core.io.handover import carry_over
 
 TICK_SECONDS = 0.25
 
@@ -15,6 +16,8 @@ class OverloadWatch:
 
     def __init__(self) -> None:
         self.is_overloaded = False
+        self._rule: OverloadRule | None = None
+        carry_over(self, "is_overloaded", "_rule")
 
     async def while_serving(self, _: web.Application) -> AsyncIterator[None]:
         """Watch from an application's start until its cleanup."""
@@ -25,7 +28,7 @@ class OverloadWatch:
 
     async def _run(self) -> None:
         loop = asyncio.get_running_loop()
-        rule = OverloadRule(loop.time())
+        rule = self._rule = self._rule or OverloadRule(loop.time())
         while True:
             due_at = loop.time() + TICK_SECONDS
             await asyncio.sleep(TICK_SECONDS)

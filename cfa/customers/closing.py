@@ -23,6 +23,7 @@ from cfa.reports.contracts.unread import sources_of
 from cfa.reports.model.period import SEALED_SECONDS, Period
 from cfa.state.file import NotStoredError
 from cfa.uptime.terms import TermsHistory
+from fivenines_core.io.handover import carry_over, rest_of
 from fivenines_core.model.contracts import Customer
 from fivenines_core.wire.api_customers import CustomerRow
 
@@ -78,6 +79,7 @@ class Closing:
         self._clock = clock
         self._has_new_counts = has_new_counts
         self._started_at = clock()
+        carry_over(self, "_started_at")
         self._finished: dict[tuple[str, str], ContractPeriod] = {}
         """The latest finished periods, by the names of the customer and the period."""
         self._found_at = -inf
@@ -94,7 +96,7 @@ class Closing:
         """Run until cancelled. ``announce`` is told ``waiting_drafts`` and ``ready_at``, again and again."""
         with contextlib.suppress(FeedUnavailable):  # the collector may still be starting
             await self.set_baselines()
-        await sleep(START_DELAY_SECONDS)
+        await sleep(rest_of(START_DELAY_SECONDS, since=self._started_at, now=self._clock()))
         await self.set_baselines()
         while True:
             with contextlib.suppress(FeedUnavailable):  # that has its own alert, and the reports keep their turn

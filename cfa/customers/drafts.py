@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from math import inf
 from types import MappingProxyType
 from typing import NamedTuple
@@ -24,6 +25,7 @@ from cfa.state.database import EngineDatabase
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
 from cfa.uptime.unread import ProgressByService
+from fivenines_core.io.handover import outlive_reloads
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.progress import Unstored
 
@@ -95,7 +97,7 @@ class Drafts:
             return known.task.result()
 
         self._forget_oldest()
-        task = asyncio.create_task(self._compute(period))
+        task = asyncio.create_task(self._compute(period, basis))
         self._computations[period] = _Computation(basis, task)
         try:
             return await asyncio.shield(task)
@@ -121,7 +123,7 @@ class Drafts:
         if len(finished) >= MAX_PERIODS:
             del self._computations[finished[0]]
 
-    async def _compute(self, period: Period) -> Computed:
+    async def _compute(self, period: Period, basis: _DraftBasis) -> Computed:
         async with self._computing:
             config = self._engine.config
             now = self._clock()
@@ -135,10 +137,14 @@ class Drafts:
             record = await self._uptime.record(since)
             unstored = await fetch_unstored(config, since, max(contract.period.end for contract in contracts))
             figures = CustomerFigures(config, record, now, incidents)
-            output = await run_in_child("drafts", figures, contracts, program="cfa.customers.jobs")
-        drafts = sorted(msgspec.msgpack.decode(output, type=list[Draft]), key=lambda draft: worst_first(draft.row))
-        expires_at = now + max(MIN_KEPT_SECONDS, KEPT_FACTOR * (self._clock() - now))
-        return Computed(now, drafts, expires_at, reading_past, record.watched.progress, unstored)
+            empty = Computed(now, [], now, reading_past, record.watched.progress, unstored)
+            # Other services may come and go meanwhile, but a change to any of these makes the drafts wrong.
+            services = [
+                config.inventory.services.get(name.service) for each in contracts for name in each.customer.covered
+            ]
+            settings = (basis, contracts, services, config.supplier)
+            work = partial(_add_drafts, empty, figures, contracts, self._clock)
+            return await outlive_reloads(f"drafts {period.name} {period.zone}", work, settings=settings)
 
     async def close(self) -> None:
         """Cancel the computations that are in progress."""
@@ -146,3 +152,12 @@ class Drafts:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
+
+
+async def _add_drafts(
+    empty: Computed, figures: CustomerFigures, contracts: list[ContractPeriod], clock: Callable[[], float]
+) -> Computed:
+    output = await run_in_child("drafts", figures, contracts, program="cfa.customers.jobs")
+    drafts = sorted(msgspec.msgpack.decode(output, type=list[Draft]), key=lambda draft: worst_first(draft.row))
+    kept_seconds = max(MIN_KEPT_SECONDS, KEPT_FACTOR * (clock() - empty.at))
+    return empty._replace(drafts=drafts, expires_at=empty.at + kept_seconds)

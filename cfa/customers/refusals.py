@@ -6,6 +6,7 @@ from math import inf
 
 from cfa.config import CfaConfig
 from cfa.customers.sent import SentReport, SentReports
+from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
@@ -24,6 +25,7 @@ class RefusalTicket:
         self._sent = sent
         self._clock = clock
         self._reported_at = -inf
+        carry_over(self, "_reported_at", settings=self._addresses)
 
     async def run(self) -> None:
         """Run until cancelled."""

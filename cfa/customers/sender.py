@@ -24,6 +24,7 @@ from cfa.delivery.customer_mail.pace import FIRST_RETRY_SECONDS, GIVE_UP_SECONDS
 from cfa.delivery.destinations.mail import message_id
 from cfa.reports.publishing.edition import Edition
 from cfa.reports.publishing.receivers import build_mail
+from fivenines_core.io.handover import carry_over
 
 logger = logging.getLogger("cfa.customers")
 
@@ -54,6 +55,7 @@ class ReportSender:
         self._clock = clock
         self._deferrals: dict[str, _Deferral] = {}
         self._set_aside = SetAside()
+        carry_over(self, "_deferrals", "_set_aside", settings=(account.server, config.supplier))
         self._batch: set[ReportKey] = set()
         self.results = Counter(sent=0, deferred=0, refused=0)
 

@@ -16,6 +16,7 @@ from prometheus_client.registry import Collector
 from cfa.delivery.committing.commit import Committer
 from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS, TaskStatus, evaluate
 from cfa.statistics.metric_families import counter, gauge
+from fivenines_core.io.handover import carry_over
 from fivenines_core.wire.api_monitoring import FailedTask
 
 logger = logging.getLogger("cfa.upkeep")
@@ -33,10 +34,11 @@ class BackgroundTasks(Collector):
         self._clock = clock
         self._sleep = sleep
         self.tasks: dict[str, TaskStatus] = {}
+        carry_over(self, "tasks")
 
     async def supervise(self, name: str, work: Work) -> None:
         """Run ``work`` until it returns or is cancelled, restarting it with a growing delay whenever it raises."""
-        self.tasks[name] = TaskStatus(name=name, began_at=self._clock())
+        self.tasks.setdefault(name, TaskStatus(name=name, began_at=self._clock()))
         while True:
             try:
                 await work()

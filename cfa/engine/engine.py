@@ -51,6 +51,7 @@ from cfa.state.database import EngineDatabase
 from cfa.state.file import NotStoredError
 from cfa.statistics.matrix import Cell
 from cfa.uptime.record import MEMORY_SECONDS
+from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.api_monitoring import FeedState
 from fivenines_core.wire.internal_problems import InternalProblemKind
@@ -97,6 +98,9 @@ class Engine:
         self._clock = clock
         self._monotonic = monotonic
         self._started_at = monotonic()
+        self._awaits_entry_since: float | None = None
+        """The start of the first engine in a row that has had no entry, if ticks have had to wait for one."""
+        carry_over(self, "_awaits_entry_since")
 
         # The feed.
         self._feed = feed
@@ -287,6 +291,7 @@ class Engine:
         else:
             self._feed_status.record_success(self._clock())
             if entries:
+                self._awaits_entry_since = None
                 await self._evaluate_batch(entries)
             if len(entries) < BATCH_ENTRIES:
                 self._has_read_backlog = True
@@ -331,10 +336,12 @@ class Engine:
         """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""
         # After a restart, wait for the first entry. A tick before it would find the canaries silent for as long as the
         # engine was away, although their results are waiting in the feed.
-        is_starting = self.progress.last_entry_at is None and self._monotonic() - self._started_at < FIRST_READ_SECONDS
         is_restart = self.progress.cursor > 0
-        if is_starting and is_restart:
-            return
+        if is_restart and self.progress.last_entry_at is None:
+            if self._awaits_entry_since is None:
+                self._awaits_entry_since = self._started_at
+            if self._monotonic() - self._awaits_entry_since < FIRST_READ_SECONDS:
+                return
         self.saver.has_unsaved_events = True
         # The fault barrier calls ``tick``, and reports an exception instead of raising it.
         events = self.evaluator.faults.run("timers", self.evaluator.tick, self.now())

@@ -5,6 +5,7 @@ import logging
 import time
 from collections.abc import Callable
 
+from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import InternalProblemBoard
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
@@ -24,6 +25,7 @@ class FaultReporter:
         self._monotonic = monotonic
         self._failed_at = monotonic()
         self._logged: set[str] = set()
+        carry_over(self, "_failed_at", "_logged")
 
     def record(self, name: str, error: Exception) -> None:
         """Report an exception in ``name``. Only the first few get a traceback."""

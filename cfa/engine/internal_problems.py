@@ -14,6 +14,7 @@ from cfa.delivery.committing.commit import Committer
 from cfa.detectors.rules.internal_problems import current, evaluate
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
+from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import InternalProblemBoard
 from fivenines_core.wire.internal_problems import InternalProblem, InternalProblemKind
 
@@ -26,6 +27,7 @@ class InternalProblemMonitor:
     Three functions say how urgent it is that a service's counters or logs cannot be read. ``unchecked_services``
     returns the services that only their traffic watches, and ``unwatched_services`` those of them whose traffic is no
     longer counted. ``idle_services`` returns the services that had no requests when they became unreadable.
+    ``urls`` are those of the collectors.
     """
 
     def __init__(
@@ -35,6 +37,7 @@ class InternalProblemMonitor:
         committer: Committer,
         clock: Callable[[], float] = time.time,
         *,
+        urls: Sequence[str] = (),
         unwatched_services: Callable[[], Sequence[str]] = tuple,
         unchecked_services: Callable[[], Sequence[str]] = tuple,
         idle_services: Callable[[], Sequence[str]] = tuple,
@@ -45,8 +48,11 @@ class InternalProblemMonitor:
         self._board = board
         self._committer = committer
         self._clock = clock
-        self._remote: dict[CollectorClient, list[InternalProblem]] = {collector: [] for collector in collectors}
+        self._collectors = collectors
+        self._remote: list[list[InternalProblem]] = [[] for _ in collectors]
+        """The last reports of each collector."""
         self._started_at = clock()
+        carry_over(self, "_remote", "_started_at", settings=urls)
 
     async def run(self) -> None:
         """Poll until cancelled."""
@@ -56,7 +62,7 @@ class InternalProblemMonitor:
 
     async def poll(self) -> None:
         """Fetch the reports, and commit the changes."""
-        await asyncio.gather(*map(self._fetch, self._remote))
+        await asyncio.gather(*map(self._fetch, range(len(self._collectors))))
         reports = self._reports()
         now = self._clock()
         oldest_began_at = min((problem.since for problem in current(reports, now)), default=None)
@@ -75,14 +81,14 @@ class InternalProblemMonitor:
         # operator has resolved by hand would open again while its problem lasts.
         await self._committer.decide(events_for, since=oldest_began_at)
 
-    async def _fetch(self, collector: CollectorClient) -> None:
+    async def _fetch(self, index: int) -> None:
         with contextlib.suppress(FeedUnavailable, FeedGap):
-            self._remote[collector] = await collector.problems()
+            self._remote[index] = await self._collectors[index].problems()
 
     def _reports(self) -> list[InternalProblem]:
         """Return one report for each kind and component."""
         reports = list(self._board.reports())
-        for remote in self._remote.values():
+        for remote in self._remote:
             reports += remote
         merged: dict[tuple[InternalProblemKind, str], InternalProblem] = {}
         for report in sorted(reports, key=_precedence):

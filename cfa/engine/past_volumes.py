@@ -16,6 +16,7 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.uptime.ledger.own_probes import without_own_probes
 from cfa.uptime.recorder import RESEAL_SECONDS
+from fivenines_core.io.handover import Timer
 from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.totals import Totals, merge_totals
@@ -24,6 +25,7 @@ from fivenines_core.wire.traffic import TrafficSource
 logger = logging.getLogger("cfa.engine")
 
 POLL_SECONDS = 60.0
+REPLAY_POLL_SECONDS = 1.0
 
 
 class PastVolumeReader:
@@ -35,15 +37,19 @@ class PastVolumeReader:
 
     async def run(self) -> None:
         """Run until cancelled."""
+        timer = Timer("past volumes", POLL_SECONDS)
         while True:
-            await asyncio.sleep(POLL_SECONDS)
+            await timer.wait()
             # A replay must come to the same results as the run before, which did not have these counts.
-            if self._engine.is_replaying or not any(self._outdated()):
+            if self._engine.is_replaying:
+                await asyncio.sleep(REPLAY_POLL_SECONDS)
                 continue
             try:
-                await self._hand_over()
+                if any(self._outdated()):
+                    await self._hand_over()
             except FeedUnavailable as error:
                 logger.info("cannot read last week's requests yet: %s", error)
+            timer.restart()
 
     def _outdated(self) -> Iterator[tuple[str, TrafficSource, SourceVolume]]:
         """Yield the sources whose past week has to be read, for the first time or again.

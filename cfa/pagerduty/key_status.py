@@ -4,6 +4,7 @@ import logging
 import math
 
 from cfa.delivery.destinations.port import DeliveryFailed
+from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
@@ -25,6 +26,7 @@ class KeyStatus:
         self._component = f"API key of {destination}"
         self._failing_since: float | None = None
         self.next_trial_at = -math.inf
+        carry_over(self, "_failing_since", name=destination)
 
     def record_trial(self, now: float) -> None:
         """Record that a trial is under way."""

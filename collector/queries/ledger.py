@@ -33,6 +33,7 @@ from collector.queries.feed import FeedReader
 from collector.queries.intervals import IntervalReader
 from collector.queries.local_totals import LocalTotals
 from collector.queries.reading_thread import ReadingThread
+from fivenines_core.io.handover import Timer
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.renames import NO_RENAMES, Renames
 from fivenines_core.model.resources import service_of
@@ -179,12 +180,14 @@ class LedgerReader:
 
     async def keep_parts_rolled_up(self) -> None:
         """Call :meth:`roll_up_parts` regularly, until cancelled. Only the collector does this."""
+        timer = Timer("roll-up", ROLL_UP_SECONDS)
         while True:
-            await asyncio.sleep(ROLL_UP_SECONDS)
+            await timer.wait()
             try:
                 await self.roll_up_parts()
             except (sqlite3.Error, OSError, ValueError) as error:
                 logger.warning("cannot roll up the counts of parts, so their queries are slower: %s", error)
+            timer.restart()
 
     async def roll_up_parts(self) -> None:
         """Store the roll-ups that are due (:mod:`collector.queries.part_rollups`). Queries can run after each one."""

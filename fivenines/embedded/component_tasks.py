@@ -3,8 +3,9 @@
 import asyncio
 import contextlib
 from abc import abstractmethod
+from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from canary.running.live_config import LiveConfig
@@ -12,6 +13,7 @@ from fivenines.config import Config
 from fivenines.embedded.component_runner import ComponentRunner
 from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.reloading import Reloader
+from fivenines_core.io.handover import Handover
 from fivenines_core.io.restarts import keep_running
 from fivenines_core.model.listening import ListenAddress
 
@@ -34,6 +36,7 @@ class ComponentTasks(ComponentRunner):
         self.listen = listen
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._canaries: dict[str, LiveConfig] = {}
+        self._handovers: defaultdict[str, Handover] = defaultdict(Handover)
         self._group = asyncio.TaskGroup()
         self._distributed: Config | None = None
         """The configuration from which the gateway last got the assignments of the joined locations."""
@@ -63,6 +66,8 @@ class ComponentTasks(ComponentRunner):
             finally:
                 for name in reversed(list(self._tasks)):  # stop the canaries before the collector
                     await self._cancel_and_wait(name)
+                for handover in self._handovers.values():
+                    await handover.close()
 
     async def start(self, component: ComponentSpec, config: Config) -> None:
         """Start a component and wait a limited time for it to be ready.
@@ -87,7 +92,8 @@ class ComponentTasks(ComponentRunner):
         def may_restart() -> bool:
             return has_started and self.restarts_components
 
-        task = self._tasks[component.name] = asyncio.create_task(keep_running(component.name, work, may_restart))
+        run_once = partial(self._handovers[component.name].run, work)
+        task = self._tasks[component.name] = asyncio.create_task(keep_running(component.name, run_once, may_restart))
         task.add_done_callback(lambda _: ready.set())  # a failure ends the wait too
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(READY_TIMEOUT_SECONDS):

@@ -5,6 +5,7 @@ import contextlib
 import os
 from pathlib import Path
 
+from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS, InternalProblemBoard
 from fivenines_core.model.disk_forecast import DiskForecast, DiskUsage
 from fivenines_core.wire.internal_problems import InternalProblemKind
@@ -15,6 +16,7 @@ POLL_SECONDS = 30.0
 async def watch_disk(folder: Path, component: str, board: InternalProblemBoard = INTERNAL_PROBLEMS) -> None:
     """Measure the free space and inodes of ``folder`` until cancelled."""
     forecast = DiskForecast()
+    carry_over(forecast, *vars(forecast), name=str(folder))
     while True:
         with contextlib.suppress(OSError):  # whoever writes to the folder reports that it is gone
             stat = os.statvfs(folder)

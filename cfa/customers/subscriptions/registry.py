@@ -14,6 +14,7 @@ import msgspec
 from cfa.customers.subscriptions.mailings import PageMailings
 from cfa.customers.subscriptions.subscription import TOKEN_BYTES, Subscription, token_of
 from cfa.state.database import EngineDatabase
+from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.status_page import StatusPage
 from fivenines_core.wire.internal_problems import InternalProblemKind
@@ -43,6 +44,7 @@ class SubscriptionRegistry:
         self.by_token: dict[str, Subscription] = {}
         self.by_confirm_token: dict[str, Subscription] = {}
         self._request_times: deque[float] = deque(maxlen=MAX_CONFIRMATIONS_PER_HOUR)
+        carry_over(self, "_request_times")
 
     async def load(self) -> None:
         """Read what is stored. A damaged row is reported and left out, because the engine must start."""

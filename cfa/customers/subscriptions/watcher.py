@@ -8,6 +8,7 @@ from cfa.api.status_page import StatusPageApi
 from cfa.customers.subscriptions.registry import MailingList, SubscriptionRegistry
 from cfa.customers.subscriptions.topics import series_of, topics_of
 from cfa.engine.engine import Engine
+from fivenines_core.io.handover import carry_over
 
 POLL_SECONDS = 0.5
 PAUSE_SECONDS = 0.05
@@ -31,6 +32,7 @@ class PageWatcher:
         self._pages = pages
         self._subscribers = subscribers
         self._looks: dict[str, _Look] = {}
+        carry_over(self, "_looks", settings=engine.config.status_pages)
 
     def is_current(self, page: str) -> bool:
         """Return whether a page's queue reflects the latest action, which may have retracted an update."""

@@ -10,6 +10,7 @@ from cfa.config import CfaConfig
 from cfa.delivery.customer_mail.connection import MailConnection, MailFailure
 from cfa.delivery.customer_mail.pace import Pace
 from cfa.delivery.customer_mail.rate_file import RateFile
+from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
@@ -41,6 +42,7 @@ class MailAccount:
         self._was_used = False
         self._failing_since: float | None = None
         self._problem = ""
+        carry_over(self, "_pace", "_failing_since", "_problem", settings=(self.server, config.customer_mail_rate))
 
     def may_send(self) -> bool:
         """Return whether a mail may leave now."""

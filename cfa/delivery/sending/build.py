@@ -7,6 +7,7 @@ from cfa.config.destinations import LOG_NAME, destinations_by_name
 from cfa.delivery.destinations.port import DestinationClient
 from cfa.delivery.sending.pacing import Pacer
 from cfa.messages.message import MessageContext
+from fivenines_core.io.handover import carry_over
 
 
 def build_destinations(config: CfaConfig, *, is_stored: bool = True) -> list[DestinationClient]:
@@ -31,7 +32,7 @@ def build_pacers(config: CfaConfig) -> dict[str, Pacer]:
     incidents in one message (``can_batch``). A program must get every notification, whereas for the other two, the
     waiting notifications about one incident may be merged into one (``can_condense``).
     """
-    return {
+    pacers = {
         name: Pacer(
             can_batch=settings.traits.reader == "people",
             can_condense=settings.traits.reader != "program",
@@ -41,3 +42,6 @@ def build_pacers(config: CfaConfig) -> dict[str, Pacer]:
         for name, settings in destinations_by_name(config.destinations).items()
         if name != LOG_NAME
     }
+    for name, pacer in pacers.items():
+        carry_over(pacer, *vars(pacer), name=name, settings=config.destinations)
+    return pacers

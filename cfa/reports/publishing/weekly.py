@@ -10,6 +10,7 @@ A report waits for counts that are unread or unstored, as after a stop. If they 
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable
+from functools import partial
 from pathlib import Path
 
 from cfa.config import CfaConfig
@@ -27,6 +28,7 @@ from cfa.reports.publishing.receivers import QuotaReached, deliver, list_receive
 from cfa.reports.publishing.schedule import due_at, due_periods, next_due_at, period_number
 from cfa.reports.publishing.waiting import lacks_counts
 from cfa.state.database import EngineDatabase
+from fivenines_core.io.handover import carry_over, outlive_reloads, rest_of
 
 logger = logging.getLogger("cfa.weekly")
 
@@ -60,6 +62,7 @@ class ScheduledReports:
         self._started_at = clock()
         self._paces: dict[tuple[str, int | None, str | None], Pace] = {}
         """When each mail account may send again after reaching a quota, by its host, port and user."""
+        carry_over(self, "_started_at", "_paces")
         self._working = asyncio.Semaphore(REPORTS_AT_ONCE)
         self._computing = asyncio.Lock()
 
@@ -76,7 +79,7 @@ class ScheduledReports:
         await database.run(database.set_report_marks, {mark_key(owner): mark for owner, mark in marks.items()})
         if not reports:
             return
-        await sleep(START_DELAY_SECONDS)
+        await sleep(rest_of(START_DELAY_SECONDS, since=self._started_at, now=self._clock()))
         while True:
             due = min(next_due_at(report, self._clock()) for report in reports)
             results = await asyncio.gather(*map(self._catch_up, reports), return_exceptions=True)
@@ -131,7 +134,11 @@ class ScheduledReports:
                 return None
             async with self._computing:
                 order = Order(self._config, report, period, self._clock(), lacks_counts=is_incomplete)
-                await run_in_child("publish", await with_engine_state(order, self._database, self._read_record), folder)
+                order = await with_engine_state(order, self._database, self._read_record)
+                publish = partial(run_in_child, "publish", order, folder)
+                # Services may come and go meanwhile. Other readers would get another folder.
+                settings = report.model_dump(exclude={"services", "only"})
+                await outlive_reloads(f"report {folder.name}", publish, settings=settings)
             if (edition := await asyncio.to_thread(read_edition, folder)) is None:
                 raise ReportFailed(f"the report in {folder} cannot be read")
             await asyncio.to_thread(delete_old_editions, self._config.reports_dir)
