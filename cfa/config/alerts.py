@@ -90,6 +90,7 @@ class ServiceAlertSettings(AlertSettings):
     needs: Names = Field((), description="The services that this service depends on.")
     uptime_from: UptimeSources = Field(ALL_SOURCES, description="The sources whose failures count as downtime.")
     when_traffic_stops: WhenTrafficStops = Field("page", description="What to send when its good requests go missing.")
+    notifies: bool = Field(True, description="If false, no destination gets a page or a ticket about the service.")
     discovered_from: SkipJsonSchema[tuple[ClusterObject, ...]] = ()
     """The objects in Kubernetes that serve its host. Users do not write it."""
 

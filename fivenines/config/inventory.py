@@ -291,6 +291,7 @@ def _with_settings(service: MonitoredService, cfa: CfaConfig) -> MonitoredServic
         quorum=own.quorum,
         remind_seconds=DEFAULT_REMIND_SECONDS if own.remind_seconds is None else own.remind_seconds,
         needs=own.needs,
+        notifies=own.notifies,
         uptime_from=own.uptime_from,
         when_traffic_stops=own.when_traffic_stops,
         slow_ms=cfa.objectives.slow[name].limit_ms if name in cfa.objectives.slow else None,

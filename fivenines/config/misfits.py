@@ -70,7 +70,7 @@ def unrouted_services(tree: Node, cfa: CfaConfig) -> Iterator[str]:
         return
     has_owners = any(service.team for service in cfa.inventory.services.values())
     others = "every team that owns a service" if has_owners else "the other destinations"
-    for name in sorted(cfa.inventory.services.keys() - routed):
+    for name in sorted(filter(cfa.inventory.notifies, cfa.inventory.services.keys() - routed)):
         path, node, line = locate(("services", name), tree)
         yield (
             f"{node.file}:{line}: {'.'.join(map(str, path))}: {name} has no destination, so its pages go to {others}; "

@@ -106,6 +106,8 @@ class MonitoredService:
     """The names or patterns of the files from which its logs are read."""
     when_traffic_stops: WhenTrafficStops = "page"
     uptime_from: tuple[EvidenceSource, ...] = ALL_SOURCES
+    notifies: bool = field(default=True, compare=False)  # canaries do not use it
+    """False if no destination gets its pages and tickets. It still has alerts, incidents and downtime."""
     recipients: frozenset[str] = field(default=frozenset(), compare=False)  # canaries do not use it
     """The addresses of the destinations whose routes name this service: its own, and those of its team."""
 
@@ -206,6 +208,10 @@ class Inventory:
     def title_of(self, name: str) -> str:
         """Return the title of a service, or its name if it has none."""
         return (self.services[name].title or name) if name in self.services else name
+
+    def notifies(self, name: str) -> bool:
+        """Return False for a service with ``notify: none``, and True for any other name."""
+        return name not in self.services or self.services[name].notifies
 
     def remind_seconds_of(self, name: str) -> float:
         """Return the time between repeats of an unacknowledged page about a service, or 0 for none."""

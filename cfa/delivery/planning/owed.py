@@ -16,6 +16,7 @@ from cfa.incidents.notification import LOG, Notification, Reported
 from cfa.incidents.source import DetectorKind
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 
 MayEscalate = Callable[[TrackedIncident, str, float], bool]
@@ -63,7 +64,10 @@ def routed_alerts(
     routed: Routings = {}
     if tracked.incident.severity == "watch":  # the lowest severity, of which nobody is notified
         return routed
-    for service in tracked.alerts:
+    for service, alert in tracked.alerts.items():
+        # Such an alert is not muted, but reaches no destination. So its page never stands for another service's.
+        if _notifies_nobody(tracked.incident, alert, inventory):
+            continue
         destinations = _destinations_of(
             tracked.incident, tracked.affected_services.get(service), routes, broken, faults
         )
@@ -76,6 +80,25 @@ def routed_alerts(
         for name in destinations:
             routed.setdefault(name, {})[service] = BY_ROUTE
     return routed
+
+
+def _notifies_nobody(incident: Incident, alert: AlertStatus, inventory: Inventory) -> bool:
+    """Return whether an alert is only about services with ``notify: none``."""
+    if alert.service != WHOLE_INCIDENT:
+        return not inventory.notifies(alert.service)
+    if incident.finding == "monitoring_blind" and incident.internal_problem is None:
+        # The checks that cannot be run are listed as examples. If no canary reports at all, there are none.
+        checks = {example.check for example in incident.examples}
+        of_such_services = {
+            check for service in inventory.services.values() if not service.notifies for check in service.checks
+        }
+        return bool(checks) and checks <= of_such_services
+    # A scope names at most one service, although the incident may concern several. "" stands for fivenines itself.
+    services = {
+        incident.scope.service or owner_of(incident.scope.resource),
+        *map(owner_of, incident.blast_radius.resources),
+    }
+    return not any(map(inventory.notifies, services))
 
 
 def _is_removed(incident: Incident, service: str, inventory: Inventory) -> bool:
