@@ -17,6 +17,8 @@ from fivenines_core.model.listening import is_loopback
 from fivenines_core.model.masking import without_login_and_query
 from fivenines_core.model.settings import Frozen, Holds, NeededBy, Public
 
+NOBODY = "none"
+"""The value of a service's ``notify`` that keeps its pages and tickets from every destination."""
 SMTPS_PORT = 465
 MAX_PORT = 65535
 SERVER_KEYS = ("security", "username", "password", "password_file", "oauth2", "ca_file")

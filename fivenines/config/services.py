@@ -9,9 +9,10 @@ objective is stored there under its name.
 
 import re
 from collections.abc import Collection, Iterable, Mapping
-from typing import Annotated, Any, Self
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from canary.config import RegionName
 from canary.config.checks import Address, HeaderName
@@ -30,7 +31,7 @@ from fivenines.config.by_zone import NOT_EMPTY, as_nonempty_list, as_zone_mappin
 from fivenines.config.counters import Clients, Counters, counter_settings, log_settings, pushed_settings
 from fivenines.config.defaults import SHARED_OPTIONS, Defaults, Objective
 from fivenines.config.heartbeats import JobHeartbeat
-from fivenines.config.notify import Notices
+from fivenines.config.notify import NOBODY, Notice, Notices
 from fivenines.config.slow import Slow
 from fivenines_core.model.input_kinds import ListOf, Words
 from fivenines_core.model.settings import Holds, NeededBy, Public, TokenFile
@@ -121,6 +122,13 @@ _Checks = Annotated[
 """One check, or a list of them."""
 _UrlCheck = Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=str), NeededBy.PROBES]
 """A check that is written as a URL, expanded to the full form."""
+_ServiceNotices = Annotated[
+    Notices,
+    BeforeValidator(
+        lambda value: [] if value == NOBODY else value, json_schema_input_type=Notice | list[Notice] | Literal["none"]
+    ),
+]
+"""A service's own destinations, or the word ``none``."""
 
 
 class Service(Defaults):
@@ -185,9 +193,13 @@ class Service(Defaults):
     heartbeat: JobHeartbeat | None = Field(
         None, description="The schedule of a job that reports each run. See docs/guide/heartbeats.md."
     )
-    notify: Notices = Field(
-        (), description="The destinations for this service's incidents, in addition to those in the top-level `notify`."
+    notify: _ServiceNotices = Field(
+        (),
+        description="The destinations for this service's incidents, in addition to those in the top-level `notify`. "
+        "With none, no destination at all is notified of them.",
     )
+    notifies: SkipJsonSchema[bool] = True
+    """False if ``notify`` is ``none``. Users do not write it."""
     dynamodb: Annotated[str, AfterValidator(_validate_endpoint_url), NeededBy.PROBES] | None = Field(
         None,
         description="The URL of a DynamoDB or DynamoDB-compatible endpoint to probe. See "
@@ -226,6 +238,13 @@ class Service(Defaults):
         "canary.secret_access_key_file.",
     )
 
+    @model_validator(mode="before")
+    @classmethod
+    def _note_notify_none(cls, values: Any) -> Any:
+        if isinstance(values, dict) and values.get("notify") == NOBODY:
+            return values | {"notifies": False}
+        return values
+
     @model_validator(mode="after")
     def _require_something_to_monitor(self) -> Self:
         has_traffic = self.counters or self.clients
@@ -236,6 +255,9 @@ class Service(Defaults):
             )
         if self.replicas and not self.dynamodb:
             raise ValueError("replicas are the regions of a global table: add {dynamodb: URL}")
+        if self.dynamodb and not self.notifies:
+            # The incident of its probes would hold back the pages about other tables that it explains.
+            raise ValueError("a dynamodb service cannot have notify: none; add a silence instead")
         unused = [key for key in _CHECK_SETTINGS if getattr(self, key) != Defaults.model_fields[key].default]
         if unused and not self.all_checks:
             raise ValueError(f"{unused[0]} applies to checks, and this service has none; add a url, or remove it")
@@ -259,7 +281,10 @@ class Service(Defaults):
             "uptime_from": self.uptime_from,
             "when_traffic_stops": self.when_traffic_stops,
         }
-        return super().alert_settings | {key: value for key, value in own.items() if value}
+        settings = super().alert_settings | {key: value for key, value in own.items() if value}
+        if not self.notifies:
+            settings["notifies"] = False
+        return settings
 
     @property
     def all_checks(self) -> tuple[AnyCheck, ...]:
