@@ -10,7 +10,7 @@ from fivenines.importing.blackbox_probers import dns_check, grpc_check, icmp_che
 from fivenines.importing.documents import Files, Section, children, has_key, map_texts, origin, parse_source
 from fivenines.importing.model import Destination, Entry, Findings
 from fivenines.importing.prometheus_jobs import RequestedProbe, find_targets, is_other_exporter
-from fivenines.importing.prometheus_rules import Rule, apply_rules, read_rules
+from fivenines.importing.prometheus_rules import BLACKBOX_METRICS, Rule, apply_rules, read_rules
 from fivenines.importing.requests import address_label, with_scheme
 from fivenines.importing.texts import duration_text, service_name
 from fivenines_core.io.yaml_node import Node
@@ -54,13 +54,15 @@ def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, s
             f"{config.file} has modules only; import it with the jobs that use them" for config in configs
         ]
         return
-    rules, destinations = read_rules(nodes, findings.notes), _alertmanagers(nodes)
+    rules, destinations = read_rules(nodes, BLACKBOX_METRICS, findings.notes), _alertmanagers(nodes)
     uses = Counter(_label(target) for target in targets)
     for target in targets:
         label = _label(target)
         name = f"{label} ({target.module})" if uses[label] > 1 and target.address else label
         entry = Entry("blackbox", name, origin(target.node), service=service_name(name), destinations=destinations)
         findings.entries.append(entry)
+        if target.discover is not None:
+            findings.discover.append(target.discover)
         with entry.translating():
             if target.problem:
                 raise ValueError(target.problem)

@@ -13,7 +13,7 @@ from fivenines_core.io.quantities import parse_duration
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_tree import parse_documents
 
-SOURCE_KEYS = re.compile(r"""(?m)^[ \t{-]*["']?(endpoints|conditions|maintenance|external-endpoints|suites|alerting|sites|modules|job_name|alert|targets)["']?:|^kind: (ConfigMap|ScrapeConfig|PodMonitor)""")  # fmt: skip
+SOURCE_KEYS = re.compile(r"""(?m)^[ \t{-]*["']?(endpoints|conditions|maintenance|external-endpoints|suites|alerting|sites|modules|job_name|alert|targets)["']?:|^(ui|connectivity|security|announcements):|^kind: (ConfigMap|ScrapeConfig|PodMonitor)""")  # fmt: skip
 """Matches text that may configure one of the tools, even if it is not valid YAML."""
 _TRUE, _FALSE = ("true", "yes", "on", "y"), ("false", "no", "off", "n")
 _OPEN, _CLOSE, _BINARY = "\ue000", "\ue001", "\ue002"
@@ -113,6 +113,11 @@ class Section:
     def ignore(self, *keys: str) -> None:
         """Mark keys that have no effect on the check."""
         self._read.update(keys)
+
+    def skip(self, *keys: str) -> list[str]:
+        """Mark keys that only affect how a check is presented, and return a note on each one that has a value."""
+        self.ignore(*keys)
+        return [f"{self._path}{key} is not imported" for key in keys if key in self]
 
     def text(self, key: str, default: str = "") -> str:
         """Return a single value as it is written."""

@@ -1,16 +1,19 @@
 """Import the endpoints, external endpoints and suites of Gatus (pure)."""
 
 import re
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from fivenines.importing.documents import Files, Section, children, has_key, map_texts, origin
-from fivenines.importing.gatus_alerts import Alerting
+from fivenines.importing.gatus_alerts import Alerting, apply_metric_rules
 from fivenines.importing.gatus_conditions import json_path
 from fivenines.importing.gatus_endpoint import translate_endpoint
+from fivenines.importing.gatus_settings import connectivity_entry, has_general_settings, import_general_settings
 from fivenines.importing.model import Destination, Entry, Findings, Settings
+from fivenines.importing.prometheus_rules import GATUS_METRICS, read_rules
 from fivenines.importing.requests import heartbeat_settings
-from fivenines.importing.texts import duration_text, service_name
+from fivenines.importing.texts import VARIABLE, duration_text, service_name
 from fivenines_core.io.yaml_node import Node
 
 ENDPOINT_INTERVAL_SECONDS = 60.0
@@ -24,11 +27,6 @@ _DOLLAR = re.compile(
 _CONTEXT = re.compile(r"\[CONTEXT\]\.([\w.-]+)")
 _JOURNEY_KEYS = ("verify", "proxy", "proxy_password_file", "certificate_file", "key_file", "min_days")
 """Settings of the connection, which all steps of a journey share."""
-_NOT_IMPORTED = {
-    "maintenance": "plan it with `fivenines maintenance`",
-    "connectivity": "run canaries in several locations to tell a local fault from an outage",
-    "remote": "import the files of those instances too",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +39,7 @@ class _Setup:
 
 
 def is_gatus(node: Node) -> bool:
-    """Return True for a mapping with Gatus' checks, maintenance window or alerting providers.
+    """Return True for a mapping with Gatus' checks, general settings or alerting providers.
 
     Gatus merges the files of a folder, so one may have no checks. Prometheus has a key ``alerting`` too.
     """
@@ -52,6 +50,7 @@ def is_gatus(node: Node) -> bool:
         or any(has_key(child, "name") for child in children(node, "external-endpoints"))
         or any(has_key(child, "endpoints") for child in children(node, "suites"))
         or (bool(_providers(node)) and not has_key(node, "scrape_configs", "global"))
+        or has_general_settings(node)
     )
 
 
@@ -75,26 +74,41 @@ def import_gatus(nodes: Sequence[Node], files: Files, environ: Mapping[str, str]
     shared = {kind: provider for config in configs for kind, provider in _providers(config).items()}
     destinations: dict[str, Destination] = {}
     tokens: set[str] = set()
+    rules = read_rules(nodes, GATUS_METRICS, findings.notes)
+    entries = []
     for config in configs:
         setup = _Setup(Alerting(shared | _providers(config), environ, destinations), files, tokens)
         for key, translate in _TRANSLATORS.items():
             for node in children(config, key):
-                entry = Entry("gatus", f"an entry of {key}", origin(node))
-                findings.entries.append(entry)
+                entry = Entry("gatus", f"an entry of {key}", origin(node), has_alerted=False)
+                entries.append(entry)
                 with entry.translating():
                     section = Section(node, environ)
-                    _identify(entry, section)
+                    _identify(entry, section, environ)
                     translate(entry, section, setup)
+                    apply_metric_rules(entry, section, rules)
                     entry.changes += section.leftovers()
-        findings.notes += [
-            f"{origin(setting)}: {key} is not imported; {remedy}"
-            for key, remedy in _NOT_IMPORTED.items()
-            if (setting := config.get(key)) and not _is_disabled(setting)
-        ]
+        import_general_settings(config, findings)
+    _shorten_titles(entries)
+    connectivity = [connectivity_entry(node, environ) for config in configs if (node := config.get("connectivity"))]
+    for entry in entries:
+        entry.needs = connectivity
+    findings.entries += connectivity + entries
+
+    used = {destination.name for destination in destinations.values()}
+    for kind in sorted(shared.keys() - used):
+        findings.notes.append(f"{origin(shared[kind])}: no imported check alerts by {kind}, so it is not imported")
+    for rule in rules:
+        findings.notes.append(f"{rule.origin}: this alert on Gatus' metrics will stop; add its receivers to notify")
 
 
-def _is_disabled(node: Node) -> bool:
-    return has_key(node, "enabled") and node.mapping()["enabled"].value == "false"
+def _shorten_titles(entries: Sequence[Entry]) -> None:
+    """Take the group out of each title, unless a page would then not tell two services apart."""
+    names = {entry: entry.name.removeprefix(f"{entry.settings.get('group')} / ") for entry in entries}
+    uses = Counter(names.values())
+    for entry, name in names.items():
+        if "title" in entry.settings and uses[name] == 1:
+            entry.settings["title"] = name
 
 
 def _with_variables(config: Node, findings: Findings, *, escaped: bool) -> Node:
@@ -117,7 +131,7 @@ def _with_variables(config: Node, findings: Findings, *, escaped: bool) -> Node:
     return map_texts(config, lambda text: _DOLLAR.sub(respell, text))
 
 
-def _identify(entry: Entry, section: Section) -> None:
+def _identify(entry: Entry, section: Section, environ: Mapping[str, str]) -> None:
     """Name the entry, and read the keys that every kind of entry has. Raises ``ValueError`` if it is to be left out."""
     name, group = section.text("name").strip(), section.text("group").strip()
     if not name:
@@ -126,7 +140,14 @@ def _identify(entry: Entry, section: Section) -> None:
     entry.service = service_name(f"{group} {name}")
     if entry.name != entry.service:
         entry.settings["title"] = entry.name
-    section.ignore("ui", "extra-labels")
+    if group:
+        entry.settings["group"] = group
+    if unset := [variable for variable, default in VARIABLE.findall(name) if not default and variable not in environ]:
+        raise ValueError(
+            f"it seems to be a template, with a check for each value of {unset[0]}; import the filled-in files, "
+            "such as the output of kubectl get configmaps -A -o yaml"
+        )
+    entry.notes += section.skip("ui", "extra-labels")
     if not section.flag("enabled", default=True):
         raise ValueError("it is disabled")
     section.ignore("maintenance-windows")
@@ -204,7 +225,8 @@ def _step(entry: Entry, endpoint: Section, files: Files) -> tuple[Settings, floa
         raise ValueError("only HTTP requests can be steps")
     if any("[RESPONSE_TIME]" in condition for condition in endpoint.texts("conditions")):
         entry.changes.append("[RESPONSE_TIME] limits all steps together, not each one")
-    endpoint.ignore("ui", "interval", "group", "extra-labels")
+    endpoint.ignore("interval", "group")
+    entry.notes += endpoint.skip("ui", "extra-labels")
     endpoint.section("client").ignore("store-cookies")
     step: Settings = {"name": service_name(endpoint.text("name"))} | translation.check
     for key, source in endpoint.pairs("store").items():

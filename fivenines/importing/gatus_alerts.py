@@ -1,12 +1,13 @@
 """Translate Gatus' alerting providers into destinations, and its thresholds into ``page_after`` (pure)."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from fivenines.importing.documents import Section, children, origin
 from fivenines.importing.model import Destination, Entry
+from fivenines.importing.prometheus_rules import Rule
 from fivenines.importing.providers import translate_provider
-from fivenines.importing.texts import duration_text
+from fivenines.importing.texts import duration_text, go_seconds
 from fivenines_core.io.yaml_node import Node
 
 DEFAULT_FAILURES = 3
@@ -31,13 +32,15 @@ class Alerting:
             try:
                 alert = self._with_defaults(node)
                 if alert.flag("enabled", default=True):
+                    entry.has_alerted = True
                     threshold = alert.number("failure-threshold")
                     failures = threshold if threshold > 0 else DEFAULT_FAILURES
                     waits.append((failures - 1) * interval)  # from the first failure to the one that alerts
                     reminders.append(alert.seconds("minimum-reminder-interval"))
                     entry.destinations.append(self._destination(alert.text("type"), endpoint.text("group"), alert.node))
-                entry.notes += alert.leftovers()
+                entry.notes += alert.skip("description") + alert.leftovers()
             except ValueError as error:
+                entry.has_alerted = True
                 entry.changes.append(f"one of its alerts is not imported: {error}")
         if waits:
             entry.settings["page_after"] = duration_text(min(waits))
@@ -53,7 +56,7 @@ class Alerting:
         provider = self._providers.get(Section(node, self._environ).text("type"))
         default = provider.get("default-alert") if provider and isinstance(provider.value, dict) else None
         alert = Section(_overlay(default, node), self._environ, "alerts.")
-        alert.ignore("type", "description", "send-on-resolved", "success-threshold", "provider-override", *_TIMING)
+        alert.ignore("type", "send-on-resolved", "success-threshold", "provider-override", *_TIMING)
         return alert
 
     def _destination(self, kind: str, group: str, alert: Node) -> Destination:
@@ -75,6 +78,19 @@ class Alerting:
         # Alerts whose settings differ only in their group or in how messages look share one destination.
         identity = [leaf.text() for keys, leaf in settings.leaves() if keys[0] not in ("group", *_APPEARANCE)]
         return self._known.setdefault(repr((kind, identity)), destination)
+
+
+def apply_metric_rules(entry: Entry, endpoint: Section, rules: Sequence[Rule]) -> None:
+    """Give an entry without alerts of its own the wait of Prometheus' rules on it, or else Gatus' usual wait."""
+    if entry.has_alerted:
+        return
+    labels = {"name": endpoint.text("name"), "group": endpoint.text("group")}
+    selecting = [rule for rule in rules if rule.may_select(labels)]
+    entry.has_alerted = bool(selecting)
+    if entry.checks:  # a heartbeat has no page_after
+        usual_wait = (DEFAULT_FAILURES - 1) * (go_seconds(entry.settings["every"]) or 0)
+        waits = [rule.seconds for rule in selecting if rule.meaning == "down"]
+        entry.settings["page_after"] = duration_text(min(waits, default=usual_wait))
 
 
 def _overlay(base: Node | None, top: Node | None) -> Node:

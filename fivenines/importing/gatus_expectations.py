@@ -15,6 +15,7 @@ from fivenines.importing.patterns import escape, from_glob
 from fivenines.importing.requests import CERTIFICATE_NOTE
 from fivenines.importing.texts import (
     ALL_STATUSES,
+    VARIABLE,
     certificate_days,
     has_variable,
     json_spellings,
@@ -54,9 +55,13 @@ class Expectations:
         if not texts:
             raise ValueError("it has no conditions, which Gatus refuses too")
         self._conditions = [condition for text in texts for condition in self._parse(text)]
-        for condition in self._conditions:
-            if not self._translate(condition):
-                entry.changes.append(f"the condition {condition.text} is not imported")
+        dropped = [condition for condition in self._conditions if not self._translate(condition)]
+        entry.changes += [f"the condition {condition.text} is not imported" for condition in dropped]
+        has_lost_all = len(dropped) == len(self._conditions)
+        has_lost_body = any(condition.placeholder == "BODY" for condition in dropped)
+        if has_lost_all or (has_lost_body and self._accepts_any_response):
+            lost = ", ".join(condition.text for condition in dropped) or ", ".join(texts)
+            raise ValueError(f"{lost} cannot be imported, and without that the check would accept any response")
         if self._conditions and all(condition.holds_without_response for condition in self._conditions):
             entry.changes.append("Gatus shows it as up while it is unreachable; here that is a failure")
         if kind in ("grpc", "grpcs") and not any(condition.placeholder == "BODY" for condition in self._conditions):
@@ -73,6 +78,13 @@ class Expectations:
         if self._kind == "dns" and self._rcodes != ["NOERROR"]:
             settings["expect_rcode"] = one_or_list(self._rcodes)
         return settings
+
+    @property
+    def _accepts_any_response(self) -> bool:
+        """True for an HTTP or DNS check that requires nothing of the response."""
+        if self._kind not in ("http", "dns") or self._lists or self._settings.keys() - {"min_days"}:
+            return False
+        return self._statuses >= set(ALL_STATUSES) and len(self._rcodes) == len(_RCODES)
 
     def _parse(self, text: str) -> list[Condition]:
         """Parse one condition. Gatus has no ``&&`` and ``||``; they are read as their author meant them."""
@@ -100,6 +112,10 @@ class Expectations:
         """Add the settings for one condition. Like its helpers, return False if it cannot be translated."""
         if condition.placeholder == "BODY":
             return self._body(condition)
+        if condition.placeholder == "STATUS" and has_variable(condition.value):
+            # Without this condition, the check would pass on a 500.
+            condition = replace(condition, value=VARIABLE.sub(lambda match: match[2] or "200", condition.value))
+            self._entry.changes.append(f"{condition.text} is taken to compare with {condition.value}")
         if condition.function or condition.path or has_variable(condition.value):
             return False
         match condition.placeholder, self._kind:
@@ -115,9 +131,7 @@ class Expectations:
                     raise ValueError(f"{condition.text} expects a failure, which no check can")
             case "RESPONSE_TIME", _ if condition.operator in ("<", "<=") and whole_number(condition.value) > 0:
                 self.max_seconds = min(self.max_seconds, whole_number(condition.value) / 1000)
-                self._entry.notes.append("a limit on [RESPONSE_TIME] became within, which also counts connecting")
-                if self._kind == "http":
-                    self._entry.changes.append(f"{condition.text} now includes the body; Gatus stops at the headers")
+                self._entry.notes.append("[RESPONSE_TIME] became within, which also counts connecting and the body")
             case "CERTIFICATE_EXPIRATION", "http" | "tls" | "starttls" if condition.operator in (">", ">="):
                 self._certificate(condition)
             case "IP", _ if condition.operator == "==" and re.fullmatch(r"[0-9a-fA-F.:]+", condition.value):
@@ -144,6 +158,8 @@ class Expectations:
             return self._json(condition) if condition.path or condition.function else self._text(condition)
         if self._kind in ("grpc", "grpcs"):
             return condition.path == ".status" and condition.operator == "==" and condition.value == "SERVING"
+        if self._kind == "dns" and condition.function == "len" and not condition.path:
+            return self._answer_length(condition)
         if condition.path or condition.function or not condition.is_equality:
             return False
         if self._kind == "dns":
@@ -153,13 +169,27 @@ class Expectations:
             return True
         return False
 
+    def _answer_length(self, condition: Condition) -> bool:
+        """Translate ``len([BODY])`` of a DNS answer, if it only asks whether there is a record."""
+        holds_for_records = {condition.holds(str(length)) for length in range(1, 256)}
+        if holds_for_records != {not condition.holds("0")}:
+            return False
+        self._expect_records(wanted=not condition.holds("0"))
+        return True
+
+    def _expect_records(self, *, wanted: bool) -> None:
+        """Require at least one record, or none at all, as for a name that must not be public."""
+        if wanted:
+            self._settings["min_answers"] = 1
+        else:
+            self._settings.setdefault("answers", {}).setdefault("none", []).append(".")
+
     def _record(self, condition: Condition) -> bool:
         """Expect a DNS record. Its value ends the line, after the type, an MX priority or a quote mark."""
         wanted = condition.operator == "=="
         if not condition.value:
-            # "The body is not empty" means at least one record. "The body is empty" is not imported.
-            self._settings["min_answers"] = 1
-            return not wanted
+            self._expect_records(wanted=not wanted)  # an empty body means no record
+            return True
         pattern = _value_pattern(condition, r'\tIN\t\w+\t(?:\d+ |")?', '"?$')
         self._settings.setdefault("answers", {}).setdefault("any" if wanted else "none", []).append(pattern)
         self._entry.changes.append("[BODY] is compared with every record of a DNS answer; Gatus takes the last one")

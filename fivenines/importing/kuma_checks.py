@@ -56,7 +56,7 @@ def translate_monitor(entry: Entry, monitor: Section, tokens: set[str]) -> None:
     if monitor.number("upside_down") or monitor.text("expected_tls_alert") != "none":
         raise ValueError("it expects a failure, which no check can")
     if kind == "group":
-        raise ValueError("it is a group; each of its monitors gets its notifications")
+        raise ValueError("it is a group without monitors")
     # Kuma notifies only after all retries have failed, which takes this many seconds.
     wait = monitor.number("maxretries") * (monitor.number("retry_interval") or interval)
     timeout = _timeout(monitor) or interval * DEFAULT_TIMEOUT_SHARE

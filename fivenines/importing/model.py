@@ -9,6 +9,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from fivenines_core.io.yaml_node import Node
+
 Status = Literal["same", "changed", "left out"]
 Settings = dict[str, Any]
 
@@ -91,6 +93,17 @@ class Entry(Item):
     destinations: list[Destination] = field(default_factory=list)
     present: bool = False
     """True if the file has this service already."""
+    has_alerted: bool = True
+    """False only if the source is known to tell nobody of its failures."""
+    needs: list["Entry"] = field(default_factory=list)
+
+
+@dataclass(slots=True, eq=False)
+class Page(Item):
+    """A status page. ``name`` is the end of its address, and ``sections`` has its entries by heading."""
+
+    title: str = ""
+    sections: dict[str, list[Entry]] = field(default_factory=dict)
 
 
 @dataclass(slots=True)
@@ -100,6 +113,20 @@ class Findings:
     entries: list[Entry] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
+    pages: list[Page] = field(default_factory=list)
+    status_title: str = ""
+    """The title of the main status page, if the source has one."""
+    discover: list[Settings] = field(default_factory=list)
+    """For each thing that makes checks from a cluster's objects, an entry of ``discover`` without its domains."""
+    domains: list[str] = field(default_factory=list)
+    """The domains of the cluster's hosts, as far as the files show them."""
+
+    def set_status_title(self, title: Node) -> None:
+        """Take the title of the main status page. There is only one such page, so a second title gets a note."""
+        if isinstance(title.value, str) and self.status_title in ("", title.value):
+            self.status_title = title.value
+        else:
+            self.notes.append(f"{title.file}:{title.line}: this title of a status page is not imported")
 
     @property
     def destinations(self) -> list[Destination]:

@@ -9,9 +9,11 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import count
 from typing import Any
 
+from fivenines.config.notify import NOBODY
 from fivenines.importing.model import Entry, Findings, Secret, Settings
+from fivenines.importing.plan_pages import Validate, plan_pages
 from fivenines.importing.requests import METHOD_KEYS
-from fivenines.importing.texts import map_values, scalars
+from fivenines.importing.texts import map_values, one_or_list, scalars
 from fivenines_core.model.plain_text import one_line, shorten
 
 MAX_TITLE_CHARS = 60
@@ -29,8 +31,8 @@ _IMPLIED_KEYS = ("status", "expect_status", "expect", *_CONNECTION_KEYS)
 _IMPLIED_VALUES = (None, "200", "true")
 """One of ``_IMPLIED_KEYS`` has its default if it is absent, or is written as ``status: 200`` or ``verify: true``."""
 _BUILT_IN_DEFAULTS = {"follow": "false"}
-Validate = Callable[[Settings], str | None]
-"""Returns what is wrong with a configuration, or None."""
+_LABELS = ("title", "group")
+"""The settings that people read. They stand first in a service, and are no part of its check."""
 NameSecret = Callable[[Secret], str]
 """Returns the path of the file for a secret."""
 
@@ -54,17 +56,29 @@ def plan_additions(findings: Findings, existing: Settings, validate: Validate, n
             entry.omission = validate({"services": {entry.service: service}})
     valid = {entry: service for entry, service in definitions.items() if not entry.omission}
     new = dict(_new_services(valid, existing))
-    if not new:
-        return {}
+    sections = _service_sections(new, existing, findings.notes) if new else {}
+    sections |= plan_pages(findings, existing, validate)
+    return {key: value for key, value in sections.items() if value}
+
+
+def _service_sections(new: Mapping[Entry, Settings], existing: Settings, notes: list[str]) -> Settings:
+    """Return the sections ``defaults``, ``notify`` and ``services`` for the services in ``new``."""
+    for entry, service in new.items():
+        if needed := [other.service for other in entry.needs if not other.omission]:
+            service["needs"] = one_or_list(needed)
+        if not entry.has_alerted:
+            service["notify"] = NOBODY
+            entry.notes.append("it alerted nobody, so it has notify: none; remove that to be paged for it")
+    notifying = {entry: service for entry, service in new.items() if entry.has_alerted}
     # New defaults and top-level destinations would also apply to whatever the file monitors already.
     monitors_nothing_yet = not existing.get("services") and not existing.get("canary")
     defaults = _common_settings(list(new.values())) if monitors_nothing_yet and not existing.get("defaults") else {}
     inherited = _BUILT_IN_DEFAULTS | (existing.get("defaults") or _as_text(defaults))
-    notify = _place_destinations(new, existing, findings.notes, may_extend_top_level=monitors_nothing_yet)
+    notify = _place_destinations(notifying, existing, notes, may_extend_top_level=monitors_nothing_yet)
     if others := [key for key in existing.get("defaults") or {} if key not in (*SHARED_KEYS, *_HARMLESS_DEFAULTS)]:
-        findings.notes.append(f"the file's defaults also apply to the new services: {', '.join(others)}")
+        notes.append(f"the file's defaults also apply to the new services: {', '.join(others)}")
     services = {entry.service: _shortened(service, inherited) for entry, service in new.items()}
-    return {key: value for key, value in (("defaults", defaults), ("notify", notify), ("services", services)) if value}
+    return {"defaults": defaults, "notify": notify, "services": services}
 
 
 def _definition(entry: Entry) -> Settings:
@@ -76,10 +90,8 @@ def _definition(entry: Entry) -> Settings:
         definition = {"checks": checks} | entry.settings
     else:  # a heartbeat
         definition = dict(entry.settings)
-    if "title" not in definition:
-        return definition
-    title = shorten(one_line(definition.pop("title")), MAX_TITLE_CHARS)
-    return {"title": title} | definition  # it is the first key in the file
+    labels = {key: shorten(one_line(definition.pop(key)), MAX_TITLE_CHARS) for key in _LABELS if key in definition}
+    return labels | definition
 
 
 def _without_default_status(check: Settings) -> Settings:
@@ -150,7 +162,7 @@ def _differences(service: Settings, written: Any, defaults: Settings) -> list[st
     own = _as_definition(written)
     # A URL without a method is a GET.
     actual = {"get": own.get("url")} | defaults | own
-    changed = [key for key, value in _as_text(service).items() if key != "title" and actual.get(key) != value]
+    changed = [key for key, value in _as_text(service).items() if key not in _LABELS and actual.get(key) != value]
     return changed + [key for key in _IMPLIED_KEYS if key not in service and own.get(key) not in _IMPLIED_VALUES]
 
 
@@ -195,7 +207,7 @@ def _place_destinations(
     in_file = written if isinstance(written, list) else [written]
     by_entry = {entry: [each.notify for each in entry.destinations if not each.omission] for entry in new}
     shared = []
-    if may_extend_top_level:
+    if may_extend_top_level and by_entry:
         of_first_entry, *of_other_entries = by_entry.values()
         shared = [each for each in of_first_entry if all(each in others for others in of_other_entries)]
 

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from fivenines.importing.documents import Files, Section, children, has_key, origin, parse_source
-from fivenines.importing.model import omission_reason
+from fivenines.importing.model import Settings, omission_reason
 from fivenines.importing.relabeling import Labels, relabel
 from fivenines_core.io.yaml_node import Node
 
@@ -24,6 +24,12 @@ OPERATOR_INTERVAL_SECONDS = 30.0
 DEFAULT_TIMEOUT_SECONDS = 10.0
 HELM_TIMEOUT_SECONDS = 30
 _SCRAPE_RESOURCES = ("ScrapeConfig", "ServiceMonitor", "PodMonitor")
+_SELECTOR_FORMS = {
+    "In": "{key} in ({values})",
+    "NotIn": "{key} notin ({values})",
+    "Exists": "{key}",
+    "DoesNotExist": "!{key}",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +51,8 @@ class RequestedProbe:
     parameters: Labels = field(default_factory=dict)
     """The query parameters other than module and target."""
     problem: str | None = None
+    discover: Settings | None = None
+    """If it stands for a cluster's Ingresses, the entry of ``discover`` that finds them, without its domains."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +141,9 @@ def _job_targets(job: Section, defaults: Section, files: Files, notes: list[str]
             else:
                 yield replace(template, problem=problem)
     for key in (key for key in job.node.mapping() if key.endswith("_sd_configs") and key != "file_sd_configs"):
-        yield replace(template, problem=f"its targets come from {key}, which only a running Prometheus can list")
+        problem = f"its targets come from {key}, which only a running Prometheus can list"
+        roles = [config.mapping()["role"].value for config in children(job.node, key) if has_key(config, "role")]
+        yield replace(template, problem=problem, discover={} if "ingress" in roles else None)
     rules = _Relabeling(job.sections("relabel_configs"), job.sections("metric_relabel_configs"))
     yield from _group_targets(job, template, groups, base, rules)
 
@@ -193,7 +203,9 @@ def _probe_targets(resource: Section) -> Iterator[RequestedProbe]:
     name, namespace = metadata.text("name"), metadata.text("namespace", "default")
     template = _operator_target(name, spec)
     if "ingress" in spec.section("targets"):
-        yield replace(template, problem="its targets are Ingresses, which only a running cluster can list")
+        problem = "its targets are Ingresses, which only a running cluster can list"
+        discover = _discover_entry(spec.section("targets").section("ingress"), metadata.text("namespace"))
+        yield replace(template, problem=problem, discover=discover)
     static = spec.section("targets").section("staticConfig")
     rules = _Relabeling(static.sections("relabelingConfigs"), spec.sections("metricRelabelings"))
 
@@ -213,6 +225,23 @@ def _probe_targets(resource: Section) -> Iterator[RequestedProbe]:
     for node in children(static.node, "static") or children(static.node, "targets"):
         target = replace(template, node=node)
         yield from _or_problem(target, read(target))
+
+
+def _discover_entry(ingress: Section, own_namespace: str) -> Settings:
+    """Return the namespaces and labels by which a Probe chooses Ingresses. ``own_namespace`` may be unknown."""
+    entry: Settings = {}
+    chosen = ingress.section("namespaceSelector")
+    namespaces = chosen.texts("matchNames") or [own_namespace]
+    if not chosen.flag("any") and all(namespaces):
+        entry["namespaces"] = namespaces
+    selector = ingress.section("selector")
+    terms = [f"{label}={value}" for label, value in selector.pairs("matchLabels").items()]
+    for expression in selector.sections("matchExpressions"):
+        form = _SELECTOR_FORMS[expression.text("operator")]
+        terms.append(form.format(key=expression.text("key"), values=",".join(expression.texts("values"))))
+    if terms:
+        entry["selector"] = ",".join(terms)
+    return entry
 
 
 def _scrape_resource_targets(name: str, spec: Section) -> Iterator[RequestedProbe]:

@@ -4,7 +4,7 @@ import math
 import re
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple
 
 from fivenines.importing.documents import Section, has_key, origin
@@ -14,7 +14,10 @@ from fivenines.importing.relabeling import Labels
 from fivenines.importing.texts import certificate_days, duration_text
 from fivenines_core.io.yaml_node import Node
 
-Meaning = Literal["down", "up", "certificate", "slow"]
+Meaning = Literal["down", "up", "certificate", "slow", "unknown"]
+BLACKBOX_METRICS = "probe_"
+GATUS_METRICS = "gatus_"
+_GATUS_SUCCESS = "gatus_results_endpoint_success"
 _SELECTOR = re.compile(r"""\{((?:[^{}"']|"(?:\\.|[^"\\])*"|'[^']*')*)\}""")
 _MATCHER = re.compile(r"""(\w+)\s*(=~|!~|!=|=)\s*(?:"((?:\\.|[^"\\])*)"|'([^']*)')""")
 
@@ -53,17 +56,23 @@ class Rule:
     meaning: Meaning
     matchers: tuple[LabelCondition, ...]
     seconds: float
+    origin: str
 
     def selects(self, labels: Labels) -> bool:
         """Return True if the rule applies to a target with ``labels``."""
         return all(bool(pattern.fullmatch(labels.get(name, ""))) == wanted for name, pattern, wanted in self.matchers)
 
+    def may_select(self, labels: Labels) -> bool:
+        """Return False only if ``labels`` rule the target out. Prometheus may add further labels to them."""
+        known = tuple(matcher for matcher in self.matchers if matcher.label in labels)
+        return replace(self, matchers=known).selects(labels)
 
-def read_rules(nodes: Iterable[Node], notes: list[str]) -> list[Rule]:
-    """Return the rules about probes, and add a note on each one that is not understood."""
+
+def read_rules(nodes: Iterable[Node], prefix: str, notes: list[str]) -> list[Rule]:
+    """Return the rules on the metrics that begin with ``prefix``, and add a note on each one that is not understood."""
     rules = []
     for node in (node for node in nodes if has_key(node, "alert") and has_key(node, "expr")):
-        if "probe_" not in str(node.mapping()["expr"].value):
+        if prefix not in str(node.mapping()["expr"].value):
             continue
         rule = None
         with suppress(ValueError):
@@ -71,6 +80,7 @@ def read_rules(nodes: Iterable[Node], notes: list[str]) -> list[Rule]:
         if rule:
             rules.append(rule)
         else:
+            rules.append(Rule("unknown", matchers=(), seconds=0, origin=origin(node)))  # it may alert on any target
             notes.append(f"{origin(node)}: the alert {node.mapping()['alert'].value} is not imported")
     # An "up" rule with the same selector as a "down" rule only announces the recovery, so it is dropped.
     outages = {rule.matchers for rule in rules if rule.meaning == "down"}
@@ -78,14 +88,14 @@ def read_rules(nodes: Iterable[Node], notes: list[str]) -> list[Rule]:
 
 
 def _parse(rule: Section) -> Rule | None:
-    expression = rule.text("expr")
+    expression = rule.text("expr").replace(_GATUS_SUCCESS, "probe_success")  # both are 1 or 0
     bare = re.sub(r"[\s()]", "", _SELECTOR.sub("", expression))
     selectors = ",".join(_SELECTOR.findall(expression))
     matchers = tuple(_matcher(*parts) for parts in _MATCHER.findall(selectors))
     for meaning, shape in _SHAPES:
         if match := re.fullmatch(shape, bare):
             seconds = rule.seconds("for") if meaning in ("down", "up") else _limit_seconds(match)
-            return Rule(meaning, matchers, seconds)
+            return Rule(meaning, matchers, seconds, origin(rule.node))
     return None
 
 
@@ -111,6 +121,9 @@ def apply_rules(entry: Entry, rules: Sequence[Rule], labels: Labels, *, timeout:
         raise ValueError("an alert expects this probe to fail, which no check can")
     if waits := limits("down"):
         entry.settings["page_after"] = duration_text(min(waits))
+    elif any(rule.meaning == "down" for rule in rules) and not any(rule.may_select(labels) for rule in rules):
+        # Without any rule on outages, the rules are probably in a file that was not given.
+        entry.has_alerted = False
     else:
         entry.notes.append("no imported alert rule covers it, so page_after has its default")
     if (slow := limits("slow")) and 0 < min(slow) < timeout:

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from fivenines.importing.blackbox import import_blackbox
 from fivenines.importing.documents import SOURCE_KEYS, Files, children, has_key, mappings, parse_source
 from fivenines.importing.gatus import import_gatus
+from fivenines.importing.generators import find_domains, name_generators
 from fivenines.importing.kuma import import_kuma
 from fivenines.importing.model import Findings
 from fivenines.importing.slo_files import SLO_KEYS, find_slos
@@ -34,11 +35,13 @@ def read_sources(
     """
     findings = Findings()
     nodes: list[Node] = []
+    texts: dict[str, str] = {}
     queue = list(dict.fromkeys((*named, *found)))
     # The queue grows during the loop, as files refer to others.
     for file in queue:
         try:
             text = files.read(file)
+            texts[file] = text
             in_file = []
             if text.lstrip().startswith("{") and '"monitorList"' in text:
                 import_kuma(text, file, findings)
@@ -62,6 +65,9 @@ def read_sources(
     for entry in findings.entries:
         if any(key in _BODY_SEARCHES for key, _ in scalars(entry.checks)):
             entry.notes.append("only the first 1 MiB of the body is searched, so a longer page may fail")
+    name_generators(texts, findings)
+    if findings.discover:
+        findings.domains = find_domains(texts)
     return findings
 
 

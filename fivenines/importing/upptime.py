@@ -25,7 +25,8 @@ _DOLLAR = re.compile(
     r"|\$(?P<bare>[A-Z_][A-Z0-9_]*)"  # $NAME, the only form that Upptime fills in
     r"|\$\{"
 )
-_UNRELATED_KEYS = ("icon", "assignees", "tags", "link", "description", "verbose", "maxRetries", "ipv6", "location")
+_UNRELATED_KEYS = ("verbose", "maxRetries", "ipv6", "location")
+_APPEARANCE = ("icon", "assignees", "tags", "link", "description")
 
 
 def is_upptime(node: Node) -> bool:
@@ -40,6 +41,7 @@ def import_upptime(nodes: Sequence[Node], environ: Mapping[str, str], findings: 
             f"{config.file}: Upptime notifies through GitHub issues and repository secrets, which are not in this "
             "file; add destinations under notify"
         )
+        _general_settings(config, findings)
         for node in children(config, "sites"):
             entry = Entry("upptime", "an entry of sites", origin(node))
             findings.entries.append(entry)
@@ -49,6 +51,18 @@ def import_upptime(nodes: Sequence[Node], environ: Mapping[str, str], findings: 
                 schedule = Section(config, environ).section("workflowSchedule").text("uptime", DEFAULT_SCHEDULE)
                 entry.settings["every"] = duration_text(_interval(entry, schedule))
                 entry.changes += site.leftovers()
+
+
+def _general_settings(config: Node, findings: Findings) -> None:
+    """Take the status page's title, and add a note on the settings that are not imported."""
+    others = [key for key in config.mapping() if key not in ("sites", "workflowSchedule", "status-website")]
+    website = config.get("status-website")
+    if website is not None and isinstance(website.value, dict):
+        if title := website.get("name"):
+            findings.set_status_title(title)
+        others += [f"status-website.{key}" for key in website.value if key != "name"]
+    if others:
+        findings.notes.append(f"{config.file}: these settings are not imported: {', '.join(others)}")
 
 
 def _with_variables(entry: Entry, site: Node) -> Node:
@@ -93,6 +107,7 @@ def _site(entry: Entry, site: Section) -> None:
     if entry.name != entry.service:
         entry.settings["title"] = entry.name
     site.ignore(*_UNRELATED_KEYS)
+    entry.notes += site.skip(*_APPEARANCE)
     # Upptime does not probe a hosted site itself, but leaves that to the Globalping service.
     hosted = site.text("type") == "globalping"
     if hosted:

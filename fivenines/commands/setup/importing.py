@@ -170,7 +170,7 @@ def _print_report(findings: Findings, outcome: dict[str, Any], *, dry_run: bool)
         typer.echo(f"Not imported: {one_line(problem)}", err=True)
     typer.echo("\n".join(report_lines(findings)))
     file, added = outcome["file"], len(outcome["added"])
-    if not added:
+    if not outcome["yaml"]:
         typer.echo(f"Nothing to add to {file}.")
         return
     if dry_run:

@@ -14,6 +14,16 @@ from fivenines.importing.texts import service_name
 from fivenines_core.io.text_file import read_text_file
 
 _SUFFIXES = (".yaml", ".yml")
+_KUMA_TABLES = {
+    "monitor": "monitorList",
+    "notification": "notificationList",
+    "monitor_notification": "monitorNotificationList",
+    "tag": "tagList",  # AutoKuma can be recognised by its tag
+    "status_page": "statusPageList",
+    "group": "sectionList",
+    "monitor_group": "sectionMonitorList",
+}
+"""The tables of Uptime Kuma that are read, each with the key under which its rows are passed on."""
 _BINARY_FORMATS = {
     rb"PK\x03\x04": "a spreadsheet, document or ZIP archive; save the sheet as CSV, or unpack the archive",
     rb"\xd0\xcf\x11\xe0": "an Excel or Word file; save its URLs as CSV",
@@ -85,7 +95,7 @@ class SourceFiles:
 
 
 def _read_kuma_database(path: Path) -> Settings:
-    """Return the monitors and notifications, including those that are still in the write-ahead log."""
+    """Return the monitors, notifications and status pages, including those that are still in the write-ahead log."""
     import sqlite3  # noqa: PLC0415 -- other commands do not need it
 
     lacks_log = not Path(f"{path.resolve()}-wal").exists()
@@ -97,18 +107,19 @@ def _read_kuma_database(path: Path) -> Settings:
             database.text_factory = lambda text: text.decode(errors="replace")  # or one bad byte would hide every row
             database.execute("BEGIN")
             tables = {row["name"] for row in database.execute("SELECT name FROM sqlite_master WHERE type = 'table'")}
-            monitors, notifications, links = (
-                list(map(dict, database.execute(f"SELECT * FROM {table}"))) if table in tables else []  # noqa: S608
-                for table in ("monitor", "notification", "monitor_notification")
-            )
+            lists = {
+                key: list(map(dict, database.execute(f"SELECT * FROM `{table}`"))) if table in tables else []  # noqa: S608
+                for table, key in _KUMA_TABLES.items()
+            }
     except sqlite3.Error as error:
         remedy = f"stop its program, and import a copy of it and of {path.name}-wal"
         raise ValueError(f"{path} is an SQLite database that cannot be read ({error}); {remedy}") from error
+    monitors, links = lists["monitorList"], lists["monitorNotificationList"]
     if not monitors or not {"id", "maxretries"} <= monitors[0].keys():
         raise ValueError(f"{path} is an SQLite database without monitors of Uptime Kuma; is {path.name}-wal missing?")
     for row in monitors:
         row["notificationIDList"] = {link["notification_id"]: True for link in links if link["monitor_id"] == row["id"]}
-    return {"monitorList": monitors, "notificationList": notifications, "lacksLog": lacks_log}
+    return lists | {"lacksLog": lacks_log}
 
 
 def _walk(folder: Path) -> Iterator[Path]:

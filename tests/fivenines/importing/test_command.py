@@ -40,11 +40,11 @@ def test_nothing_is_resolved_or_probed(monkeypatch):
 def test_what_is_common_goes_to_defaults():
     imported(gatus(endpoint("a"), endpoint("b"), endpoint("c", interval="5m", client={"ignore-redirect": True})))
     assert written() == {
-        "defaults": {"every": "1m", "within": "10s", "follow": True},
+        "defaults": {"every": "1m", "within": "10s", "page_after": "2m", "follow": True},
         "services": {
-            "a": "https://a.example/",
-            "b": "https://b.example/",
-            "c": {"get": "https://c.example/", "follow": False, "every": "5m"},
+            "a": {"get": "https://a.example/", "notify": "none"},
+            "b": {"get": "https://b.example/", "notify": "none"},
+            "c": {"get": "https://c.example/", "follow": False, "every": "5m", "page_after": "10m", "notify": "none"},
         },
     }
 
@@ -90,8 +90,8 @@ def test_a_second_import_adds_only_what_is_new():
 @pytest.mark.slow
 def test_renamed_edited_and_included_services_are_recognised():
     imported(gatus(endpoint("a"), endpoint("b", interval="2m"), endpoint("c")))
-    text = Path("fivenines.yaml").read_text().replace("  a:", "  mine:").replace("2m", "3m")
-    write({"fivenines.yaml": "include: [more.yaml]\n" + text.replace("  c: https://c.example/\n", "")})
+    text = Path("fivenines.yaml").read_text().replace("  a:", "  mine:").replace("every: 2m", "every: 3m")
+    write({"fivenines.yaml": "include: [more.yaml]\n" + text.partition("  c:\n")[0]})
     write({"more.yaml": "services: {c: 'https://c.example/'}"})
     report = imported({}, "gatus.yaml")
     assert [(check["service"], check["status"]) for check in report["checks"]] == [

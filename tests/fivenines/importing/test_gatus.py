@@ -94,7 +94,7 @@ def test_a_condition_accepts_what_gatus_accepts(condition, healthy, broken):
         ([OK, "[DOMAIN_EXPIRATION] > 720h"], "[DOMAIN_EXPIRATION] > 720h is not imported", 200, 500),
         (["[STATUS]==200"], "spaces around", 200, 500),
         (["[STATUS] == 200 || [STATUS] == 999"], "no ||", 999, 500),
-        ([OK, "[RESPONSE_TIME] < 2000"], "includes the body", 200, 500),
+        (["[STATUS] == ${WANTED:-204}"], "compare with 204", 204, 500),
     ],
 )
 def test_a_mistake_or_difference_is_reported(conditions, reason, healthy, broken):
@@ -112,7 +112,11 @@ def test_a_mistake_or_difference_is_reported(conditions, reason, healthy, broken
         ({"maintenance-windows": [{"start": "23:00", "duration": "1h"}]}, "changed", "fivenines maintenance"),
         ({"url": "grpc://a.example:80", "conditions": ["[CONNECTED] == true"]}, "changed", "SERVING"),
         (query("A", "[BODY] == 192.0.2.1"), "changed", "every record"),
-        (query("SRV", "[BODY] == a.example.:80"), "changed", "is not imported"),
+        (query("SRV", "[BODY] == a.example.:80"), "left out", "would accept any response"),
+        (query("A", "len([BODY]) > 9"), "left out", "would accept any response"),
+        ({"conditions": ["[DOMAIN_EXPIRATION] > 720h"]}, "left out", "would accept any response"),
+        ({"conditions": ["[CONNECTED] == true", "[BODY].a > b"]}, "left out", "would accept any response"),
+        ({"name": "${UNSET_APP}"}, "left out", "template"),
         ({"enabled": False}, "left out", "disabled"),
         ({"conditions": ["[STATUS] == pat([9-0])"]}, "left out", "invalid pattern"),
         ({"url": "wss://a.example"}, "left out", "wss://"),
@@ -140,9 +144,16 @@ def test_a_certificate_condition_is_neither_turned_off_nor_weakened(limits, days
 
 def test_client_settings_outside_client_are_ignored_as_in_gatus():
     check = one(OK, "[RESPONSE_TIME] < 20000", timeout="3s", insecure=True)
-    assert reasons(check) == "[RESPONSE_TIME] < 20000 now includes the body; Gatus stops at the headers"
+    assert check["status"] == "same"
     assert sum("outside client" in note for note in check["notes"]) == 2
-    assert services()["a"] == {"get": "https://a.example/", "follow": True, "every": "1m", "within": "10s"}
+    assert services()["a"] == {
+        "get": "https://a.example/",
+        "follow": True,
+        "every": "1m",
+        "within": "10s",
+        "page_after": "2m",
+        "notify": "none",
+    }
 
 
 @pytest.mark.parametrize(
