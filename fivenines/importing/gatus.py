@@ -90,7 +90,7 @@ def import_gatus(nodes: Sequence[Node], files: Files, environ: Mapping[str, str]
                     entry.changes += section.leftovers()
         import_general_settings(config, findings)
     _shorten_titles(entries)
-    connectivity = [connectivity_entry(node, environ) for config in configs if (node := config.get("connectivity"))]
+    connectivity = [connectivity_entry(own, environ) for config in configs if (own := config.get("connectivity"))]
     for entry in entries:
         entry.needs = connectivity
     findings.entries += connectivity + entries

@@ -32,7 +32,8 @@ class Alerting:
             try:
                 alert = self._with_defaults(node)
                 if alert.flag("enabled", default=True):
-                    entry.has_alerted = True
+                    if alert.text("type") in self._providers:  # without its provider, Gatus sends nothing
+                        entry.has_alerted = True
                     threshold = alert.number("failure-threshold")
                     failures = threshold if threshold > 0 else DEFAULT_FAILURES
                     waits.append((failures - 1) * interval)  # from the first failure to the one that alerts

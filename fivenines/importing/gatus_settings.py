@@ -16,7 +16,7 @@ _REMEDIES = {
     "security": "anybody who reaches the console can read it until you give it a login",
     "announcements": "publish them as incidents or maintenance windows",
     "storage": "the history starts afresh",
-    "metrics": "if Prometheus alerts on Gatus' metrics, import its rules together with this file",
+    "metrics": "Prometheus' alerts on them are taken into account only if their rules are among these files",
 }
 
 

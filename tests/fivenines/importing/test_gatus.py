@@ -231,7 +231,7 @@ def test_each_service_notifies_whom_its_endpoint_notified():
     assert [(service.get("page_after"), service.get("notify")) for service in services().values()] == [
         ("0s", [{"slack": {"url": "${ALL}"}}]),
         ("20s", [{"slack": {"url": "${DB}"}}]),
-        ("2m", None),
+        ("2m", "none"),
     ]
     assert [each["name"] for each in report["destinations"] if each["status"] == "left out"] == ["custom", "email"]
     assert "notify" not in written()
