@@ -87,7 +87,7 @@ def _places(sign: str, texts: Mapping[str, str]) -> Iterator[str]:
 
 def find_domains(texts: Mapping[str, str]) -> list[str]:
     """Return the domains of the hosts that the Ingresses, routes and Helm values among the files serve."""
-    domains = set()
+    domains: set[str] = set()
     for file, text in texts.items():
         if _ROUTES.search(text):
             with suppress(ValueError):  # a template that is not valid YAML
