@@ -32,7 +32,7 @@ centre:
   resources:
     requests: {cpu: 500m, memory: 512Mi}
     limits: {memory: 2Gi}
-  serviceAccountName: ""  # an existing account, such as one with a cloud role for the backup's bucket
+  serviceAccountName: ""  # an existing account, such as one with a cloud role for the backup's bucket; `discover` uses it too
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []

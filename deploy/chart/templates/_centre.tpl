@@ -27,6 +27,10 @@ volumeMounts:
 
 {{- define "fivenines.centrePod" -}}
 {{ include "fivenines.pod" (list . .Values.centre) }}
+automountServiceAccountToken: {{ include "fivenines.discoveredNamespaces" . | empty | not }}
+{{- with include "fivenines.centreAccount" . }}
+serviceAccountName: {{ quote . }}
+{{- end }}
 {{- with .Values.centre.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
 {{- end }}

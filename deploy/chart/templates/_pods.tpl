@@ -2,14 +2,10 @@
 {{- define "fivenines.pod" -}}
 {{- $root := first . -}}
 {{- $role := last . -}}
-automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext: {{- toYaml $root.Values.podSecurityContext | nindent 2 }}
 {{- with $root.Values.imagePullSecrets }}
 imagePullSecrets: {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- with $role.serviceAccountName }}
-serviceAccountName: {{ quote . }}
 {{- end }}
 {{- with $role.tolerations }}
 tolerations: {{- toYaml . | nindent 2 }}

@@ -39,6 +39,10 @@ spec:
       {{- end }}
     spec:
       {{- include "fivenines.pod" (list $ $canary) | nindent 6 }}
+      automountServiceAccountToken: false
+      {{- with $canary.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       nodeSelector:
         {{- if hasKey $zone "nodeSelector" }}
         {{- toYaml $zone.nodeSelector | nindent 8 }}
