@@ -1,22 +1,16 @@
 """What the chart renders, and which values it refuses. This needs Helm, but no cluster."""
 
-import base64
-import os
 import re
 import ssl
-import subprocess
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
-from fivenines.config import Config, load
-from fivenines.config.origin import NO_COMPONENT
 from fivenines_core.model.join_token import JoinToken, pin_of
 from fivenines_core.model.release import __version__
-from tests.dashboards.peers import program
-from tests.deployed.control_plane import Object
+from tests.deployed.chart import CHART, configuration, helm_template, pod_of, render
 from tests.deployed.kubernetes_guide import (
     INGRESS_SERVICE,
     PUSHING,
@@ -29,31 +23,6 @@ from tests.deployed.kubernetes_guide import (
 from tests.deployed.pod_runner import decoded
 
 pytestmark = pytest.mark.peer("helm")
-CHART = ROOT / "deploy/chart"
-
-
-def helm_template(chosen: dict[str, Any], *options: str) -> subprocess.CompletedProcess[str]:
-    command = [program("helm"), "template", "mon", CHART, "--values", "-", "--kubeconfig", os.devnull, *options]
-    return subprocess.run(command, input=yaml.safe_dump(chosen), capture_output=True, text=True, check=False)
-
-
-def render(chosen: dict[str, Any], *options: str) -> dict[str, Object]:
-    """The objects, by KIND/NAME."""
-    done = helm_template(chosen, *options)
-    assert done.returncode == 0, done.stderr
-    return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(done.stdout) if one}
-
-
-def pod_of(workload: Object) -> Object:
-    return workload["spec"]["template"]["spec"]
-
-
-def configuration(objects: dict[str, Object], folder: Path) -> Config:
-    for name, text in objects["ConfigMap/mon-config"]["data"].items():
-        (folder / name).write_text(text)
-    for name, encoded in objects["ConfigMap/mon-config"].get("binaryData", {}).items():
-        (folder / name).write_bytes(base64.b64decode(encoded))
-    return load(folder / "fivenines.yaml", NO_COMPONENT)
 
 
 def test_the_chart_has_the_version_of_the_source() -> None:

@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.deployed.chart import configuration, helm_template, pod_of, render
 from tests.deployed.control_plane import Object
 from tests.deployed.kubernetes_guide import values
-from tests.deployed.test_chart import configuration, helm_template, pod_of, render
 
 pytestmark = pytest.mark.peer("helm")
 RULES = [
