@@ -55,6 +55,8 @@ class Cluster:
     """In ``shell``, kubectl and helm know only this cluster."""
 
     shell: Engine
+    api_server: subprocess.Popen[bytes]
+    port: int
 
     def objects(self, kinds: str) -> list[Object]:
         """The objects of these kinds in the namespace `fivenines`, except those that are being deleted."""
@@ -95,12 +97,13 @@ def control_plane(outer: Engine) -> Iterator[Cluster]:
 
     with ExitStack() as stack:
 
-        def start(name: str, *options: str) -> None:
+        def start(name: str, *options: str) -> subprocess.Popen[bytes]:
             log = stack.enter_context((home / f"{name}.log").open("w"))
             command = [*shell.enter, name, *options]
             process = subprocess.Popen(command, cwd=home, env=shell.environment, stdout=log, stderr=log)
             stack.callback(process.wait)
             stack.callback(process.kill)
+            return process
 
         start(
             "etcd",
@@ -109,7 +112,7 @@ def control_plane(outer: Engine) -> Iterator[Cluster]:
             f"--advertise-client-urls={etcd_url}",
             f"--listen-peer-urls=http://127.0.0.1:{free_port()}",
         )
-        start(
+        api_server = start(
             "kube-apiserver",
             f"--etcd-servers={etcd_url}",
             f"--secure-port={port}",
@@ -134,7 +137,7 @@ def control_plane(outer: Engine) -> Iterator[Cluster]:
             "--leader-elect=false",
             f"--controllers={CONTROLLERS}",
         )
-        yield Cluster(shell)
+        yield Cluster(shell, api_server, port)
 
 
 def _environment(outer: Engine, home: Path) -> dict[str, str]:

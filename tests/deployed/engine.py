@@ -167,7 +167,7 @@ def _podman(folder: Path) -> Iterator[Engine]:
     with builder(folder) as machine:
         image_store = Path(machine.docker("info", "--format", "{{.Store.GraphRoot}}"))
     # Not in the test's folder: podman refuses long paths for its sockets.
-    with tempfile.TemporaryDirectory(prefix="podman-") as name, _network_namespace() as enter:
+    with tempfile.TemporaryDirectory(prefix="podman-") as name, network_namespace() as enter:
         home = Path(name)
         own = Engine(folder, _podman_environment(home) | _own_store(home, image_store), enter)
         try:
@@ -183,7 +183,7 @@ def _podman(folder: Path) -> Iterator[Engine]:
 
 
 @contextmanager
-def _network_namespace() -> Iterator[tuple[str, ...]]:
+def network_namespace() -> Iterator[tuple[str, ...]]:
     """The words that enter a new namespace, from which nothing outside can be reached."""
     command = ["unshare", "--net", "sh", "-c", "ip link set lo up && echo ready && exec cat"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
