@@ -11,6 +11,9 @@ from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
 
+GROWN_OUTAGE = "grown outage"
+"""Stands for the check in the :class:`TotalFailure` of an outage that has grown out of a chronic failure."""
+
 
 class TotalFailure(NamedTuple):
     """A check that is down at all of its addresses.

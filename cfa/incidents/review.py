@@ -16,8 +16,8 @@ the failure that last paged.
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
-from cfa.incidents.alert_status import FIRST_FAILURE, RESTORED, WHOLE_INCIDENT, AlertStatus
-from cfa.incidents.evidence import Evidence
+from cfa.incidents.alert_status import FIRST_FAILURE, RESTORED, WHOLE_INCIDENT, WORSE, AlertStatus
+from cfa.incidents.evidence import GROWN_OUTAGE, Evidence
 from cfa.incidents.incident import Incident
 from cfa.incidents.mute_reasons import BROADER, NOT_EXPLAINED, has_one_ended, unmute_reason
 from cfa.incidents.needs import Needs
@@ -107,6 +107,11 @@ class Review:
             # A further check that is down at all its addresses makes the alert worse, which may page again.
             failures = self.evidence.total_failures(self.incident, alert.service)
             alert = follow_failures(alert, failures, self.incident.returns_of(affected), self.at)
+            grown = next((failure for failure in failures if failure.check == GROWN_OUTAGE), None)
+            if grown and affected:
+                # From here on, a cause must explain the outage, and not the single failures out of which it has grown.
+                affected = replace(affected, since=grown.since, failures=affected.attempts)
+                alert = self._page_in_place_of_causes(alert)
 
         # With a cause on the alert, delivery can send an update in place of a page. Causes are looked for at the moment
         # of the page, and while a return has yet to page. Any later is too late, because a page cannot be taken back.
@@ -115,6 +120,14 @@ class Review:
         if pages_now or has_returned_without_page:
             alert = self.needs.with_causes(self.incident, alert, affected, self.at)
         return alert
+
+    def _page_in_place_of_causes(self, alert: AlertStatus) -> AlertStatus:
+        """Drop the causes of an alert that has just got worse, and call for the page that they have held back."""
+        if not alert.causes or alert.worse_at != self.at:
+            return alert
+        alert = replace(alert, causes=())
+        has_just_paged = alert.changed_at == self.at
+        return alert if has_just_paged else alert.with_page(WORSE, self.at)
 
     def _holding_stage(self, alert: AlertStatus, affected: AffectedService | None) -> PageStage | None:
         """Return the first stage that holds back a page which is due, if there is one."""

@@ -5,7 +5,7 @@ from cfa.alerts.per_service import extent
 from cfa.alerts.per_service.monitors import Monitors
 from cfa.alerts.per_service.status import ServiceStatus, is_present_known
 from cfa.config.policy import TRAFFIC_WAIT_SECONDS
-from cfa.incidents.evidence import TotalFailure
+from cfa.incidents.evidence import GROWN_OUTAGE, TotalFailure
 from cfa.incidents.incident import Incident
 from cfa.incidents.silence import ids_covering
 from cfa.incidents.triage import Triage
@@ -127,7 +127,7 @@ class CurrentAlerts:
         if alert is monitor.joint.alert:
             failures += monitor.joint.coverage.as_failures()
         if alert.has_outgrown_page and alert.is_failing:
-            failures.append(TotalFailure("grown outage", alert.grown_at, worked_at=alert.grown_at, has_lasted=True))
+            failures.append(TotalFailure(GROWN_OUTAGE, alert.grown_at, worked_at=alert.grown_at, has_lasted=True))
         return failures
 
     def _is_check_muted(self, service: str, check: str) -> bool:
