@@ -30,8 +30,6 @@ def translate_provider(destination: Destination, kind: str, section: Section) ->
     destination.changes += section.leftovers()
     if kind == "email":
         _compare_encryption(destination, section)
-    if "apprise" in destination.notify:
-        destination.notes.append("it needs the optional library Apprise: python -m pip install apprise")
     # A URL moves to a secret file (url_file), unless it contains a variable. Then it stays under url.
     if "url" in destination.notify.get("apprise", ()) and _spells_out_a_secret(section):
         destination.notes.append("its URL has a variable, so its key stays in the file; make that one too")

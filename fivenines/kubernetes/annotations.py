@@ -37,7 +37,7 @@ def is_ignored(route: Route) -> bool:
 def check_settings(route: Route, scheme: Scheme, entry: KubernetesEntry) -> dict[str, Any]:
     """Return a route's check, as one would write it in the file."""
     return {
-        "url": f"{scheme}://{route.host}{route.probed_path}",
+        "url": route.url(scheme),
         "status": route.annotations.get("status", list(entry.status)),
         "expect_body": [text] if (text := route.annotations.get("text")) else [],
         "every": entry.every,

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from typing import Literal
+from urllib.parse import urlunsplit
 
 import msgspec
 
@@ -47,6 +48,10 @@ class Route(msgspec.Struct, frozen=True, kw_only=True):
     def probed_path(self) -> str:
         """The path that its check asks for."""
         return self.annotations.get("path", self.path)
+
+    def url(self, scheme: Scheme) -> str:
+        """Return the URL that its check asks for. The host is a name, and never an IPv6 address."""
+        return urlunsplit((scheme, self.host, self.probed_path, "", ""))
 
     @property
     def schemes_to_try(self) -> tuple[Scheme, ...]:

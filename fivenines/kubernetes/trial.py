@@ -65,7 +65,7 @@ class Trial:
                 self.schemes[route.key] = scheme
                 del self.problems[route.key]
                 return
-            problems.append(f"{problem} at {scheme}://{route.host}{route.probed_path}")
+            problems.append(f"{problem} at {route.url(scheme)}")
         self.problems[route.key] = ", and ".join(problems)
 
     def _check_of(self, route: Route, scheme: Scheme) -> AnyCheck:

@@ -34,7 +34,7 @@ def _results_of_routes(findings: Findings, config: Config) -> Iterator[Discovery
             deleted = local_time(route.deleted_at, config.time_zone, time.time())
             yield _result(WARNING, route, f"deleted at {deleted}, and still probed")
         elif route.scheme:
-            yield _result(OK, route, f"watched at {route.scheme}://{route.host}{route.probed_path}")
+            yield _result(OK, route, f"watched at {route.url(route.scheme)}")
     for remark in findings.remarks:
         yield _result(WARNING if remark.needs_attention else SKIPPED, remark.route, remark.reason)
 

@@ -3,7 +3,6 @@
 import os
 import re
 from collections.abc import Iterator
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -98,8 +97,6 @@ def import_checks(
 
 def _check_apprise_urls(findings: Findings) -> None:
     """Leave out each destination whose URL Apprise refuses, because fivenines would not start with it."""
-    if find_spec("apprise") is None:
-        return
     for destination in findings.destinations:
         url = destination.notify.get("apprise", {}).get("url_file")
         if isinstance(url, Secret):
