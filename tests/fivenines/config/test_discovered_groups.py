@@ -67,11 +67,16 @@ def test_a_route_for_an_empty_group_does_not_hide_that_a_service_has_none():
 
 
 def test_only_a_team_that_no_discovered_service_can_page_gets_a_warning():
-    teams = {name: team(name) for name in ("owner", "chosen", "boss", "idle")}
+    teams = {name: team(name) for name in ("owner", "chosen", "boss", "idle", "data")}
     teams["owner"]["escalate"] = {"after": "10m", "to": "boss"}
     entry = DISCOVER["kubernetes"] | {"teams": ["chosen"]}
     config = configured(
-        discover={"kubernetes": entry}, teams=teams, defaults={"team": "owner"}, notify={"webhook": "http://all.test/"}
+        discover={"kubernetes": entry},
+        # Without any service, every team would be paged for faults of the monitoring.
+        services={"db": {"url": DB["db"], "team": "data"}},
+        teams=teams,
+        defaults={"team": "owner"},
+        notify={"webhook": "http://all.test/"},
     )
     (warning,) = unreachable(config)
     assert "teams.idle: no outage can page this team" in warning

@@ -39,7 +39,7 @@ def test_polls_are_skipped_only_while_a_change_would_be_noticed(monkeypatch, cap
         loop, stop = asyncio.get_running_loop(), asyncio.Event()
         loop.call_later(CHANGE_AT, commit.logger.info, "opened")
         loop.call_later(STOP_AT, stop.set)
-        reloader = SimpleNamespace(config=SimpleNamespace(services=services))
+        reloader = SimpleNamespace(config=SimpleNamespace(is_demo=not services))
         await incident_lines.print_incident_changes(reloader, since=0, stop=stop, say=print)
 
     monkeypatch.setattr(incident_lines, "_poll", poll)

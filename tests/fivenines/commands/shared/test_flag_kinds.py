@@ -10,7 +10,8 @@ import typer
 
 from fivenines.commands.on_call.gate import _parse_ratio
 from fivenines.commands.reporting.period_options import parse_period
-from fivenines.commands.running.watch import _parse_notify
+from fivenines.commands.running.watch_notify import parse_notify
+from fivenines.commands.setup.importing_files import SecretFiles
 from fivenines.commands.shared.command_table import COMMANDS, JOINED_COMMANDS, build_command
 from fivenines.commands.shared.flag_kinds import Duration, Recipients, Time
 from fivenines.commands.shared.options_operators import parse_scope
@@ -143,11 +144,12 @@ def test_recipients(text):
         assert recipients.addresses() == ["ann@a.example"], flag
 
 
-def test_notify_takes_several_addresses_but_one_destination():
-    entry = _parse_notify(Recipients("--notify", "Ann <a@a.example>, b@a.example"), "mail.example")
+def test_notify_takes_several_addresses_but_one_destination(tmp_path):
+    secrets = SecretFiles(tmp_path)
+    entry = parse_notify(Recipients("--notify", "Ann <a@a.example>, b@a.example"), "mail.example", secrets)
     assert entry["mail"]["to"] == ["a@a.example", "b@a.example"]
     with pytest.raises(ValueError, match="repeat it"):
-        _parse_notify(Recipients("--notify", "webhook:https://a.example/,mailto:b@a.example"), "mail.example")
+        parse_notify(Recipients("--notify", "webhook:https://a.example/,mailto:b@a.example"), "mail.example", secrets)
 
 
 @pytest.mark.parametrize(
