@@ -127,7 +127,7 @@ def _named_and_problem(situation: Situation, failing: Sequence[AffectedService])
         others = situation.names([each.service for each in failing[1:]])
         verb = "fails" if len(failing[1:]) == 1 else "fail"
         return situation.names([first.service]), f"{phrase}; {others} {verb} with it"
-    if address := _shared_address(failing):
+    if address := _shared_address(situation.inventory, failing):
         place = f" at {address}"
     fail_alike = all(phrase_of(each.reason, each.status) == phrase for each in failing)
     # An alert keeps the reason for which it paged. This is no mere stop, so the phrase for a stop would mislead.
@@ -145,8 +145,11 @@ def _is_partial(incident: Incident, affected: AffectedService) -> bool:
     return not affected.down_since  # it is zero if the service is not down
 
 
-def _shared_address(affected_services: Sequence[AffectedService]) -> str | None:
-    """Return the address at which all of them fail, if there is one."""
+def _shared_address(inventory: Inventory, affected_services: Sequence[AffectedService]) -> str | None:
+    """Return the address at which all of them fail, if there is one and it may be the cause."""
+    # A discovered host has the address of the ingress controller. If that responds, the fault lies behind it.
+    if any(each.status and inventory.is_discovered(each.service) for each in affected_services):
+        return None
     address = affected_services[0].address
     if not address or any(each.address != address for each in affected_services):
         return None
@@ -366,7 +369,7 @@ def _steps(situation: Situation, failing: Sequence[AffectedService]) -> Iterator
     if situation.incident.cause:
         yield f"start with {situation.names([first.service])}: {step}"
     elif len(failing) > 1 and not is_mere_stop(*failing):
-        address = _shared_address(failing)
+        address = _shared_address(situation.inventory, failing)
         yield f"check {address}, which they share" if address else "check what these services have in common"
     else:
         if _fails_only_over_ipv6(situation.inventory, first):

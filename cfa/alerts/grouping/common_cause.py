@@ -34,7 +34,9 @@ class CommonCause:
         self._healthy_at = healthy_at
         self._services = {alert.service for alert in alerts}
         self._needed = {name for service in self._services for name in inventory.dependencies_of(service)}
-        self._addresses = {address for alert in alerts for address in alert.counts.addresses}
+        # The hosts of a cluster all have the address of its ingress controller, whichever backend fails.
+        written = [alert for alert in alerts if not inventory.is_discovered(alert.service)]
+        self._addresses = {address for alert in written for address in alert.counts.addresses}
         self._start = self._possible_start(min(alerts, key=lambda alert: alert.started_at))
 
     def is_related(self, alert: Alert) -> bool:
@@ -43,7 +45,8 @@ class CommonCause:
         It does if it may have begun at the same time, fails at the same address, or if either service needs the other.
         """
         began_together = _seconds_between(self._start, self._possible_start(alert)) <= SAME_TIME_SECONDS
-        shares_address = not self._addresses.isdisjoint(alert.counts.addresses)
+        is_written = not self._inventory.is_discovered(alert.service)
+        shares_address = is_written and not self._addresses.isdisjoint(alert.counts.addresses)
         is_needed = alert.service in self._needed
         return began_together or shares_address or is_needed or self._is_follower(alert)
 

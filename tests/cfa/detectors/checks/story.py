@@ -139,13 +139,8 @@ class Story:
         if not fails:
             return Reading(series=series, at=at, counts={Outcome.SUCCESS: 1})
         fields = {"reason": "unexpected_status", "status": 500, "asked": f"GET http://{probe.service}.example/"}
-        failure = Observation(
-            at=at + 0.25,
-            outcome=Outcome.SERVER_FAULT,
-            peer=f"{router or probe.service}:80",
-            **fields | self.failure_of(probe),
-            **columns,
-        )
+        fields["peer"] = f"{router or probe.service}:80"
+        failure = Observation(at=at + 0.25, outcome=Outcome.SERVER_FAULT, **fields | self.failure_of(probe), **columns)
         return Reading(series=series, at=at, counts={Outcome.SERVER_FAULT: 1}, failures=(failure,))
 
     def deliver(self, location: str, readings: list[Reading]) -> None:
