@@ -44,6 +44,7 @@ _KEYS_OF_OTHER_TOOLS = {
     "interval": ("every", "cadence_seconds"),
     "status": ("expect_status",),
     "slo": ("objective",),
+    "tags": ("group",),
 }
 """Keys that other monitoring tools use, mapped to our equivalents."""
 _URL_KEYS = ("url", "get", "head", "options", "post", "put", "patch", "delete")

@@ -20,7 +20,8 @@ def summary_line(service: MonitoredService) -> str:
     if service.part_labels:  # it has an entry for each source of real requests
         causes.append(f"{_seconds(max(wait, TRAFFIC_WAIT_SECONDS))} of failing requests")
     objective = objective_percent(service.objective)
-    return f"{service.name} {probing}, aims at {objective} uptime, and pages after {' or '.join(causes)}."
+    paging = f"pages after {' or '.join(causes)}" if service.notifies else "notifies nobody"
+    return f"{service.name} {probing}, aims at {objective} uptime, and {paging}."
 
 
 def _seconds(seconds: float) -> str:

@@ -80,3 +80,8 @@ def test_titles_that_differ_only_in_case_or_blanks_get_a_warning():
 def test_a_group_in_the_scope_of_a_route_gets_a_warning():
     warnings = configured(destinations=DESTINATIONS, routes=[{"scope": {"group": BACK}, "to": "back"}]).origin.warnings
     assert any("write groups beside to" in warning for warning in warnings)
+
+
+def test_tags_are_answered_with_group():
+    with pytest.raises(ConfigError, match="tags: no such key; did you mean 'group'"):
+        parse("services: {shop: {url: 'http://shop.test/', tags: [front]}}", "f.yaml")

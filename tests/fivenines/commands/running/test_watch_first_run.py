@@ -112,6 +112,7 @@ def test_the_file_is_not_written_if_the_secret_cannot_be(watch):
         ("", [], "every 2 s, aims at 99.99 % uptime, and pages after 3 s of downtime (30 s once it has had a short outage)."),
         ("", ["--objective", "99.9"], "every 2 s, aims at 99.9 % uptime, and pages after 45 s of downtime."),
         ("", ["--page-after", "2m"], "every 2 s, aims at 99.99 % uptime, and pages after 2 min of downtime."),
+        ("services: {shop: {url: 'http://127.0.0.1:9/', notify: none}}", [], "every 2 s, aims at 99.99 % uptime, and notifies nobody."),
         ("defaults: {every: 1m, objective: 99.999 %}", [], "every 1 min, aims at 99.999 % uptime, and pages after 2 s of downtime."),
         (
             "services: {shop: {page_after: 1.5s, checks: [{url: 'http://127.0.0.1:9/', every: 5m}]}}",
