@@ -113,12 +113,17 @@ class ReportConfig(Schedule):
         description="The services and parts to which the report is limited. This is filled in from the report's "
         "`services`.",
     )
+    team: Public | None = Field(
+        None, description="The team whose discovered services it also has. This is filled in from the report's `team`."
+    )
 
     @property
     def content(self) -> str:
         """A digest of what the readers may see; empty if that is everything."""
         if self.group is not None:  # a report stays the same one when its group's members change
             return _digest("group", self.group)
+        if self.team is not None and not self.only:  # all services of this team are discovered
+            return _digest("team", self.team)
         return _digest(self.public, *sorted(set(self.only))) if self.only or self.public else ""
 
     @property
@@ -139,7 +144,7 @@ class ReportConfig(Schedule):
 
     @property
     def shows_everything(self) -> bool:
-        """True if it is neither public nor limited by ``only`` or ``group``."""
+        """True if it is neither public nor limited by ``only``, ``team`` or ``group``."""
         return not self.content
 
     @property

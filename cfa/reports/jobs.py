@@ -96,6 +96,7 @@ def save_edition(
         default_formats.append("pdf")
     formats = ["html", *(settings.formats or default_formats)]
     files = save_files(report, settings.key, formats, folder, logo_file=logo_file)
+    has_fixed_services = settings.only and not settings.team  # a team's may also be discovered
     edition = Edition(
         period=report.period,
         made_at=report.computed_at,
@@ -103,7 +104,7 @@ def save_edition(
         files=files,
         key=settings.key,
         title=settings.heading,
-        services=list(settings.only or report.services),
+        services=list(settings.only if has_fixed_services else report.services),
         public=settings.public,
         reply_to=report.supplier_contact,
     )

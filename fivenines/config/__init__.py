@@ -177,7 +177,7 @@ class Config(Watched):
         for name, service in discovered.items():
             alerts[name] = alerts[name].model_copy(update={"discovered_from": service.origins})
         objectives = {"tables": expanded.cfa.objectives.tables | self.cfa.objectives.tables}
-        cfa = {key: getattr(expanded.cfa, key) for key in ("services", "routes", "escalations", "report", "reports")}
+        cfa = {key: getattr(expanded.cfa, key) for key in ("services", "routes", "escalations")}
         cfa["alerts"] = expanded.cfa.alerts.model_copy(update={"services": alerts})
         cfa["objectives"] = self.cfa.objectives.model_copy(update=objectives)
         sections = {

@@ -4,6 +4,7 @@
 """
 
 import re
+from collections.abc import Sequence
 from typing import Annotated, Any, Literal, NamedTuple
 from urllib.parse import urlsplit
 
@@ -90,6 +91,11 @@ class KubernetesEntry(Frozen):
     def covers(self, host: str) -> bool:
         """Return whether a host lies in one of the ``domains``."""
         return any(host == domain or host.endswith(f".{domain}") for domain in self.domains)
+
+
+def owners_of_discovered(entries: Sequence[KubernetesEntry], default_team: str | None) -> set[str | None]:
+    """Return the teams that may own a discovered service. None stands for having no team."""
+    return {name for entry in entries for name in (entry.team or default_team, *entry.teams)}
 
 
 class Discover(Frozen):

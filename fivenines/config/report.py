@@ -73,7 +73,7 @@ class ReportEntry(Schedule):
     def settings(self, services: Mapping[str, str | None]) -> dict[str, Any]:
         """Return the values for the alarm engine, given all services with their teams."""
         # Without a time zone of its own, a report has that of the whole configuration.
-        left_out = {"team"} if "time_zone" in self.model_fields_set else {"team", "time_zone"}
+        left_out = set() if "time_zone" in self.model_fields_set else {"time_zone"}
         values = self.model_dump(mode="json", exclude=left_out)
         for receiver in values["to"]:
             if mail := receiver.pop("mail"):
@@ -124,7 +124,7 @@ def report_problems(cfa: CfaConfig, written: Reports | None) -> Iterator[tuple[K
 def _group_problem(report: ReportConfig, cfa: CfaConfig) -> str | None:
     if report.public:
         return "a public report takes no group, since a service that joins it would be disclosed; name its services"
-    if report.only:
+    if report.only or report.team:
         return "a report takes only one of group, team and services; remove the others"
     if report.group not in cfa.inventory.groups() and not cfa.inventory.has_discovery:
         return cfa.inventory.unknown_group(report.group or "")

@@ -14,7 +14,7 @@ from pydantic import Field, ValidationError
 from canary.config import CanaryConfig
 from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.config.defaults import Defaults
-from fivenines.config.discover import KubernetesEntry
+from fivenines.config.discover import KubernetesEntry, owners_of_discovered
 from fivenines.config.misfits import nearest_name
 from fivenines.config.notify import Notices
 from fivenines.config.report import Reports
@@ -70,19 +70,20 @@ def team_problems(watched: Watched, entries: Sequence[KubernetesEntry] = ()) -> 
     for name, team in watched.teams.items():
         for index, step in enumerate(team.escalate):
             references |= {("teams", name, "escalate", index, "to", n): to for n, to in enumerate(step.to)}
+    owners = {*watched.service_teams.values(), *owners_of_discovered(entries, watched.defaults.team)}
     for place, named in references.items():
-        if named is not None and (problem := _reference_problem(watched, place, named)):
+        if named is not None and (problem := _reference_problem(watched, owners, place, named)):
             yield place, problem
 
 
-def _reference_problem(watched: Watched, place: KeyPath, name: str) -> str | None:
-    """Say why the team ``name`` cannot be named at ``place``, or return None."""
+def _reference_problem(watched: Watched, owners: set[str | None], place: KeyPath, name: str) -> str | None:
+    """Say why the team ``name`` cannot be named at ``place``, or return None. The ``owners`` may have services."""
     if name not in watched.teams:
         if len(split_names(name)) > 1:
             return f"only one team can be named here, not '{name}'"
         return f"there is no team '{name}'{nearest_name(name, watched.teams) or '; add it to teams'}"
     match place:
-        case ("report", *_) if name not in watched.service_teams.values():
+        case ("report", *_) if name not in owners:
             return f"the team '{name}' owns no service; give it one, or remove team to report on all"
         case ("teams", escalating_team, *_) if escalating_team == name:
             return "this team has the page already; name another team, or set remind to repeat pages"

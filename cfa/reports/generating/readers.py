@@ -12,7 +12,7 @@ NEWER_GROUP = "The group had no services at the end of this period, so the repor
 
 
 def audience_of(report: ReportConfig, period: Period, config: CfaConfig, record: UptimeRecord) -> Audience:
-    """Return the readers of one edition. Raise ``ValueError`` for a group that exists neither now nor did then."""
+    """Return the readers of one edition. Raise ``ValueError`` for a group or team without services."""
     if report.group is None:
         return Audience(report.title, _named_services(report, config.inventory), report.public)
     then = TermsHistory(record.terms, config.inventory.renames).config_at(config, period.end)
@@ -25,11 +25,10 @@ def audience_of(report: ReportConfig, period: Period, config: CfaConfig, record:
 
 
 def _named_services(report: ReportConfig, inventory: Inventory) -> tuple[str, ...]:
-    """Return what a report is limited to. A public one leaves out the discovered services, such as those of its team."""
-    names = tuple(dict.fromkeys(report.only))
-    if not report.public:
-        return names
-    written = tuple(name for name in names if not inventory.is_discovered(name))
-    if names and not written:  # a report without names would have all services
-        raise ValueError(f"a public report shows no discovered service; write {names[0]} into the file")
-    return written
+    """Return what a report is limited to. A public one leaves out the discovered services of its team."""
+    names = list(report.only)
+    if report.team is not None and not report.public:
+        names += filter(inventory.is_discovered, inventory.services_of(report.team))
+        if not names:  # a report without names would have all services
+            raise ValueError(f"no service of the team '{report.team}' has been discovered")
+    return tuple(dict.fromkeys(names))

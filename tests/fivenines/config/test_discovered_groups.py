@@ -4,15 +4,18 @@ import json
 
 import pytest
 
+from cfa.engine.evaluator import Evaluator
 from cfa.reports.generating.readers import audience_of
 from cfa.reports.model.period import Period
 from fivenines.config import ConfigError, parse
+from fivenines.config.discover import DiscoveredService
 from fivenines.config.reach import unreachable_destinations
 from fivenines.embedded.resolved import SHORTHAND_SECTIONS
+from fivenines_core.model.inventory import ClusterObject
 from tests.cfa.detectors.checks.story import Story, down, team
 from tests.cfa.status_story import StatusStory
 from tests.cfa.world import START
-from tests.discovered import DISCOVER, discovered, ingress
+from tests.discovered import DISCOVER
 
 DESTINATIONS = [{"kind": "webhook", "name": name, "url": f"http://{name}.test/"} for name in ("front", "back", "boss")]
 BY_GROUP = {
@@ -95,10 +98,36 @@ def test_a_report_for_an_empty_group_is_not_one_of_all_services():
         audience(story)
 
 
+def report_of_web(hosts, written=None, **report):
+    """Return the settings of the team's report while these hosts are discovered, and the services that it covers."""
+    services = {name: {"url": f"http://{name}.test/", "team": "web"} for name in written or ()}
+    entry = DISCOVER["kubernetes"] | {"team": "web"}
+    config = configured(
+        discover={"kubernetes": entry}, services=services, teams={"web": team("web")}, report={"team": "web"} | report
+    )
+    origins = (ClusterObject("Ingress", "shop", "web"),)
+    found = {host: DiscoveredService({"url": f"http://{host}/", "team": "web"}, origins) for host in hosts}
+    cfa = config.with_discovered(found).cfa
+    record = Evaluator(cfa).uptime_record(0.0, [])
+    return cfa.report, audience_of(cfa.report, Period.week_of(START, "UTC"), cfa, record).services
+
+
+@pytest.mark.parametrize("written", [(), ("db",)])
+def test_the_report_of_a_team_stays_the_same_one_while_its_discovered_services_change(written):
+    before, covered_before = report_of_web(["a"], written)
+    after, covered_after = report_of_web(["a", "b"], written)
+    assert (covered_before, covered_after) == ((*written, "a"), (*written, "a", "b"))
+    assert before.id == after.id
+    assert not after.shows_everything
+
+
+def test_the_report_of_a_team_without_any_service_yet_is_not_one_of_all_services():
+    with pytest.raises(ValueError, match="no service of the team 'web' has been discovered"):
+        report_of_web([])
+
+
 def test_the_public_report_of_a_team_leaves_out_its_discovered_services():
-    sections = {"teams": {"web": team("web")}, "report": {"team": "web", "public": True}}
-    sections |= discovered({"a": [ingress("web")]})
-    story = StatusStory({"db": {"team": "web"}, "a": {"team": "web"}}, **sections)
-    assert audience(story).services == ("db",)
-    with pytest.raises(ValueError, match="a public report shows no discovered service"):
-        audience(StatusStory({"db": {}, "a": {"team": "web"}}, **sections))
+    _, covered = report_of_web(["a"], ["db"], public=True)
+    assert covered == ("db",)
+    with pytest.raises(ConfigError, match="a public report must name what its readers may see"):
+        report_of_web(["a"], public=True)
