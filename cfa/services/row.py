@@ -67,6 +67,7 @@ def service_row(
         pending_seconds=states.pending_seconds(number),
         page_after_seconds=page_after_seconds,
         page_after_reason=page_after_reason,
+        notifies=inventory.notifies(service.name),
         job=states.jobs.get(number),
         job_only=settings is not None and not settings.is_measured,
     )

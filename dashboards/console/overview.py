@@ -147,7 +147,8 @@ def page_countdown(service: Service) -> str:
     if service.state != "degraded" or service.pending_seconds is None or service.page_after_seconds is None:
         return ""
     so_far = wording.seconds(int(service.pending_seconds))
-    return f"probes have failed for {so_far}, pages at {wording.seconds(service.page_after_seconds)}"
+    when = f", pages at {wording.seconds(service.page_after_seconds)}" if service.notifies else ""
+    return f"probes have failed for {so_far}{when}"
 
 
 def discovered_from(service: Service, now: float, zone: str) -> Iterator[str]:
@@ -159,6 +160,8 @@ def discovered_from(service: Service, now: float, zone: str) -> Iterator[str]:
 
 def page_rule(service: Service) -> str:
     """Explain how long the service must be down before it pages, and why. Empty for a service without checks."""
+    if not service.notifies:
+        return "Notifies nobody, because it has notify: none."
     if service.page_after_seconds is None:
         return ""
     reasons = {

@@ -161,6 +161,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     * ``traffic``: the requests that its ``servers`` and its ``clients`` have counted in 30 days.
     * ``pending_seconds``: the downtime that counts towards the page, while it is down and has not paged.
     * ``page_after_reason``: ``configured``, ``objective`` or ``recent_short_outage``; null without checks.
+    * ``notifies``: false if it has ``notify: none``.
     * ``job_only``: it has nothing but a heartbeat.
     * ``discovered_from``: the objects that serve its host; absent if it is written in the file.
     """
@@ -211,6 +212,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     pending_seconds: float | None = None
     page_after_seconds: float | None = None
     page_after_reason: str | None = None
+    notifies: bool = True
     job: JobStatus | None = None
     job_only: bool = False
 

@@ -166,6 +166,8 @@ class ReportedIncident:
         scope_names = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
         inventory = inventory or Inventory()
         services = (catalogue or ServiceCatalogue(inventory.services)).services_of(incident)
+        if services and not any(map(inventory.notifies, services)):  # its page went to no destination
+            page_times = []
         notes = [(entry.event, f"{entry.note} ({entry.by})") for entry in incident.timeline if entry.by and entry.note]
         failing = incident.outages()
         healthy = sum(healthy_seconds(episode.faults) for episode in episodes)
@@ -204,7 +206,7 @@ class ReportedIncident:
             updates=tuple(entry.note for entry in incident.public_updates if entry.note),
             published=tuple(incident.public_updates),
             outages=tuple(
-                each
+                each if inventory.notifies(service) else replace(each, paged_at=None, acknowledged_at=None)
                 for service in dict.fromkeys(services)
                 for outage in _outages(incident, service)
                 for each in _by_fault(outage, incident, inventory)

@@ -7,10 +7,14 @@ import pytest
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
 from cfa.incidents.lifecycle import AlarmSignal, Detection, internal_problem_details, open_incident, warning_example
+from cfa.reports.model.incidents import ReportedIncident
 from fivenines.config import ConfigError, parse
 from fivenines.embedded.resolved import SHORTHAND_SECTIONS
 from fivenines_core.wire.incident import BlastRadius
 from tests.cfa.detectors.checks.story import Story, down, team
+from tests.cfa.status_story import StatusStory
+from tests.dashboards.console.page_support import missing
+from tests.dashboards.real_engine import readers_of
 
 HOOK = {"webhook": "http://hook.test/"}
 NONE = {"notify": "none"}
@@ -61,6 +65,21 @@ def test_a_reload_in_an_outage_pages_when_it_is_removed_and_keeps_the_all_clear_
     story.restart({"lab": NONE}, notify=HOOK)
     story.run(60)
     assert story.kinds("webhook") == ["trigger", "resolve"]
+
+
+@pytest.mark.slow
+async def test_no_view_says_that_it_pages_or_has_paged(tmp_path):
+    story = StatusStory({"lab": NONE}, notify=HOOK)
+    story.run(100, down("lab"))
+    (incident,) = story.evaluator.incidents()
+    reported = ReportedIncident.of(incident, story.config.cfa.inventory)
+    assert [each.paged_at for each in (reported, *reported.outages)] == [None, None]
+    async with readers_of(story.evaluator, tmp_path) as readers:
+        assert "Notifies nobody, because it has notify: none." in await readers.page("/services/lab")
+        assert "Notifies nobody" in await readers.status("lab")
+        page = await readers.page(f"/incidents/{incident.id}")
+    assert "paged after" not in page
+    assert not missing(page, "Nobody it has notify: none")
 
 
 def blind(*checks):
