@@ -42,7 +42,10 @@ class NamedRoutes(msgspec.Struct, omit_defaults=True):
         """
         if leads.found and not self.leads:  # the page may have come before there were enough failures to show its lead
             self.note_page(leads)
-        if not self.leads:
+        # One server's lead may only mean that its counts came first. If all requests then fail alike, no route is new.
+        # Their share has risen, and the rule for that allows for late counts.
+        names_routes = any(lead.field in (ROUTE, HOST) for lead in self.leads)
+        if not self.leads or not (names_routes or leads.found):
             return False
         paging_failures = paging_share * leads.requests
         rows = list(self._newly_failing(leads, least_failures=min(paging_failures, STANDING_FAILURES)))
