@@ -27,6 +27,13 @@ _DOLLAR = re.compile(
 _CONTEXT = re.compile(r"\[CONTEXT\]\.([\w.-]+)")
 _JOURNEY_KEYS = ("verify", "proxy", "proxy_password_file", "certificate_file", "key_file", "min_days")
 """Settings of the connection, which all steps of a journey share."""
+_PROVIDER_KINDS = (
+    "aws-ses", "clickup", "custom", "datadog", "discord", "email", "gitea", "github", "gitlab", "googlechat", "gotify",
+    "homeassistant", "ifttt", "ilert", "incident-io", "jetbrainsspace", "line", "matrix", "mattermost", "messagebird",
+    "n8n", "newrelic", "ntfy", "opsgenie", "pagerduty", "plivo", "pushover", "rocketchat", "sendgrid", "signal",
+    "signl4", "slack", "splunk", "squadcast", "teams", "teams-workflows", "telegram", "twilio", "vonage", "webex",
+    "zapier", "zulip",
+)  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +48,7 @@ class _Setup:
 def is_gatus(node: Node) -> bool:
     """Return True for a mapping with Gatus' checks, general settings or alerting providers.
 
-    Gatus merges the files of a folder, so one may have no checks. Prometheus has a key ``alerting`` too.
+    Gatus merges the files of a folder, so one may have no checks. Sloth and Grafana have a key ``alerting`` too.
     """
     return (
         any(has_key(child, "url") and has_key(child, "conditions", "name") for child in children(node, "endpoints"))
@@ -49,7 +56,7 @@ def is_gatus(node: Node) -> bool:
         or ((window := node.get("maintenance")) is not None and has_key(window, "start"))
         or any(has_key(child, "name") for child in children(node, "external-endpoints"))
         or any(has_key(child, "endpoints") for child in children(node, "suites"))
-        or (bool(_providers(node)) and not has_key(node, "scrape_configs", "global"))
+        or any(kind in _PROVIDER_KINDS or has_key(each, "default-alert") for kind, each in _providers(node).items())
         or has_general_settings(node)
     )
 

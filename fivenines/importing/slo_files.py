@@ -35,7 +35,8 @@ class Slo:
     """True if a selector without ``rate`` is a counter. Otherwise it is a gauge, or a rate that a rule has recorded."""
     grouping: list[str] = field(default_factory=list)
     """The labels whose values each have an objective of their own."""
-    has_paged: bool = True
+    has_tickets: bool = False
+    """True if it opens tickets, whether or not it pages."""
 
 
 def find_slos(nodes: Sequence[Node], findings: Findings) -> list[Slo]:
@@ -66,7 +67,9 @@ def _read_sloth(node: Node, service: str) -> Slo:
     with slo.entry.translating():
         slo.target = _target(percent=_text(node, "objective"))
         page_alert = _at(node, "alerting", "page_alert") or _at(node, "alerting", "pageAlert")
-        slo.has_paged = _text(page_alert, "disable").lower() != "true"
+        slo.entry.has_alerted = _text(page_alert, "disable").lower() != "true"
+        ticket_alert = _at(node, "alerting", "ticket_alert") or _at(node, "alerting", "ticketAlert")
+        slo.has_tickets = _text(ticket_alert, "disable").lower() != "true"
         if events := _at(node, "sli", "events"):
             slo.queries["bad"] = _text(events, "error_query") or _text(events, "errorQuery")
             slo.queries["total"] = _text(events, "total_query") or _text(events, "totalQuery")
@@ -86,7 +89,7 @@ def _read_pyrra(node: Node) -> Slo:
         slo.target = _target(percent=_text(spec, "target"))
         slo.window = _text(spec, "window")
         is_disabled = _text(spec, "alerting", "disabled").lower() == "true"
-        slo.has_paged = not is_disabled and _text(spec, "alerting", "burnrates").lower() != "false"
+        slo.entry.has_alerted = not is_disabled and _text(spec, "alerting", "burnrates").lower() != "false"
         if indicator := _at(spec, "indicator", "ratio"):
             slo.queries["bad"] = _text(indicator, "errors", "metric")
         elif indicator := _at(spec, "indicator", "latency"):
@@ -106,6 +109,7 @@ def _read_openslo(node: Node, objective: Node, indicators: Mapping[str, Node]) -
     slo = Slo(Entry("OpenSLO", _text(node, "metadata", "name"), origin(objective)), _text(spec, "service"))
     with slo.entry.translating():
         slo.target = _target(ratio=_text(objective, "target"), percent=_text(objective, "targetPercent"))
+        slo.entry.has_alerted = bool(children(spec or node, "alertPolicies"))
         if windows := _at(spec, "timeWindow") or _at(spec, "timeWindows"):
             window = windows.as_list()[0]
             slo.window = _text(window, "duration") or f"{_text(window, 'count')} {_text(window, 'unit')}"

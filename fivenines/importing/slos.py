@@ -1,6 +1,7 @@
 """Turn SLOs into services that read their counters from Prometheus (pure).
 
 Each SLO of availability becomes a service. An SLO of latency becomes the ``slow`` of the one with the same requests.
+If there is none, it becomes a service too, provided that its histogram tells failed requests from the others.
 """
 
 from collections import Counter
@@ -23,7 +24,10 @@ _DOWNTIME_NOTE = (
     "weighs more than before; the report shows both figures"
 )
 _ALERTS_NOTE = "the SLOs' alerts, labels and annotations are not imported; fivenines pages by its own rule"
-_PAST_NOTE = f"fivenines up reads the last {PAST} of requests, as far as Prometheus has kept them"
+_PAST_NOTE = (
+    f"fivenines up reads the last {PAST} of requests, as far as Prometheus has kept them; "
+    "fivenines report --month YYYY-MM then gives last month's report"
+)
 _SLOW_NOTE = "slow requests give a ticket and no page, have no past, and are counted among the successful ones only"
 
 
@@ -43,17 +47,17 @@ def import_slos(slos: Sequence[Slo], prometheus: str | None, findings: Findings)
             else:
                 _write_counters(slo, ratio, prometheus)
                 availabilities.append((slo, ratio))
-    _name_services([slo for slo, _ in availabilities])
 
     merged = set()
     for slo, ratio in latencies:
         with slo.entry.translating():
-            _add_slow(slo, ratio, availabilities)
-            merged.add(slo.entry)
+            if _add_slow(slo, ratio, availabilities, prometheus or "") is not slo.entry:
+                merged.add(slo.entry)
+    _name_services([slo for slo, _ in availabilities])
     findings.entries += [slo.entry for slo in slos if slo.entry not in merged]
     if availabilities:
         findings.notes += [_DOWNTIME_NOTE, _ALERTS_NOTE, _PAST_NOTE]
-    if merged:
+    if any("slow" in slo.entry.settings for slo in slos):
         findings.notes.append(_SLOW_NOTE)
 
 
@@ -65,9 +69,7 @@ def _write_counters(slo: Slo, ratio: Ratio, prometheus: str) -> None:
         labels = ", ".join(ratio.grouping)
         slo.entry.changes.append(f"its requests are not divided by {labels}; choose one of these labels as part")
     slo.entry.settings = {"objective": _percent(slo.target), "counters": counters}
-    if not slo.has_paged:
-        slo.entry.changes.append("its pages were turned off, but it pages now")
-    _note_window(slo, slo.entry)
+    _note_differences(slo, slo.entry)
 
 
 def _failure_settings(ratio: Ratio) -> Settings:
@@ -115,8 +117,8 @@ def _name_services(slos: Sequence[Slo]) -> None:
         slo.entry.service = service_name(name)
 
 
-def _add_slow(slo: Slo, ratio: Ratio, availabilities: Sequence[tuple[Slo, Ratio]]) -> None:
-    """Give a latency objective to the entry that counts the same requests."""
+def _add_slow(slo: Slo, ratio: Ratio, availabilities: list[tuple[Slo, Ratio]], prometheus: str) -> Entry:
+    """Give a latency objective to the entry that counts the same requests, or else to its own. Return that entry."""
     if not ratio.is_subset_good:
         raise ValueError("it counts the fast requests as the bad ones")
     if _request_conditions(ratio.subset) != _request_conditions(ratio.total):
@@ -128,19 +130,37 @@ def _add_slow(slo: Slo, ratio: Ratio, availabilities: Sequence[tuple[Slo, Ratio]
         for other, counted in availabilities
         if other.service == slo.service and _has_same_requests(counted.total, ratio.total)
     ]
-    if not entries:
+    if entries:
+        entry = min(entries, key=lambda each: "slow" in each.settings)
+        if "slow" in entry.settings:
+            raise ValueError(f"a service has one latency limit, and {entry.name} has one already")
+        entry.notes.append(f"its slow is the SLO {slo.entry.name}")
+        entry.changes += [f"{slo.entry.name}: {change}" for change in slo.entry.changes]
+        _note_differences(slo, entry)
+    elif failures := _server_errors(ratio):
+        entry = slo.entry
+        _write_counters(slo, failures, prometheus)
+        availabilities.append((slo, failures))
+        entry.changes.append("no SLO counts its failures, so 5xx count as failed, and its objective holds for them too")
+    else:
         raise ValueError(
-            f"no SLO counts the failures of the same requests; write counters for them with duration: {histogram}, "
-            f"and slow: {limit}"
+            "no SLO counts the failures of the same requests, and a service needs them; write counters with bad, "
+            f"duration: {histogram}, and slow: {limit}"
         )
-    entry = entries[0]
-    if "slow" in entry.settings:
-        raise ValueError(f"a service has one latency limit, and {entry.service} has one already")
     entry.settings["slow"] = {"limit": limit, "objective": _percent(slo.target)}
     entry.settings["counters"]["duration"] = histogram
-    entry.notes.append(f"its slow is the SLO {slo.entry.name}")
-    entry.changes += [f"{slo.entry.name}: {change}" for change in slo.entry.changes]
-    _note_window(slo, entry)
+    return entry
+
+
+def _server_errors(latency: Ratio) -> Ratio | None:
+    """Return the 5xx among a histogram's requests, if the SLO shows which label has their HTTP status."""
+    conditions = _request_conditions(latency.total)
+    total = Selector(latency.total.name, tuple(each for each in latency.total.matchers if each in conditions))
+    for status in (each for each in latency.total.matchers if each not in conditions):
+        if status.matches({status.label: "200"}) and not status.matches({status.label: "500"}):
+            failed = Selector(total.name, (*total.matchers, Matcher(status.label, "=~", "5..")))
+            return Ratio(total, failed, is_subset_good=False, grouping=latency.grouping)
+    return None
 
 
 def _has_same_requests(counter: Selector, histogram: Selector) -> bool:
@@ -148,8 +168,13 @@ def _has_same_requests(counter: Selector, histogram: Selector) -> bool:
     conditions = _request_conditions(counter)
     if conditions != _request_conditions(histogram):
         return False
-    # Without conditions, only the first word of a metric's name says which program it is from.
-    return bool(conditions) or counter.name.split("_")[0] == histogram.name.split("_")[0]
+    # Without conditions, only the start of a metric's name says what it counts.
+    return bool(conditions) or _first_words(counter) == _first_words(histogram)
+
+
+def _first_words(selector: Selector) -> list[str]:
+    """Return the same two words for http_requests_total and http_request_duration_seconds_count."""
+    return [word.removesuffix("s") for word in selector.name.split("_")[:2]]
 
 
 def _request_conditions(selector: Selector) -> set[Matcher]:
@@ -173,7 +198,9 @@ def _limit_ms(bucket: Selector) -> float:
     return bound * unit
 
 
-def _note_window(slo: Slo, entry: Entry) -> None:
+def _note_differences(slo: Slo, entry: Entry) -> None:
+    if not entry.has_alerted and (slo.has_tickets or slo.entry.has_alerted):
+        entry.changes.append(f"the alerts of {slo.entry.name} reach nobody, because notify: none stops tickets too")
     if slo.window and slo.window not in PERIODS:
         entry.notes.append(f"the error budget is for 30 days, and not for {slo.window}")
 

@@ -53,9 +53,8 @@ ALPHA = {key: {"source": "prometheus", "query": query} for key, query in (("good
         [sloth(raw(f"{rate(FAILED)} / {rate(ALL)}"))],
         [sloth(raw(f"1 - ({rate(GOOD)} / {rate(ALL)})"))],
         [pyrra(pyrra_ratio())],
-        [openslo(indicator=indicator(bad=f"sum({FAILED})", total=f"sum({ALL})"))],
-        [openslo(indicatorRef="ok"), SLI],
-        [openslo("v1alpha", {"ratioMetrics": ALPHA})],
+        [openslo(indicator=indicator(bad=f"sum({FAILED})", total=f"sum({ALL})"), alertPolicies=["burn"])],
+        [openslo(indicatorRef="ok", alertPolicies=[{"alertPolicyRef": "burn"}]), SLI],
     ],
 )
 def test_every_spelling_of_a_ratio_gives_the_same_service(documents):
@@ -127,6 +126,76 @@ def test_a_second_limit_and_that_of_another_service_are_left_out():
     report = report_on(sloth(SERVED, QUICK, QUICK | {"name": "second"}), sloth(QUICK, service="cart"))
     assert statuses(report) == {"served": "same", "second": "left out", "quick": "left out"}
     assert services()["shop"]["slow"] == {"limit": "250 ms", "objective": "99 %"}
+
+
+def latency(histogram, conditions="", name="quick"):
+    success, total = f'{histogram}_bucket{{le="0.25",{conditions}}}', f"{histogram}_count{{{conditions}}}"
+    return pyrra({"latency": {"success": {"metric": success}, "total": {"metric": total}}}, name)
+
+
+@pytest.mark.parametrize("status", ['code=~"2.."', 'code!~"5.."', 'code="200"'])
+def test_a_latency_slo_alone_becomes_a_service_if_it_shows_the_label_of_the_status(status):
+    (check,) = report_on(latency("http_seconds", f'job="shop",{status}'))["checks"]
+    assert "5xx count as failed" in reasons(check)
+    assert services()["quick"] == {
+        "objective": "99.95 %",
+        "counters": COUNTERS | {"total": TIMED, "duration": "http_seconds"},
+        "slow": {"limit": "250 ms", "objective": "99.95 %"},
+    }
+
+
+@pytest.mark.parametrize("conditions", ['job="shop"', 'result="ok"', 'status="2xx"'])
+def test_a_latency_slo_alone_is_named_if_no_request_could_fail(conditions):
+    report = report_on(latency("http_seconds", conditions))
+    assert statuses(report) == {"quick": "left out"}
+
+
+@pytest.mark.parametrize(("histogram", "is_joined"), [("app_request_seconds", True), ("app_disk_seconds", False)])
+def test_without_conditions_the_names_must_show_the_same_requests(histogram, is_joined):
+    ratio = {"ratio": {"errors": {"metric": "app_errors_total"}, "total": {"metric": "app_requests_total"}}}
+    report_on(pyrra(ratio), latency(histogram))
+    assert ("slow" in services()["shop"]) == is_joined
+
+
+def test_two_stages_with_the_same_queries_each_get_their_limit():
+    report_on(*[pyrra(pyrra_ratio()), latency("http_seconds", 'job="shop"')] * 2)
+    assert [service["slow"]["limit"] for service in services().values()] == ["250 ms", "250 ms"]
+
+
+def with_alerting(document, **alerting):
+    return document | {"spec": document["spec"] | {"alerting": alerting}}
+
+
+OFF = {"disable": True}
+
+
+@pytest.mark.parametrize(
+    ("document", "loses_alerts"),
+    [
+        (sloth(SERVED | {"alerting": {"page_alert": OFF, "ticket_alert": OFF}}), False),
+        (sloth(SERVED | {"alerting": {"pageAlert": OFF}}), True),
+        (sloth(SERVED | {"alerting": {"page_alert": OFF, "ticket_alert": OFF}}, QUICK), True),
+        (with_alerting(pyrra(pyrra_ratio()), disabled=True), False),
+        (with_alerting(pyrra(pyrra_ratio()), burnrates=False), False),
+        (openslo(indicator=indicator(bad=FAILED, total=ALL)), False),
+        (openslo("v1alpha", {"ratioMetrics": ALPHA}), False),
+    ],
+)
+def test_an_slo_that_never_paged_notifies_nobody(document, loses_alerts):
+    (check,) = report_on(document)["checks"]
+    assert services()["shop"]["notify"] == "none"
+    assert services()["shop"]["counters"].items() >= COUNTERS.items()
+    assert ("reach nobody" in reasons(check)) == loses_alerts
+
+
+def test_a_latency_slo_without_pages_does_not_silence_its_service():
+    report = report_on(sloth(SERVED, QUICK | {"alerting": {"page_alert": OFF}}))
+    assert (statuses(report), services()["shop"].get("notify")) == ({"served": "same"}, None)
+
+
+def test_the_alerts_of_sloth_are_not_taken_for_those_of_gatus():
+    report = report_on(sloth(SERVED | {"alerting": {"labels": {"team": "a"}, "page_alert": {"labels": {"a": "b"}}}}))
+    assert [note for note in report["notes"] if "slos/0.yaml" in note] == []
 
 
 def test_several_slos_of_a_service_are_named_apart():
