@@ -3,6 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import PurePath
 
 from fivenines.importing.blackbox_http import http_check
@@ -18,6 +19,8 @@ from fivenines_core.io.yaml_node import Node
 TIMEOUT_OFFSET_SECONDS = 0.5
 """blackbox_exporter leaves itself this much of the scrape's timeout."""
 _PROBERS = {"tcp": tcp_check, "dns": dns_check, "icmp": icmp_check, "grpc": grpc_check}
+_OPERATOR_LABELS = ("job", "namespace", "service", "endpoint", "pod", "container")
+"""Prometheus Operator may give a target these labels, although no file shows them."""
 _STOCK_MODULES = parse_source(
     """
     http_2xx: {prober: http, http: {preferred_ip_protocol: ip4}}
@@ -56,10 +59,14 @@ def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, s
         return
     rules, destinations = read_rules(nodes, BLACKBOX_METRICS, findings.notes), _alertmanagers(nodes)
     uses = Counter(_label(target) for target in targets)
-    for target in targets:
+    without_alerts = {node.file for node in nodes if _is_prometheus_without_alerts(node)}
+    # A label that the files give to some targets is known to be absent from the others.
+    absent = {name: "" for target in targets for name in target.labels if name not in _OPERATOR_LABELS}
+    for target in (replace(each, labels=absent | each.labels) for each in targets):
         label = _label(target)
         name = f"{label} ({target.module})" if uses[label] > 1 and target.address else label
         entry = Entry("blackbox", name, origin(target.node), service=service_name(name), destinations=destinations)
+        entry.has_alerted = bool(rules) or target.node.file not in without_alerts
         findings.entries.append(entry)
         if target.discover is not None:
             findings.discover.append(target.discover)
@@ -68,6 +75,12 @@ def import_blackbox(nodes: Sequence[Node], files: Files, environ: Mapping[str, s
                 raise ValueError(target.problem)
             module = map_texts(_module(entry, target, modules), lambda text: _DEFAULT_VALUE.sub(r"\1:-", text))
             _translate(entry, target, Section(module, environ), rules, files)
+
+
+def _is_prometheus_without_alerts(node: Node) -> bool:
+    """Return True for a whole prometheus.yml that has no rules, and passes nothing on to a program that may."""
+    is_whole = has_key(node, "global") and has_key(node, "scrape_configs")
+    return is_whole and not any(children(node, key) for key in ("rule_files", "alerting", "remote_write"))
 
 
 def _label(target: RequestedProbe) -> str:

@@ -19,7 +19,7 @@ _ROUTES = re.compile(r"(?i)ingress|route")
 
 @dataclass(frozen=True, slots=True)
 class _Generator:
-    """A program that makes checks. ``sign`` matches the text that shows it to be in use."""
+    """A program that makes checks or alerts. ``sign`` matches the text that shows it to be in use."""
 
     tool: str
     name: str
@@ -59,6 +59,13 @@ _GENERATORS = (
         r"(?i)autokuma|\bkuma\.[\w-]+\.[\w-]+\.(name|url)\b",
         "it makes monitors from labels and files; Kuma's kuma.db has those that exist now, and later ones must be "
         "added to fivenines.yaml",
+        reads_cluster=False,
+    ),
+    _Generator(
+        "grafana",
+        "Grafana's alert rules",
+        r"(?s:\A(?=.*relativeTimeRange).*?)\b(probe_success|gatus_results_)",
+        "they alert on these checks; add their receivers to notify, and remove notify: none from what they cover",
         reads_cluster=False,
     ),
 )

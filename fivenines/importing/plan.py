@@ -68,7 +68,7 @@ def _service_sections(new: Mapping[Entry, Settings], existing: Settings, notes: 
             service["needs"] = one_or_list(needed)
         if not entry.has_alerted:
             service["notify"] = NOBODY
-            entry.notes.append("it alerted nobody, so it has notify: none; remove that to be paged for it")
+            entry.notes.append("it paged nobody, so it has notify: none; remove that to be paged for it")
     notifying = {entry: service for entry, service in new.items() if entry.has_alerted}
     # New defaults and top-level destinations would also apply to whatever the file monitors already.
     monitors_nothing_yet = not existing.get("services") and not existing.get("canary")

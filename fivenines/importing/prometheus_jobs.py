@@ -275,6 +275,7 @@ def _helm_targets(monitor: Section) -> Iterator[RequestedProbe]:
     def read(node: Node) -> Iterator[RequestedProbe]:
         target = monitor.wrap(node)
         name, url = target.text("name"), target.text("url")
+        labels = target.pairs("additionalMetricsRelabels") or defaults.pairs("additionalMetricsRelabels")
         yield RequestedProbe(
             name,
             target.node,
@@ -282,7 +283,7 @@ def _helm_targets(monitor: Section) -> Iterator[RequestedProbe]:
             module=target.text("module") or defaults.text("module", DEFAULT_MODULE),
             interval_seconds=target.seconds("interval") or defaults.seconds("interval", OPERATOR_INTERVAL_SECONDS),
             timeout_seconds=target.seconds("scrapeTimeout") or defaults.seconds("scrapeTimeout", HELM_TIMEOUT_SECONDS),
-            labels={"instance": url, "target": name},
+            labels={"instance": url, "target": name} | labels,
             parameters={"hostname": target.text("hostname")} if "hostname" in target else {},
         )
 

@@ -121,10 +121,16 @@ def apply_rules(entry: Entry, rules: Sequence[Rule], labels: Labels, *, timeout:
         raise ValueError("an alert expects this probe to fail, which no check can")
     if waits := limits("down"):
         entry.settings["page_after"] = duration_text(min(waits))
+    elif possible := [rule for rule in rules if rule.meaning == "down" and rule.may_select(labels)]:
+        soonest = min(possible, key=lambda rule: rule.seconds)
+        entry.settings["page_after"] = duration_text(soonest.seconds)
+        entry.changes.append(
+            f"it pages by the alert at {soonest.origin}, although these files do not give it that alert's labels"
+        )
     elif any(rule.meaning == "down" for rule in rules) and not any(rule.may_select(labels) for rule in rules):
         # Without any rule on outages, the rules are probably in a file that was not given.
         entry.has_alerted = False
-    else:
+    elif entry.has_alerted:
         entry.notes.append("no imported alert rule covers it, so page_after has its default")
     if (slow := limits("slow")) and 0 < min(slow) < timeout:
         entry.settings["slow"] = duration_text(min(slow))

@@ -23,6 +23,10 @@ _OTHER_FORMATS = {
     r"(?s).*^(CREATE TABLE|INSERT INTO) ": "an SQL dump",
     r"#!": "a script",
 }
+_MENTIONS_CHECKS = re.compile(
+    r"(?im)gatus|black-?box|kuma|prober|/probe\b|\bprobe_"
+    r"|\[(STATUS|CONNECTED|BODY|DNS_RCODE)\]|^(sites|endpoints|external-endpoints|alerting):"
+)
 
 
 def read_sources(
@@ -37,24 +41,34 @@ def read_sources(
     nodes: list[Node] = []
     texts: dict[str, str] = {}
     queue = list(dict.fromkeys((*named, *found)))
+    unrelated: list[str] = []
     # The queue grows during the loop, as files refer to others.
     for file in queue:
+        problems = findings.problems
         try:
             text = files.read(file)
             texts[file] = text
+            # A cluster's repository has many Helm templates of other programs, and they are not valid YAML.
+            if file not in named and not _MENTIONS_CHECKS.search(f"{file}\n{text}") and not SLO_KEYS.search(text):
+                problems = unrelated
             in_file = []
             if text.lstrip().startswith("{") and '"monitorList"' in text:
                 import_kuma(text, file, findings)
             elif SOURCE_KEYS.search(text) or SLO_KEYS.search(text):
-                in_file = list(mappings(parse_source(text, file), findings.problems))
+                in_file = list(mappings(parse_source(text, file), problems))
             elif file in named:
                 in_file = _read_other(text, file, findings)
         except ValueError as error:
-            findings.problems.append(str(error))
+            problems.append(str(error))
             continue
         nodes += in_file
         for pattern in _references(in_file):
             queue += [other for other in files.find(pattern, file) if other not in queue]
+    if unrelated:
+        findings.notes.append(
+            f"YAML that cannot be read and mentions no checks is skipped ({len(unrelated)} in all), "
+            f"such as {unrelated[0].partition(': ')[0]}"
+        )
     import_gatus(nodes, files, environ, findings)
     import_blackbox(nodes, files, environ, findings)
     import_upptime(nodes, environ, findings)

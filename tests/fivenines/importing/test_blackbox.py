@@ -131,7 +131,7 @@ def test_probe_resources_and_helm_values():
         """})  # fmt: skip
     assert set(statuses(report).values()) == {"same"}
     shop, nas = services().values()
-    assert (shop["every"], shop.get("page_after")) == ("1m", None)
+    assert (shop["every"], shop["notify"]) == ("1m", "none")
     assert (nas["url"], nas["every"], nas["page_after"]) == ("tcp://${NAS}:2049", "30s", "15m")
 
 

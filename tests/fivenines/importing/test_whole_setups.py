@@ -12,6 +12,7 @@ import yaml
 
 from canary.patterns.match import search_here
 from fivenines.config import load, parse
+from tests.fivenines.importing.blackbox_jobs import job
 from tests.fivenines.importing.importer import imported, reasons, run, services, statuses, write, written
 
 pytestmark = pytest.mark.slow
@@ -98,6 +99,53 @@ def test_a_probe_notifies_nobody_only_if_every_rule_is_known_to_leave_it_out(exp
     probe = {"kind": "Probe", "spec": {"targets": {"staticConfig": {"static": ["a.example", "b.example"]}}}}
     imported({"probe.yaml": probe} | rules(*expressions))
     assert [service.get("notify") for service in services().values()] == [None, notify]
+
+
+def test_an_alert_that_may_cover_a_probe_gives_its_wait_and_is_named():
+    probe = {"kind": "Probe", "spec": {"targets": {"staticConfig": {"static": ["a.example"]}}}}
+    (check,) = imported({"probe.yaml": probe} | rules('probe_success{service="exporter"} == 0'))["checks"]
+    assert services()["a.example"]["page_after"] == "5m"
+    assert "the alert at rules.yaml:2" in reasons(check)
+
+
+def test_the_labels_in_helm_values_decide_which_targets_an_alert_covers():
+    targets = [
+        {"name": "a", "url": "https://a.example", "additionalMetricsRelabels": {"tier": "lab"}},
+        {"name": "b", "url": "https://b.example"},
+    ]
+    monitor = {"targets": targets, "defaults": {"additionalMetricsRelabels": {"tier": "live"}}}
+    imported({"values.yaml": {"serviceMonitor": monitor}} | rules('probe_success{tier="live"} == 0'))
+    lab, live = services().values()
+    assert (lab["notify"], live["page_after"], live.get("notify")) == ("none", "5m", None)
+
+
+@pytest.mark.parametrize(
+    ("more", "notify"),
+    [
+        ({"rule_files": None}, "none"),
+        ({"rule_files": ["elsewhere.yml"]}, None),
+        ({"remote_write": [{"url": "https://m.example"}]}, None),
+    ],
+)
+def test_the_probes_of_a_prometheus_without_rules_notify_nobody(more, notify):
+    config = {"global": {"scrape_interval": "15s"}, "scrape_configs": [job("http_2xx", "a.example")]}
+    imported({"prometheus.yml": config | more})
+    assert services()["a.example"].get("notify") == notify
+
+
+def test_the_values_of_grafana_are_not_taken_for_gatus_and_its_alerts_on_probes_are_named():
+    rule = {"data": [{"relativeTimeRange": {"from": 600}, "model": {"expr": "min(probe_success)"}}]}
+    report = imported({"values.yaml": {"image": "grafana", "alerting": {"rules.yaml": {"rules": [rule]}}}}, ".")
+    assert (statuses(report), report["notes"]) == ({"Grafana's alert rules": "left out"}, [])
+
+
+def test_the_templates_of_other_programs_are_no_error_and_share_one_note():
+    template = "{{- if .Values.on }}\nkind: ConfigMap\n{{- end }}"
+    write(gatus(endpoint("a")) | {"cache/a.yaml": template, "cache/b.yaml": template})
+    result = run("import", ".")
+    assert (result.exit_code, result.stderr) == (0, "")
+    assert "skipped (2 in all), such as cache/a.yaml" in result.stdout
+    assert len(imported({"gatus/c.yaml": template}, ".", "cache/a.yaml")["problems"]) == 2
 
 
 def test_connectivity_becomes_a_service_that_the_others_need():
