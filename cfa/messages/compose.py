@@ -22,7 +22,7 @@ from fivenines_core.wire.incident import LEARNED_LATE
 MAX_WORDS = 70
 """A message without a table of services leaves out its least important facts to stay within this length.
 
-The facts that say where the failed requests are (``Description.where``) come on top of that.
+The facts that say where the fault is (``Description.where``) come on top of that.
 """
 
 _HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}

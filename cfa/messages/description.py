@@ -38,7 +38,7 @@ class Description:
     services: tuple[str, ...] = ()
     rows: tuple[ServiceRow, ...] = ()
     where: tuple[Fact, ...] = ()
-    """The facts that say where the failed requests are. Every message about the open incident has them."""
+    """The facts that say where the fault is. Every message about the open incident has them."""
     facts: tuple[Fact, ...] = ()
     steps: tuple[str, ...]
     recovery: str = "back"

@@ -35,7 +35,8 @@ def describe_internal_problem(situation: Situation) -> Description:
         topic=f"{wording.topic} of {situation.names(services)}" if services else wording.topic,
         problem=title,
         lead=f"{when}. {consequence}",
-        facts=tuple(facts),
+        where=tuple(facts[:1]),  # the first cause is never left out for its length
+        facts=tuple(facts[1:]),
         steps=(wording.remedy,),
         recovery=wording.recovery,
     )

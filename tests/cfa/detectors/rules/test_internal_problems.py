@@ -90,9 +90,10 @@ def test_the_wait_for_a_lasting_recovery_is_no_part_of_a_troubles_duration():
 
 
 @pytest.mark.parametrize("kind", InternalProblemKind)
-def test_each_message_has_the_error_and_a_remedy(kind):
+@pytest.mark.parametrize("repeats", [1, 10], ids=["short", "long"])
+def test_each_message_has_the_error_and_a_remedy(kind, repeats):
     site = Site()
-    site.board.report(kind, "collector", "/var/lib/fivenines/ledger.db: database or disk is full")
+    site.board.report(kind, "collector", "/var/lib/fivenines/ledger.db: database or disk is full; " * repeats)
     site.wait(REST_OF_TEN_MINUTES if kind is InternalProblemKind.COUNTERS_UNREADABLE else 3)
     assert [fact.label for fact in site.messages[0].facts] == ["Collector", "Next"]
 
