@@ -10,7 +10,7 @@ from fivenines.config import Config
 from fivenines.config.discover import KubernetesEntry
 from fivenines.kubernetes.api import ListingFailed, list_objects
 from fivenines.kubernetes.deleted import without_replaced
-from fivenines.kubernetes.listing import Listing, Remark, follow_listings
+from fivenines.kubernetes.listing import Listing, Remark, follow_listings, unanswered_queries
 from fivenines.kubernetes.route import Route
 from fivenines.kubernetes.services import service_name, written_names
 from fivenines.kubernetes.trial import Trial
@@ -27,6 +27,8 @@ class Findings(NamedTuple):
     """By its key, how each route has failed that is still waited for."""
     failures: list[str]
     """Why entries could not be listed."""
+    unanswered: set[str]
+    """The queries of those entries."""
     empty_entries: list[KubernetesEntry]
     """The entries without any object. A misspelt namespace gives such an empty list, and no error."""
 
@@ -56,6 +58,7 @@ async def find_routes(remembered: Sequence[Route], config: Config, now: float, t
         remarks=[remark for remark in remarks if service_name(remark.route.host) not in written],
         not_working=trial.problems,
         failures=list(dict.fromkeys(failures)),
+        unanswered=unanswered_queries(listings),
         empty_entries=[entry for entry, objects in listings if objects == []],
     )
 

@@ -36,17 +36,25 @@ class Remark(NamedTuple):
         return f"{self.route.host} ({self.route.origin}): {self.reason}"
 
 
+def unanswered_queries(listings: Sequence[Listing]) -> set[str]:
+    """Return the query of each entry that could not be listed."""
+    return {query_of(listing.entry) for listing in listings if listing.objects is None}
+
+
 def follow_listings(
     remembered: Sequence[Route], listings: Sequence[Listing], now: float
 ) -> tuple[list[Route], list[Remark]]:
     """Return the routes to remember, the oldest first, and the remarks on those that are skipped."""
     entries = [listing.entry for listing in listings]
-    unanswered = {query_of(listing.entry) for listing in listings if listing.objects is None}
+    unanswered = unanswered_queries(listings)
     # Routes whose entry has had no answer stay as they are.
     kept = {route.key: route for route in remembered if route.query in unanswered}
     earlier = {route.key: route for route in remembered if route.key not in kept}
     listed, remarks = _listed_routes(listings, now)
-    listed = [_with_memory(route, earlier.get(route.key)) for route in listed if route.key not in kept]
+    # An object that takes the place of a watched one need not work first, or a move during an outage would hide that.
+    watched = {route.place: route for route in remembered if route.scheme}
+    listed = [route for route in listed if route.key not in kept]
+    listed = [_with_memory(route, earlier.get(route.key) or watched.get(route.place)) for route in listed]
 
     owners = _owners([*remembered, *listed])
     namespaces = [route.namespace for route in remembered]
@@ -57,7 +65,8 @@ def follow_listings(
         if is_ignored(route):
             remarks.append(Remark(route, "it has fivenines/ignore", needs_attention=False))
         elif route.namespace != owners[route.host]:
-            remarks.append(Remark(route, f"the host belongs to the namespace {owners[route.host]}"))
+            reason = f"the host belongs to the namespace {owners[route.host]} while fivenines knows a route there"
+            remarks.append(Remark(route, reason))
         elif mistake := mistake_in(route, entry):
             remarks.append(Remark(route, f"{mistake}; it keeps its last good form" if last_form else mistake))
             if last_form:
@@ -122,9 +131,9 @@ def _with_memory(listed: Route, earlier: Route | None) -> Route:
 
 
 def _owners(routes: Sequence[Route]) -> dict[str, str]:
-    """Return the namespace of each host's oldest object.
+    """Return the namespace of each host's oldest route.
 
-    A deleted object counts while it is remembered. Otherwise another namespace could end the page about its loss.
+    A deleted route counts while it is remembered. Otherwise another namespace could end the page about its loss.
     """
     return {route.host: route.namespace for route in sorted(routes, key=oldest_first, reverse=True)}
 

@@ -67,7 +67,7 @@ class Discovery:
         if any(route.deleted_at for route in routes):
             pages = await asyncio.to_thread(_open_pages, up.engine())
             if pages is not None:
-                routes = without_expired(routes, pages, now)
+                routes = without_expired(routes, pages, findings.unanswered, now)
         self._remember(routes)
         rejection = await self._apply(up, config)
         self._tickets.follow(findings._replace(failures=[*findings.failures, *rejection]), config, now)

@@ -40,6 +40,11 @@ class Route(msgspec.Struct, frozen=True, kw_only=True):
         return self.host, self.kind, self.namespace, self.name
 
     @property
+    def place(self) -> tuple[str, str, str]:
+        """What it has in common with a route that takes its place, as after a move to an HTTPRoute."""
+        return self.host, self.namespace, self.probed_path
+
+    @property
     def origin(self) -> ClusterObject:
         """Its object."""
         return ClusterObject(self.kind, self.namespace, self.name, self.deleted_at)
@@ -75,6 +80,9 @@ def query_of(entry: KubernetesEntry) -> str:
     return f"{entry.server} {','.join(sorted(entry.namespaces))} {entry.selector}"
 
 
-def oldest_first(route: Route) -> tuple[str, tuple[str, ...]]:
-    """Return a key that sorts routes by the age of their objects."""
-    return route.created_at, route.key
+def oldest_first(route: Route) -> tuple[float, str, tuple[str, ...]]:
+    """Return a key that sorts routes by when they were found, and then by the age of their objects.
+
+    The object's age alone would not do, because a host can be added to an old object.
+    """
+    return route.found_at, route.created_at, route.key

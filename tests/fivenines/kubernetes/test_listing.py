@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from fivenines.config import ConfigError, parse
 from fivenines.kubernetes import listing
 from fivenines.kubernetes.deleted import without_expired, without_replaced
-from fivenines.kubernetes.listing import Listing, follow_listings
+from fivenines.kubernetes.listing import Listing, follow_listings, unanswered_queries
 from fivenines.kubernetes.objects import HttpRoute, Ingress
 from fivenines.kubernetes.services import service_name, services_of
 from tests.fivenines.kubernetes.cluster import NEW, http_route, ingress
@@ -19,7 +19,7 @@ TEAMS = {name: {"notify": {"webhook": f"http://{name}.test/"}} for name in ("red
 
 
 class _Story:
-    """Listings in virtual time, in which every new route works at once."""
+    """Listings in virtual time, in which every new route works at once, unless ``works`` is false."""
 
     def __init__(self, file=None, **entry):
         self.configure(file, **entry)
@@ -30,12 +30,13 @@ class _Story:
         settings = {"discover": {"kubernetes": {"domains": "example.org"} | entry}, "teams": TEAMS} | (file or {})
         self.config = parse(json.dumps(settings), "fivenines.yaml")
 
-    def list(self, *objects, now=100.0, pages=None, fails=False):
+    def list(self, *objects, now=100.0, pages=None, fails=False, works=True):
         typed = [msgspec.convert(each, Ingress if each["kind"] == "Ingress" else HttpRoute) for each in objects]
         listings = [Listing(entry, None if fails else typed) for entry in self.config.discovery_entries]
         routes, self.remarks = follow_listings(self.routes, listings, now)
-        routes = without_replaced([replace(route, scheme="https") for route in routes])
-        self.routes = without_expired(routes, pages or {}, now)
+        if works:
+            routes = [replace(route, scheme="https") for route in routes]
+        self.routes = without_expired(without_replaced(routes), pages or {}, unanswered_queries(listings), now)
         return list(services_of(self.routes, self.config))
 
     @property
@@ -129,10 +130,21 @@ def test_another_namespace_can_neither_change_a_host_nor_end_the_page_about_its_
     story = _Story()
     stranger = ingress(SHOP, namespace="other", created=NEW, title="Mine", page_after="30d")
     story.list(stranger, ingress(SHOP))
-    assert story.reasons == ["the host belongs to the namespace shop"]
+    assert story.reasons == ["the host belongs to the namespace shop while fivenines knows a route there"]
     story.list(stranger, now=200)
     assert (story.shop.title, story.shop.page_after_seconds) == ("", 120)
     assert [each.deleted_at for each in story.shop.discovered_from] == [200]
+
+
+@pytest.mark.parametrize("annotation", [{}, {"status": "any"}, {"ignore": "true"}], ids=str)
+def test_a_host_that_is_added_to_an_older_object_of_another_namespace_stays_with_its_own(annotation):
+    story = _Story()
+    own = ingress(SHOP, created=NEW)
+    story.list(own)
+    before = story.joined.canary.checks
+    for now in (115, 130):
+        story.list(own, ingress(SHOP, namespace="other", **annotation), now=now)
+    assert (story.shop.group, story.joined.canary.checks) == ("shop", before)
 
 
 @pytest.mark.parametrize(
@@ -208,11 +220,20 @@ def test_what_is_meant_to_vanish_is_dropped_at_once():
     assert [ignoring.list(ingress(SHOP, ignore="true")), forgetting.list(), narrowed.list()] == [[], [], []]
 
 
-def test_a_move_to_an_http_route_keeps_the_service_and_its_check():
+def test_a_deleted_route_stays_while_nobody_can_tell_whether_it_is_back():
+    story = _Story()
+    story.list(ingress(SHOP))
+    story.list(now=200, pages={SHOP: "i-1"})
+    assert story.list(now=9000, fails=True) == [SHOP]
+    assert story.list(now=9015) == []
+
+
+@pytest.mark.parametrize("works", [True, False], ids=["healthy", "in an outage"])
+def test_a_move_to_an_http_route_keeps_the_service_and_its_check(works):
     story = _Story()
     story.list(ingress(SHOP))
     checks = story.joined.canary.checks
-    story.list(http_route(SHOP))
+    story.list(http_route(SHOP), now=115, works=works)
     assert story.joined.canary.checks == checks
     assert [(str(each), each.deleted_at) for each in story.shop.discovered_from] == [("HTTPRoute shop/web", None)]
 
@@ -231,7 +252,7 @@ def test_beyond_the_limits_new_routes_are_skipped_and_known_ones_stay(monkeypatc
     story = _Story()
     story.list(ingress(SHOP, created=NEW))
     flood = [ingress(f"{name}.example.org", name, name[0]) for name in ("a1", "a2", "a3")]
-    assert story.list(*flood, ingress(SHOP, created=NEW)) == ["a1.example.org", "a2.example.org", SHOP]
+    assert story.list(*flood, ingress(SHOP, created=NEW), now=115) == ["a1.example.org", "a2.example.org", SHOP]
     assert "at most 3 routes" in story.reasons[0]
 
 
