@@ -36,7 +36,7 @@ def group_problems(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
 
 def undiscovered_group(title: str, inventory: Inventory) -> str:
     """Warn of a group that has no service unless one is discovered."""
-    warning = f"the group '{title}' is empty until a service is discovered in it"
+    warning = f"the group '{title}' has no service in the file, only those that are discovered in it"
     if close := similar_names(title, inventory.groups()):
         return f"{warning}; did you mean '{close[0]}'?"
     return warning

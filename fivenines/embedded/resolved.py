@@ -23,6 +23,10 @@ from fivenines_core.model.settings import COMMANDS
 
 RESOLVED, GIVEN = "resolved.json", "given.json"
 SHORTHAND_SECTIONS = set(Watched.model_fields)
+_NOT_SAVED: dict[str, Any] = dict.fromkeys(SHORTHAND_SECTIONS, True) | {
+    # These refer to the section ``teams``. Each service that was discovered has its team already.
+    "discover": {"kubernetes": {"__all__": {"team", "teams"}}}
+}
 
 
 def save(state_dir: Path, given: Config, resolved: Config) -> None:
@@ -31,7 +35,7 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
     The resolved file omits the shorthand sections, such as ``services``, because they have already been expanded into
     the others. The values of variables are saved for commands that run in a shell without them.
     """
-    origin, values = given.origin, json.loads(resolved.model_dump_json(exclude=SHORTHAND_SECTIONS))
+    origin, values = given.origin, json.loads(resolved.model_dump_json(exclude=_NOT_SAVED))
     del values["cfa"]["customers"]  # loading derives them again, which is much faster than reading them
     if origin.variables:
         _write_private(state_dir / VARIABLES, json.dumps({"values": origin.variables, "secrets": origin.secrets}))

@@ -10,7 +10,7 @@ from cfa.reports.model.period import Period
 from fivenines.config import ConfigError, parse
 from fivenines.config.discover import DiscoveredService
 from fivenines.config.reach import unreachable_destinations
-from fivenines.embedded.resolved import SHORTHAND_SECTIONS
+from fivenines.embedded.resolved import SHORTHAND_SECTIONS, read_resolved, save
 from fivenines_core.model.inventory import ClusterObject
 from tests.cfa.detectors.checks.story import Story, down, team
 from tests.cfa.status_story import StatusStory
@@ -44,7 +44,7 @@ def test_an_unknown_group_is_only_a_warning_wherever_it_is_named():
     console = {"public_services": [{"group": "shop"}]}
     config = configured(services=DB, cfa=BY_GROUP, console=console, report={"group": "shop"})
     assert [warning.split(": ", 1)[1] for warning in config.origin.warnings] == [
-        f"{place}: the group 'shop' is empty until a service is discovered in it"
+        f"{place}: the group 'shop' has no service in the file, only those that are discovered in it"
         for place in (
             "console.public_services.0.group",
             "report.group",
@@ -131,3 +131,20 @@ def test_the_public_report_of_a_team_leaves_out_its_discovered_services():
     assert covered == ("db",)
     with pytest.raises(ConfigError, match="a public report must name what its readers may see"):
         report_of_web(["a"], public=True)
+
+
+@pytest.mark.parametrize("hosts", [(), ("a",)])
+@pytest.mark.parametrize("owner", [{"team": "web"}, {"teams": ["web"]}])
+def test_commands_can_read_the_saved_settings_of_an_entry_with_teams(tmp_path, owner, hosts):
+    entry = DISCOVER["kubernetes"] | owner
+    written = configured(
+        discover={"kubernetes": entry}, teams={"web": team("web")}, report={"team": "web"}, state_dir=str(tmp_path)
+    )
+    origins = (ClusterObject("Ingress", "shop", "web"),)
+    found = {host: DiscoveredService({"url": f"http://{host}/", "team": "web"}, origins) for host in hosts}
+    running = written.with_discovered(found)
+    for given in (written, running):
+        save(tmp_path, given, running)
+        saved = read_resolved(given).cfa
+        assert (saved.inventory.services_of("web"), saved.report.team) == (list(hosts), "web")
+        assert saved.inventory.has_discovery
