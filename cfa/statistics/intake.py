@@ -64,7 +64,9 @@ class CanaryStatistics:
         self.objective = Objective(config.objectives.default, config.objectives.tables)
         self.cube = Cube(config.region, config.endpoint_via)
         self.windows = RollingWindows()
-        self.matrix = StatusMatrix(config.seldom_asked_seconds)
+        services = config.inventory.services.values()
+        slow_ms = {check.id: each.slow_ms for each in services if each.slow_ms for check in each.checks.values()}
+        self.matrix = StatusMatrix(config.seldom_asked_seconds, slow_ms)
         self.evidence = SequentialTest(shared=config.shared_bursts)
         self.attempts = RecentAttempts()
         self.allowed_by_node: list[float] = []

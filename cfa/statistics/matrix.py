@@ -15,8 +15,8 @@ from numpy.typing import NDArray
 from cfa.statistics.objective import availability, cell_verdict
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.recent_latency import RecentLatency
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.latency_limit import latency_bounds
 
 SECONDS = 60
 OLD_SLOTS = 64
@@ -41,14 +41,17 @@ class StatusMatrix:
     Each second has one row for each result that was added, since most cells have no result in most seconds.
 
     ``rare_operations`` maps rarely probed operations to their interval in seconds. Their cells are not reported as
-    missing before a probe is due.
+    missing before a probe is due. ``slow_ms`` maps checks to their service's latency limit, at which one bucket ends.
     """
 
     stored_type = Any
     """Declares no service names or times to be rewritten in a snapshot. :meth:`set_back` moves the times instead."""
 
-    def __init__(self, rare_operations: Mapping[str, float] | None = None) -> None:
+    def __init__(
+        self, rare_operations: Mapping[str, float] | None = None, slow_ms: Mapping[str, float] | None = None
+    ) -> None:
         self._rare_operations = dict(rare_operations or {})
+        self._slow_ms = slow_ms or {}
         self._zone_activity: dict[str, tuple[float, float]] = {}
         """For each zone, the time of its latest result and the time since which it has reported without a gap."""
         self.cells: list[Cell] = []
@@ -144,6 +147,8 @@ class StatusMatrix:
 
     def _build_row(self, index: int, sums: list[int], allowed: float, at: float) -> dict[str, object]:
         good, bad, excluded, unobserved = sums[:LATENCY]
+        _zone, check, _operation, _connection = self.cells[index]
+        bounds = latency_bounds(self._slow_ms.get(check))
         return {
             **dict(zip(("zone", "endpoint", "operation", "connection"), self.cells[index], strict=True)),
             "verdict": str(cell_verdict(good, bad, allowed)),
@@ -152,8 +157,8 @@ class StatusMatrix:
             "excluded": excluded,
             "unobserved": unobserved,
             "availability": availability(good, bad),
-            "latency_ms_p50": quantile(sums[LATENCY:], 0.5),
-            "latency_ms_p99": quantile(sums[LATENCY:], 0.99),
+            "latency_ms_p50": quantile(sums[LATENCY:], 0.5, bounds),
+            "latency_ms_p99": quantile(sums[LATENCY:], 0.99, bounds),
             "last_at": self.last_at[index],
             "due_in_seconds": 0.0 if good or bad else round(self._due_in(index, at), 1),
         }
@@ -191,9 +196,7 @@ def _rows_of_old_slots(slots: NDArray[np.int32], now: int) -> dict[int, NDArray[
     return rows
 
 
-def quantile(
-    buckets: Sequence[int] | NDArray[Any], q: float, bounds: tuple[float, ...] = LATENCY_BOUNDS_MS
-) -> float | None:
+def quantile(buckets: Sequence[int] | NDArray[Any], q: float, bounds: tuple[float, ...]) -> float | None:
     """Return a quantile of a latency histogram in ms, interpolated linearly within its bucket.
 
     An empty histogram gives None, and a quantile beyond the last bound gives that bound.

@@ -532,6 +532,10 @@ class Report:
     customers: tuple[NamedCustomer, ...] = ()
     groups: tuple[GroupUptime, ...] = ()
 
+    def latency_limit_of(self, scope: str) -> int | None:
+        """Return the latency limit of a service or table in ms, if it has one."""
+        return next((line.limit_ms for line in self.latency if line.scope == scope), None)
+
     @property
     def note_rows(self) -> list[NoteRow]:
         """The notes on ``missing`` data, as the rows of a table."""

@@ -320,9 +320,10 @@ def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:
         " → ".join(wording.against(ratio, page.figure.objective) for ratio in summary.weeks.values()),
     )
     if summary.slowest_hour is not None:
+        slow_ms = report.latency_limit_of(summary.scope)
         yield (
             "Slowest hour",
-            f"{report.span.format_time(summary.slowest_hour)} ({wording.within(summary.slowest_p99_ms)})",
+            f"{report.span.format_time(summary.slowest_hour)} ({wording.within(summary.slowest_p99_ms, slow_ms)})",
         )
     yield "Without data", wording.duration(sum(gap.seconds for gap in summary.gaps)) if summary.gaps else "no gap"
     if len(page.locations) > 1:

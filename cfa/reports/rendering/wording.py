@@ -19,7 +19,7 @@ from cfa.uptime.timeline import MIN_WATCHED, Uptime
 from fivenines_core.model import formatting, uptime_wording
 from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_customers import CustomerLine
-from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
+from fivenines_core.wire.latency_limit import latency_bounds
 
 SOURCES = {
     "server": "Servers",
@@ -284,9 +284,9 @@ def budget(left: float | None) -> str:
     return "–" if left is None else formatting.budget_left(left)
 
 
-def within(bound_ms: float | None) -> str:
-    """Describe a 99th percentile, given as the upper bound of its histogram bucket."""
-    return f"99 % within {bound_ms:,.0f} ms" if bound_ms else f"over 1 % above {LATENCY_BOUNDS_MS[-1]:,.0f} ms"
+def within(bound_ms: float | None, slow_ms: float | None) -> str:
+    """Describe a 99th percentile, given as the upper bound of its histogram bucket. ``slow_ms`` is a bound too."""
+    return f"99 % within {bound_ms:,.0f} ms" if bound_ms else f"over 1 % above {latency_bounds(slow_ms)[-1]:,.0f} ms"
 
 
 def in_time(line: LatencyLine) -> str:

@@ -2,7 +2,12 @@
 
 from typing import Any
 
+import pytest
+
+from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.matrix import GRACE_SECONDS, RETURN_SECONDS, StatusMatrix
+from fivenines.config import parse
+from fivenines_core.wire.counts import BUCKETS
 
 QUICK, SLOW = ("az1", "standard", "write", "fresh"), ("az1", "standard", "control", "fresh")
 
@@ -49,3 +54,12 @@ def test_the_start_of_each_cells_reporting_survives_a_snapshot() -> None:
     again = StatusMatrix({"control": 30.0})
     again.load(matrix.state())
     assert row(again, 1021.0, SLOW)["due_in_seconds"] == 2 * 30.0 + GRACE_SECONDS - 21
+
+
+@pytest.mark.parametrize(("slow", "bucket", "median_ms"), [("300ms", 9, 650), ("2.5s", 12, 2500), ("7s", 11, 4500)])
+def test_the_median_follows_the_bounds_of_a_service_with_its_own_limit(slow: str, bucket: int, median_ms: int) -> None:
+    config = parse(f"services: {{shop: {{url: 'http://shop.test/', within: 9s, slow: {slow}}}}}", "f.yaml")
+    matrix, cell = CanaryStatistics(config.cfa).matrix, ("local", "shop", "check", "fresh")
+    matrix.advance(100)
+    matrix.add(matrix.cell_index(cell), 100, (1, 0, 0, 0), tuple(int(each == bucket) for each in range(BUCKETS)))
+    assert row(matrix, 100, cell)["latency_ms_p50"] == median_ms

@@ -11,7 +11,7 @@ import pytest
 
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.files import write_report
-from cfa.reports.model.report import Report
+from cfa.reports.model.report import LatencyLine, Report
 from cfa.reports.publishing.edition import KEPT_WEEKS, delete_old_editions
 from cfa.reports.rendering.layout import build_headlines, describe_failures, mail_facts, one_line_summary
 from cfa.reports.rendering.wording import budget
@@ -58,6 +58,13 @@ def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
         "Slowest hour": "Thu 08:00 (99 % within 2,000 ms)",
         "Without data": "25 min",
     }
+    beyond_all_bounds = replace(shop, summary=replace(shop.summary, slowest_p99_ms=None))
+    limit = LatencyLine(
+        vantage="canary", level="attempt", scope="shop", limit_ms=2500, n=9, slow=9, ratio=0.0, low=0.0, high=0.3,
+        objective=0.99, verdict="breach",
+    )  # fmt: skip
+    facts = dict(mail_facts(beyond_all_bounds, replace(report, latency=(limit,))))
+    assert facts["Slowest hour"] == "Thu 08:00 (over 1 % above 2,500 ms)"
     assert [one.notes for one, _ in payments.outages] == [("The provider's gateway was down. (on-call)",)]
     assert "POST /orders\n" in render_mail_body(report, "")[0]
     for text in (render(report), *render_mail_body(report, "")):
