@@ -2,12 +2,13 @@
 
 import contextlib
 import time
+from dataclasses import replace
 
 import msgspec
 
 from cfa.config import CfaConfig
 from fivenines.config import Config
-from fivenines.config.changes import monitored_scopes
+from fivenines.config.changes import monitored_scopes, services_in
 from fivenines_core.io.durable_files import replacing
 
 
@@ -27,4 +28,5 @@ def with_removed(config: Config) -> CfaConfig:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         with replacing(path, mode=0o600, durable=False) as file:
             file.write(msgspec.json.encode(dict.fromkeys(sorted(names)) | removed))
-    return config.cfa.model_copy(update={"removed": removed | config.cfa.removed})
+    inventory = replace(config.cfa.inventory, removed_services=frozenset(services_in(removed)))
+    return config.cfa.model_copy(update={"removed": removed | config.cfa.removed, "inventory": inventory})

@@ -155,6 +155,8 @@ class Inventory:
     """True if ``discover`` is set, so that services and groups come and go without a change of the file."""
     discovery_teams: frozenset[str] = field(default=frozenset(), compare=False)  # only for warnings about the file
     """The teams that a discovered service may page."""
+    removed_services: frozenset[str] = field(default=frozenset(), compare=False)  # only the alarm engine has them
+    """The names that were among the ``services`` once, and no longer are."""
 
     def is_discovered(self, name: str) -> bool:
         """Return whether a service was found in Kubernetes."""
@@ -164,8 +166,10 @@ class Inventory:
         """Return whether a status page that lists no services may show this one."""
         if name in self.services:
             return not self.is_discovered(name)
-        # The counts and incidents of a discovered service outlast it, and nothing in them says where it came from.
-        return not self.has_discovery or name == STORE
+        # The counts, incidents and notices of a discovered service outlast it, and even the section ``discover``.
+        # Nothing in them says where it came from.
+        may_have_been_discovered = self.has_discovery or name in self.removed_services
+        return not may_have_been_discovered or name == STORE
 
     def has_traffic_alert(self, name: str | None) -> bool:
         """Return whether requests that are counted for this name are evidence for a service's alert and uptime."""

@@ -5,7 +5,9 @@ import json
 import pytest
 
 from cfa.api.public.summary import page_content
+from cfa.engine.evaluator import Evaluator
 from fivenines.config import parse
+from fivenines.embedded.removed import with_removed
 from fivenines.embedded.resolved import SHORTHAND_SECTIONS
 from tests.cfa.detectors.checks.story import down
 from tests.cfa.status_story import StatusStory
@@ -64,6 +66,17 @@ def test_a_dropped_service_does_not_come_back_by_its_counts():
     story.restart({"wiki": {}}, discover=DISCOVER)
     story.run(5)
     assert "secret" not in repr(story.summary())
+
+
+def test_a_notice_does_not_publish_a_discovered_service_once_discover_is_removed(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    story = outage()
+    story.act("notice", "n-2", text="About a service that only a canary names", services=("remote",))
+    with_removed(story.config)
+    story.restart({"wiki": {}})
+    story.evaluator = Evaluator.restore(with_removed(story.config), story.evaluator.snapshot())
+    assert "secret" not in repr(story.summary())
+    assert "only a canary names" in repr(story.summary())
 
 
 def test_a_published_group_shows_its_discovered_services():
