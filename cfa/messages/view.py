@@ -10,11 +10,16 @@ from cfa.messages.message import MessageContext
 from cfa.messages.titles import NO_INVENTORY, describe
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.resources import owner_of
 
 
 def incident_view(incident: Incident, inventory: Inventory = NO_INVENTORY) -> dict[str, Any]:
     """Return the INCIDENT of ``docs/reference/api.md``. With an inventory, services go by their titles."""
-    return webhook_view(incident, inventory) | {"destination_titles": dict(inventory.destinations)}
+    services = incident.services or [incident.scope.service or owner_of(incident.scope.resource)]
+    return webhook_view(incident, inventory) | {
+        "destination_titles": dict(inventory.destinations),
+        "notifies": any(map(inventory.notifies, services)),
+    }
 
 
 def webhook_view(incident: Incident, inventory: Inventory) -> dict[str, Any]:

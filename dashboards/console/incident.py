@@ -135,4 +135,6 @@ def notification_summary(incident: Incident) -> str:
         return f"notified: {', '.join(title + (' (pending)' if at is None else '') for title, at in told)}"
     if incident.told is None or incident.severity == "watch" or incident.muted_by:
         return ""
+    if not incident.notifies:
+        return "nobody notified: it has notify: none"
     return f"nobody notified: no destination accepts {incident.severity}s"

@@ -19,6 +19,7 @@ class Incident(IncidentRecord):
     * ``ended_at``, ``duration_seconds``: the end of the failure, which is before ``closed_at``, and its length.
     * ``told``: the destinations other than the log, and when each first accepted a notification, if it has.
     * ``destination_titles``: their titles by name; not in a webhook's body.
+    * ``notifies``: false if all its services have ``notify: none``; not in a webhook's body.
     * ``message``: the text that a destination would be sent now; only in responses with a single incident.
     * ``recovered_at``: set while everything works again but it stays open; only in searches and the service list.
     """
@@ -30,6 +31,7 @@ class Incident(IncidentRecord):
     duration_seconds: float | None = None
     told: dict[str, float | None] | None = None
     destination_titles: dict[str, str] = field(default_factory=dict)
+    notifies: bool = True
     message: str = ""
     recovered_at: float | None = None
 

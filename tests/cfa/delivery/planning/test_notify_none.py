@@ -2,14 +2,18 @@
 
 import json
 
+import msgspec
 import pytest
 
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
 from cfa.incidents.lifecycle import AlarmSignal, Detection, internal_problem_details, open_incident, warning_example
+from cfa.messages.view import incident_view
 from cfa.reports.model.incidents import ReportedIncident
+from dashboards.console.incident import notification_summary
 from fivenines.config import ConfigError, parse
 from fivenines.embedded.resolved import SHORTHAND_SECTIONS
+from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import BlastRadius
 from tests.cfa.detectors.checks.story import Story, down, team
 from tests.cfa.status_story import StatusStory
@@ -115,3 +119,15 @@ def test_it_survives_saving():
 def test_it_is_refused_for_dynamodb():
     with pytest.raises(ConfigError, match="add a silence instead"):
         configured(dynamodb="http://db.test:8000")
+
+
+@pytest.mark.parametrize(
+    ("failing", "reason"), [(("lab",), "it has notify: none"), (("lab", "shop"), "no destination accepts pages")]
+)
+def test_the_command_says_why_nobody_was_notified(failing, reason):
+    story = Story({"lab": NONE, "shop": {}})
+    story.run(10)
+    story.run(30, down(*failing))
+    (incident,) = story.evaluator.incidents()
+    view = msgspec.convert(incident_view(incident, story.config.cfa.inventory) | {"told": {}}, Incident)
+    assert notification_summary(view) == f"nobody notified: {reason}"
