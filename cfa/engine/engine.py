@@ -101,6 +101,9 @@ class Engine:
         self._awaits_entry_since: float | None = None
         """The start of the first engine in a row that has had no entry, if ticks have had to wait for one."""
         carry_over(self, "_awaits_entry_since")
+        matrix = evaluator.statistics.matrix
+        carry_over(matrix, "recent_latency")  # no snapshot has it
+        matrix.recent_latency.drop_silent_checks(clock())
 
         # The feed.
         self._feed = feed

@@ -36,6 +36,11 @@ class RecentLatency:
         while rows and rows[_START] < start - KEPT_SECONDS:
             del rows[:_ROW_WIDTH]
 
+    def drop_silent_checks(self, at: float) -> None:
+        """Forget the checks without a probe in the last hour, such as those that were removed."""
+        since = at - KEPT_SECONDS
+        self._rows = {check: rows for check, rows in self._rows.items() if rows and rows[-_ROW_WIDTH + _START] >= since}
+
     def histograms(self, checks: Iterable[str], starts: range) -> NDArray[np.int64]:
         """Return the probes of these checks by ``[step, bucket]``, for the steps that begin at ``starts``."""
         sums = np.zeros((len(starts), BUCKETS), np.int64)

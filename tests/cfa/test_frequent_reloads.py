@@ -2,7 +2,7 @@
 
 import asyncio
 from types import SimpleNamespace
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import msgspec
 import pytest
@@ -11,11 +11,14 @@ from cfa.customers import drafts
 from cfa.customers.closing import Closing
 from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS
 from cfa.engine.background import BackgroundTasks
+from cfa.engine.engine import Engine
+from cfa.engine.evaluator import Evaluator
 from cfa.engine.faults import FaultReporter
 from cfa.engine.retention import Retention
 from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.model.period import Period
 from cfa.reports.publishing import weekly
+from cfa.state.database import EngineDatabase
 from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.terms import TermsHistory
 from fivenines.config import parse
@@ -159,3 +162,19 @@ def test_a_scheduled_report_that_takes_over_a_minute_is_written_once(monkeypatch
     with pytest.raises(ReportFailed, match="its end is reached"):
         run_virtually(lambda: reloading(engine, times=3))
     assert job.await_count == 1
+
+
+def test_the_latencies_of_the_last_hour_stay_in_the_graph(tmp_path):
+    settings, probes = configs(), []
+
+    async def component():
+        config = next(settings)
+        engine = Engine(config, database, Mock(), Evaluator(config), Mock(), clock=now)
+        latency = engine.evaluator.statistics.matrix.recent_latency
+        latency.add("shop", int(now()), (1,))
+        probes.append(latency.histograms(["shop"], range(int(now()) - 600, int(now()) + 30, 30)).sum())
+        await asyncio.Event().wait()
+
+    with EngineDatabase(tmp_path / "cfa.sqlite") as database:
+        run_virtually(lambda: reloading(component, times=3))
+    assert probes == [1, 2, 3]

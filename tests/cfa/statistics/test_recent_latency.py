@@ -20,3 +20,12 @@ def test_probes_are_forgotten_after_an_hour():
     latency.add("shop", 3000, FAST)
     latency.add("shop", 6610, SLOW)
     assert latency.histograms(["shop"], range(3000, 6630, 30)).sum() == 1
+
+
+def test_a_check_that_is_no_longer_probed_is_dropped_after_an_hour():
+    latency = RecentLatency()
+    latency.add("removed", 3000, FAST)
+    latency.add("always failing", 6000, (0, 0, 0))
+    latency.add("shop", 6000, SLOW)
+    latency.drop_silent_checks(6610)
+    assert latency.histograms(["removed", "shop"], range(3000, 6630, 30)).sum() == 1
