@@ -206,9 +206,9 @@ class ReportedIncident:
             updates=tuple(entry.note for entry in incident.public_updates if entry.note),
             published=tuple(incident.public_updates),
             outages=tuple(
-                each if inventory.notifies(service) else replace(each, paged_at=None, acknowledged_at=None)
+                each
                 for service in dict.fromkeys(services)
-                for outage in _outages(incident, service)
+                for outage in _outages(incident, service, inventory)
                 for each in _by_fault(outage, incident, inventory)
             ),
         )
@@ -328,7 +328,7 @@ def _cost(service: str, entry: AffectedService | None, *, has_ended: bool) -> Co
     return Cost(service=service, seconds=entry.downtime_seconds, part=worst.name, part_seconds=worst.downtime_seconds)
 
 
-def _outages(incident: Incident, service: str) -> Iterator[Outage]:
+def _outages(incident: Incident, service: str, inventory: Inventory) -> Iterator[Outage]:
     """Yield a service's outages. If it had several in one episode, the first has the page and the last the cost."""
     evidence = incident.evidence
     ratio = evidence.failures / evidence.attempts if evidence.attempts and len(incident.affected) <= 1 else None
@@ -344,7 +344,7 @@ def _outages(incident: Incident, service: str) -> Iterator[Outage]:
             # A service ``was_due`` if it was down for long enough to page.
             is_paged = began == spans[0][0] and (own is None or own.was_due)
             paged_at = acknowledged_at = None
-            if is_paged:
+            if is_paged and inventory.notifies(service):
                 paged_at, acknowledged_at = _page_times(incident, episode, own.service if own else None)
             is_last = began == spans[-1][0]
             yield Outage(
@@ -385,6 +385,8 @@ def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Itera
         has_joined_page = fault is inside[0] and (outage.paged_at or inf) <= fault.found_at
         ended_before_outage = (ended_at or inf) < (outage.ended_at or inf)
         page = outage.paged_at if has_joined_page else page_time(fault, faults, timeline)
+        if not inventory.notifies(outage.service):
+            page = None
         acknowledgements = (each.at for each in timeline if each.event == "acknowledged" and each.at >= (page or inf))
         yield Outage(
             incident=outage.incident,
