@@ -1,6 +1,7 @@
 """Discovery with a real API server and Traefik, at its default timing. The stories run side by side, in one cluster."""
 
 import json
+import re
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -38,6 +39,12 @@ def has_logged(routed: RoutedCluster, words: str) -> bool:
     return any(words in file.read_text() for file in routed.folder.glob(".fivenines/logs/*"))
 
 
+def tells_of_deletion(routed: RoutedCluster, name: str) -> bool:
+    """Whether a page, or an update of one, says that a site's Ingress was deleted."""
+    words = rf"(A route was|Routes were) deleted: .*Ingress shop/{name} at "
+    return any(text.startswith(("PAGE", "UPDATE")) and re.search(words, text) for text in routed.messages())
+
+
 def kinds_serving(routed: RoutedCluster, name: str) -> list[str]:
     routes = json.loads((routed.folder / ".fivenines/discovered.json").read_text())["routes"]
     return [route["kind"] for route in routes if route["name"] == name]
@@ -68,15 +75,30 @@ def lose_the_api(routed: RoutedCluster) -> None:
 
     routed.shell.run("kubectl -n fivenines delete secret first")
     fails_with("HTTP 401", time.time())
-    routed.shell.run("kubectl -n shop delete rolebinding mon-discovery-fivenines")
+    routed.shell.run("""
+        kubectl -n shop apply view-last-applied rolebinding mon-discovery-fivenines > binding.yaml
+        kubectl -n shop delete rolebinding mon-discovery-fivenines
+    """)
     routed.issue_token("second")
     fails_with("HTTP 403", time.time())  # so the new token was read, and accepted
     routed.cluster.api_server.kill()
     fails_with("cannot ask", time.time())
 
 
+def regain_the_api(routed: RoutedCluster) -> None:
+    """Bring back the API server and the rights. Discovery must go on without a restart."""
+    command = routed.cluster.api_server.args[len(routed.shell.enter) :]
+    routed.start("api-server", "env", "--chdir=control-plane", *command)
+    wait_for("the API server", lambda: routed.shell.call("kubectl", "get", "--raw=/readyz").returncode == 0)
+    routed.shell.run("kubectl apply --filename binding.yaml")
+    routed.apply(*site("late", SHARED_PORT))
+    wait_for("Traefik to follow the API again", lambda: routed.status_of(f"http://late.{DOMAIN}/") == "200")
+    assert timed("a host is watched after the API's return", lambda: "late" in states(routed), time.time()) < 60
+    assert states(routed).keys() == {"written", "late", *SITES} - {"preview"}
+
+
 def test_hosts_are_watched_through_changes_of_the_cluster_and_without_its_api(tmp_path: Path) -> None:
-    with routed_cluster(tmp_path, SITES) as routed:
+    with routed_cluster(tmp_path, [*SITES, "late"]) as routed:
         backends = {port: routed.start_backend(port) for port in (SHARED_PORT, DYING_PORT, STEADY_PORT)}
         routed.issue_token("first")
         up = routed.start_fivenines()
@@ -103,6 +125,7 @@ def test_hosts_are_watched_through_changes_of_the_cluster_and_without_its_api(tm
         lose_the_api(routed)
         for name in ("dying", "deleted", "secure"):
             assert timed(f"{name} pages", lambda name=name: has_paged(routed, name), broken_at) < 200
+        assert [name for name in SITES if tells_of_deletion(routed, name)] == ["deleted", "secure"]
 
         up.terminate()
         up.wait()
@@ -122,3 +145,5 @@ def test_hosts_are_watched_through_changes_of_the_cluster_and_without_its_api(tm
         # The restart leaves a gap in the monitoring, whose own ticket ends. No host has recovered.
         endings = [text for text in messages if text.startswith(("RESOLVED", "CLOSED"))]
         assert all(text.startswith("RESOLVED monitoring:") for text in endings)
+
+        regain_the_api(routed)
