@@ -31,6 +31,7 @@ from cfa.reports.revising.checker import EditionChecker
 from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
 from cfa.uptime.part_calculator import divided_services
+from fivenines_core.io.handover import delaying_reloads
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -218,7 +219,8 @@ class ReportsApi:
         async with self._waiting, places:
             if request.transport is None:
                 raise web.HTTPRequestTimeout(text="the caller has left")
-            yield
+            with delaying_reloads():
+                yield
 
     def _teams_with_services(self) -> dict[str, str]:
         inventory = self._config.inventory

@@ -39,6 +39,7 @@ from fivenines.embedded.component_specs import COLLECTOR_KEYS
 from fivenines.embedded.config_files import find_problems, place_of, without_place
 from fivenines.embedded.hangup import install_sighup_handler
 from fivenines.embedded.reload_socket import Comparison, ReloadOutcome, ReloadRequest, serve_reload_socket
+from fivenines_core.io.handover import wait_for_lull
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.internal_problems import InternalProblemKind
@@ -51,6 +52,10 @@ logger = logging.getLogger("fivenines")
 REGISTRY_POLL_SECONDS = 0.25
 REGISTRY_RETRY_SECONDS = 30.0
 GATEWAY_FOLDER_POLL_SECONDS = 2.0
+PATIENCE_SECONDS = 10.0
+"""How long a reload waits for the messages and the reports on demand that the alarm engine has under way."""
+DISCOVERY_PATIENCE_SECONDS = 80.0
+"""Discovery may reload all day, so it waits longer. With much more, a removed preview would page before it is dropped."""
 _SHARED_KEYS = (
     "state_dir", "time_zone", "defaults", "services", "notify", "teams", "status_pages", "status_url",
     "status_page_url", "slas", "customers", "supplier", "customer_mail", "discover",
@@ -151,7 +156,12 @@ class Reloader:
 
     async def apply_again(self, runner: ComponentRunner) -> ReloadOutcome:
         """Resolve and apply the configuration in effect anew, without reading the file."""
-        return await self._try_reload(runner, lambda: self.config.model_copy(), apply=True)  # noqa: PLW0108 -- it may change while the lock is awaited
+        return await self._try_reload(
+            runner,
+            lambda: self.config.model_copy(),  # noqa: PLW0108 -- it may change while the lock is awaited
+            apply=True,
+            patience_seconds=DISCOVERY_PATIENCE_SECONDS,
+        )
 
     async def _handle_request(self, runner: ComponentRunner, request: ReloadRequest) -> ReloadOutcome | None:
         """Validate or apply the file. Return None if the request is for another file than this process reads."""
@@ -245,7 +255,13 @@ class Reloader:
         return config
 
     async def _try_reload(
-        self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool, auto: "AutoReload | None" = None
+        self,
+        runner: ComponentRunner,
+        load: Callable[[], Config],
+        *,
+        apply: bool,
+        auto: "AutoReload | None" = None,
+        patience_seconds: float = PATIENCE_SECONDS,
     ) -> ReloadOutcome:
         """Reload with the configuration that ``load`` returns, or without ``apply`` only validate it.
 
@@ -256,7 +272,7 @@ class Reloader:
             content = await asyncio.to_thread(auto.read_content) if auto else b""
             may_pass = False
             try:
-                outcome = await self._reload(runner, load, apply=apply)
+                outcome = await self._reload(runner, load, patience_seconds, apply=apply)
             except ReloadRejected as rejection:
                 outcome = ReloadOutcome(runner.name, os.getpid(), problems=str(rejection).splitlines())
                 may_pass = rejection.may_pass
@@ -264,7 +280,9 @@ class Reloader:
                 auto.record(content, outcome.problems, monotonic(), may_pass=may_pass)
             return outcome
 
-    async def _reload(self, runner: ComponentRunner, load: Callable[[], Config], *, apply: bool) -> ReloadOutcome:
+    async def _reload(
+        self, runner: ComponentRunner, load: Callable[[], Config], patience_seconds: float, *, apply: bool
+    ) -> ReloadOutcome:
         try:
             new_config, keys, sections = await asyncio.to_thread(self._load_and_validate, runner, load)
         except (ReloadRejected, _StillChanging):
@@ -278,6 +296,8 @@ class Reloader:
         edited = edited_keys(self.config, new_config, keys)
         # Resolving is slow with many checks, and results must keep arriving.
         old, new = [await asyncio.to_thread(runner.resolve, config) for config in (self.config, new_config)]
+        if "cfa" in sections:
+            await wait_for_lull(patience_seconds)  # this comes last, so that no message begins before the engine stops
         try:
             runner.save(new_config, new)
         except Exception as error:  # nothing has been stopped yet

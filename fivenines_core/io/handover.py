@@ -2,6 +2,7 @@
 
 Reloads may come every half minute, so a longer wait that began afresh with each would never end. An object names what
 must last with :func:`carry_over`, a periodic task uses a :class:`Timer`, and long work runs in :func:`outlive_reloads`.
+An exchange with another program cannot be handed over, so it runs in :func:`delaying_reloads`.
 
 Nothing is stored, and nothing is handed over after a crash. Without a :class:`Handover`, everything starts afresh.
 """
@@ -14,6 +15,7 @@ from typing import Any, NamedTuple, TypeVar
 
 KEPT_SECONDS = 30.0
 """What no successor has taken by then is out of date, as for an alarm engine that has been the standby meanwhile."""
+LULL_POLL_SECONDS = 0.05
 
 T = TypeVar("T")
 _Key = tuple[type, str]
@@ -141,3 +143,26 @@ async def outlive_reloads(name: str, work: Callable[[], Coroutine[Any, Any, T]],
 def _forget(jobs: dict[str, _Job], name: str, job: _Job | None) -> None:
     if jobs.get(name) is job:
         del jobs[name]
+
+
+_exchanges: set[object] = set()
+"""The blocks of :func:`delaying_reloads` that are running in this process."""
+
+
+@contextlib.contextmanager
+def delaying_reloads() -> Iterator[None]:
+    """Ask reloads to wait for the block. A restart would repeat its message, or leave its caller without a response."""
+    exchange = object()
+    _exchanges.add(exchange)
+    try:
+        yield
+    finally:
+        _exchanges.remove(exchange)
+
+
+async def wait_for_lull(seconds: float) -> None:
+    """Wait until no block delays reloads, but at most so long. New ones may begin meanwhile, so no page is held back."""
+    clock = asyncio.get_running_loop().time
+    deadline = clock() + seconds
+    while _exchanges and clock() < deadline:
+        await asyncio.sleep(LULL_POLL_SECONDS)

@@ -5,6 +5,8 @@ import json
 import subprocess
 import sys
 import time
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -155,6 +157,30 @@ def test_up_without_written_services_pages_for_a_deleted_ingress_and_drops_it_wh
         cluster.objects = [ingress(SHOP, ignore="true")]
         assert "no longer monitored" in message(f"CLOSED {SHOP}")
     assert [text.split()[0] for text in cluster.messages if not text.startswith("UPDATE")] == ["PAGE", "CLOSED"]
+
+
+SLOW_REPORTS = """
+import pathlib, sys, time
+if "as_html" in sys.orig_argv:
+    pathlib.Path(__file__).with_name("computing").touch()
+    time.sleep(15)
+"""
+
+
+def test_a_change_waits_for_a_report_on_demand(cluster, tmp_path):
+    option = write_file(cluster, tmp_path)
+    port = json.loads((tmp_path / "fivenines.yaml").read_text())["cfa"]["port"]
+    (tmp_path / "sitecustomize.py").write_text(SLOW_REPORTS)
+    log = tmp_path / "log"
+    command = [sys.executable, "-c", QUICK_UP, "up", "--quiet", *option]
+    with running(command, log, PYTHONPATH=str(tmp_path)), ThreadPoolExecutor() as pool:
+        wait_for(lambda: log.exists() and "nothing yet" in log.read_text(), log)
+        report = pool.submit(urllib.request.urlopen, f"http://127.0.0.1:{port}/v1/report/this-week")
+        wait_for((tmp_path / "computing").exists, log)
+        cluster.objects, cluster.statuses = [ingress(SHOP)], {SHOP: 200}
+        with report.result() as response:
+            assert b"</html>" in response.read()
+        wait_for(lambda: len(cluster.probed) > 3, log)
 
 
 def test_a_separate_component_refuses_discover(cluster, tmp_path):

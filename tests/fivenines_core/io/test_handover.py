@@ -7,7 +7,16 @@ import weakref
 
 import pytest
 
-from fivenines_core.io.handover import KEPT_SECONDS, Handover, Timer, carry_over, outlive_reloads, rest_of
+from fivenines_core.io.handover import (
+    KEPT_SECONDS,
+    Handover,
+    Timer,
+    carry_over,
+    delaying_reloads,
+    outlive_reloads,
+    rest_of,
+    wait_for_lull,
+)
 from tests.reloads import reloading, run_for
 from tests.virtual_time import run_virtually
 
@@ -116,3 +125,25 @@ def test_a_result_that_nobody_has_fetched_is_not_served_later():
 @pytest.mark.parametrize(("now", "rest"), [(100, 60), (130, 30), (500, 0), (0, 60)])
 def test_the_rest_of_a_wait(now, rest):
     assert rest_of(60, since=100, now=now) == rest
+
+
+@pytest.mark.parametrize(("exchanges", "expected"), [([], 0), ([(0, 4)], 4), ([(0, 4), (3, 4)], 7), ([(0, 60)], 10)])
+def test_a_reload_waits_for_a_lull_but_not_for_ever(exchanges, expected):
+    async def exchange(start, seconds):
+        await asyncio.sleep(start)
+        with contextlib.suppress(TimeoutError), delaying_reloads():
+            await asyncio.sleep(seconds)
+            raise TimeoutError
+
+    async def reload():
+        clock = asyncio.get_running_loop().time
+        began = clock()
+        await asyncio.sleep(0.01)
+        await wait_for_lull(10)
+        return clock() - began
+
+    async def main():
+        waited, *_ = await asyncio.gather(reload(), *(exchange(*each) for each in exchanges))
+        assert waited == pytest.approx(expected, abs=0.1)
+
+    run_virtually(main)
