@@ -20,6 +20,7 @@ MODULES = {
     "commands": "commands",
     "console": "console",
     "customers": "customers",
+    "discovery": "discovery",
     "locations": "locations.live",
     "logs": "logs",
     "status-pages": "status_pages",
