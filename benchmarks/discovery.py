@@ -168,10 +168,10 @@ class Twin:
         await asyncio.to_thread(self._processes.close)
 
     async def ask(self, path: str, body: object = None) -> bytes:
-        """Return the alarm engine's response, waiting while it does not listen."""
+        """Return the alarm engine's response, asking again while it restarts."""
         async with asyncio.timeout(120):
             while True:
-                with contextlib.suppress(aiohttp.ClientConnectorError):
+                with contextlib.suppress(aiohttp.ClientConnectionError):
                     method = "GET" if body is None else "POST"
                     async with self._engine.request(method, path, json=body, headers={"Connection": "close"}) as reply:
                         return await reply.read()
@@ -229,7 +229,8 @@ class Twin:
         record = msgspec.json.decode(await self.ask(f"/v1/report/outages?since={start:.0f}"), type=UptimeRecord)
         hosts = [host_of(name) for name in SITES]
         watched = [clip(record.watched.of_service(host, start), start, end) for host in hosts]
-        probes = [at for host in hosts[len(FAILING) :] for at in self.hosts.probed_at[host] if start <= at < end]
+        probes = [itertools.pairwise(self.hosts.probed_at[host]) for host in hosts]
+        pauses = [later - earlier for earlier, later in itertools.chain(*probes) if earlier >= start]
         pages = [text for _, text in self.pager.messages if text.startswith("PAGE")]
         mails = [str(mail["Message-ID"]) for mail in self.mailbox.mails]
         notices = {text for text in self.mailbox.texts_to(SUBSCRIBER) if "Notice number" in text}
@@ -249,7 +250,7 @@ class Twin:
             "notices_mailed": len(notices),
             "repeated_mails": repeats(mails),
             "unwatched_worst_s": max(end - start - sum(until - since for since, until in each) for each in watched),
-            "probes_of_steady_hosts": len(probes),
+            "between_probes_worst_s": max(pauses),
             "month_mailed_after_s": self.mailbox.first_at.get(CUSTOMER, inf) - start,
             "scheduled_report_s": self.mailbox.first_at.get(READER, inf) - report_at,
         }
