@@ -16,6 +16,7 @@ from cfa.customers.subscriptions.registry import MailingList, SubscriptionRegist
 from cfa.customers.subscriptions.subscription import Subscription
 from cfa.delivery.customer_mail.account import CONNECTIONS, MailAccount
 from cfa.delivery.customer_mail.connection import MailConnection
+from fivenines_core.io.handover import delaying_reloads
 
 MAILS_PER_TURN = 50
 """The mails of one round, divided among the status pages, so that a long list holds up no other mail for long."""
@@ -112,15 +113,16 @@ class SubscriptionSender:
         else:
             return
 
-        failure = await self._account.send(connection, mail, subscription.address)
-        if failure is None:
-            self.results["sent"] += 1
-            finish("")  # there is no problem to record
-        elif failure.is_permanent:
-            self.results["refused"] += 1
-            finish(failure.problem)
-        else:
-            self.results["deferred"] += 1
-            subscription.defer(failure.problem, self._clock())
-        await self._subscribers.save(subscription)
+        with delaying_reloads():
+            failure = await self._account.send(connection, mail, subscription.address)
+            if failure is None:
+                self.results["sent"] += 1
+                finish("")  # there is no problem to record
+            elif failure.is_permanent:
+                self.results["refused"] += 1
+                finish(failure.problem)
+            else:
+                self.results["deferred"] += 1
+                subscription.defer(failure.problem, self._clock())
+            await self._subscribers.save(subscription)
         await asyncio.sleep(PAUSE_SECONDS)  # a fast server must not let a mailing take the whole processor

@@ -4,6 +4,8 @@ import asyncio
 from collections.abc import Awaitable
 from typing import TypeVar
 
+from fivenines_core.io.handover import delaying_reloads
+
 FINISH_SECONDS = 2.0
 
 T = TypeVar("T")
@@ -16,7 +18,8 @@ async def finish_before_cancel(sending: Awaitable[T]) -> T:
     """
     task = asyncio.ensure_future(sending)
     try:
-        return await asyncio.shield(task)
+        with delaying_reloads():
+            return await asyncio.shield(task)
     except asyncio.CancelledError:
         await asyncio.gather(asyncio.wait_for(task, FINISH_SECONDS), return_exceptions=True)
         raise

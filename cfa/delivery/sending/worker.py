@@ -20,6 +20,7 @@ from cfa.delivery.sending.catching_up import as_sent_at
 from cfa.delivery.sending.outbox_state import OutboxState, WaitingTimes
 from cfa.delivery.sending.pacing import MAX_POLL_SECONDS, Batch, Pacer, retry_at
 from cfa.incidents.notification import LOG, UNANSWERED_SECONDS, Notification, PendingNotification
+from fivenines_core.io.handover import delaying_reloads
 from fivenines_core.model.faults import start_before_page
 
 logger = logging.getLogger("cfa.delivery.outbox")
@@ -134,7 +135,8 @@ class DestinationWorker:
             failing_again = self._outbox.failing_again(message)
             signed.append(replace(message, link=link, failing_again=failing_again))
         try:
-            remark = await self._send(signed, list(rows))
+            with delaying_reloads():
+                remark = await self._send(signed, list(rows))
         except DeliveryFailed as failure:
             keys = {number: message.key for numbers, message in messages.items() for number in numbers}
             await self._record_failure(batch, keys, failure)

@@ -1,5 +1,6 @@
 """Sending to a real mail server, and the limits on confirmations, in virtual time."""
 
+import asyncio
 import contextlib
 
 import pytest
@@ -10,6 +11,7 @@ from cfa.customers.subscriptions.topics import News, Post, Topic
 from cfa.delivery.customer_mail.account import MailAccount
 from cfa.delivery.customer_mail.connection import MailConnection
 from cfa.state.database import EngineDatabase
+from fivenines_core.io.handover import wait_for_lull
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.time_units import DAY_SECONDS
 from tests.cfa.customers.subscriptions.support import installation, store_subscribers, text_of, token_in
@@ -239,3 +241,12 @@ async def test_a_page_that_has_lost_its_public_address_sends_no_mail(rig):
     await rig.start()
     await rig.send()
     assert len(rig.mailbox.mails) == 2
+
+
+async def test_a_reload_waits_for_a_mail_that_is_under_way(rig):
+    await rig.publish("one")
+    sending = asyncio.create_task(rig.send())
+    await asyncio.sleep(0)
+    await wait_for_lull(60)
+    assert rig.texts(ANN) == ["one"]
+    await sending
