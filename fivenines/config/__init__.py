@@ -185,7 +185,9 @@ class Config(Watched):
             "canary": self.canary.model_copy(update={"checks": expanded.canary.checks}),
             "cfa": with_members_of_groups(self.cfa.model_copy(update=cfa)),
         }
-        return self.model_copy(update=sections).with_inventory()
+        joined = self.model_copy(update=sections)
+        joined._share_entries = EntryCache()  # the file's own would keep every host that was ever discovered
+        return joined.with_inventory()
 
     def with_inventory(self) -> Self:
         """Return a copy in which each section has the inventory, or whatever else it needs from other sections.
