@@ -46,7 +46,9 @@ def doubts_about_log(sample: LogSample, probed_paths: Collection[str], *, has_sl
 
 def _doubtful_kind(sample: LogSample) -> Iterator[str]:
     """Yield a doubt if most failures are of one kind that may be no outage, such as requests whose caller gave up."""
-    majority = sample.kinds.majorities().get(WHOLE_SERVICE)
+    # A sample cannot show that a host or a user agent has never worked.
+    suspects = sample.kinds.suspects(WHOLE_SERVICE, least_share=0.5)
+    majority = next((each for each in suspects if not each.kind.must_be_dead), None)
     routes = sample.routes.result()
     # If only a few addresses fail on one route, the summary of the routes suspects a robot. That is not repeated here.
     known_robot = routes.robot.matcher if routes and routes.robot else None

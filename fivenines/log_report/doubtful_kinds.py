@@ -1,12 +1,18 @@
 """Name the kinds of failed requests that may be no customer's, each with the way to leave it out (pure)."""
 
+import re
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from collector.config.logs import LoggedRequests
 from collector.config.selector import Matcher, format_matchers
-from collector.logs.lines.log_format import HOST
+from collector.logs.lines.log_format import HOST, PATH, USER_AGENT
 from collector.logs.meanings import HEROKUS_IDLE_TIMEOUT
-from fivenines_core.model.routes import matcher_for
+from fivenines_core.model.plain_text import shorten
+from fivenines_core.model.routes import VALUE_LENGTH_MAX, matcher_for
+
+PLAIN_PATH = re.compile(r"/[\w/.~%@,=:-]*", re.ASCII)
+"""A path in which only the dot means something else in a pattern."""
 
 
 class DoubtfulKind(NamedTuple):
@@ -14,7 +20,8 @@ class DoubtfulKind(NamedTuple):
 
     ``requests`` names the group, and ``reason`` says why its failures are doubtful. ``matcher`` is the value of
     ``--excluded`` that leaves it out, and ``risk`` says what that could hide. With fewer failures than
-    ``least_failures``, the group gets no note.
+    ``least_failures``, the group gets no note. If it ``must_be_dead``, it may be left out only if none of its requests
+    has ever succeeded. ``can_succeed`` is false for a group that is defined by how it fails.
     """
 
     requests: str
@@ -22,6 +29,8 @@ class DoubtfulKind(NamedTuple):
     matcher: str
     risk: str
     least_failures: int = 1
+    must_be_dead: bool = False
+    can_succeed: bool = True
 
 
 GAVE_UP = DoubtfulKind(
@@ -29,12 +38,14 @@ GAVE_UP = DoubtfulKind(
     "They may have closed a browser tab, or have a short timeout.",
     'status="499"',
     "a service that hangs may then look healthy",
+    can_succeed=False,
 )
 FELL_IDLE = DoubtfulKind(
     f"connections that fell idle ({HEROKUS_IDLE_TIMEOUT})",
     "They may be WebSockets or event streams.",
     f'flags="{HEROKUS_IDLE_TIMEOUT}"',
     "a response that stalls halfway then counts neither way",
+    can_succeed=False,
 )
 LEAST_FAILURES_OF_A_ROUTE = 10
 """Fewer failures than this may share a route by chance."""
@@ -55,7 +66,7 @@ def without_a_tenant(log: LoggedRequests) -> DoubtfulKind:
 def at_route(route: str) -> DoubtfulKind | None:
     """Return the kind of the requests for a route, unless no condition could select them safely."""
     matcher = matcher_for(route)
-    if matcher is None:
+    if matcher is None or len(route) > VALUE_LENGTH_MAX:
         return None
     return DoubtfulKind(
         f"requests for {route}",
@@ -63,4 +74,37 @@ def at_route(route: str) -> DoubtfulKind | None:
         matcher,
         "an outage of that route then costs nothing and pages nobody",
         LEAST_FAILURES_OF_A_ROUTE,
+    )
+
+
+def at_host(host: str) -> DoubtfulKind | None:
+    """Return the kind of the requests for a host, unless it cannot be pasted safely."""
+    reason = "None of them has succeeded, so that host may have been retired."
+    return _with_value(HOST, host, f"requests for the host {shorten(host, VALUE_LENGTH_MAX)}", reason)
+
+
+def of_agent(agent: str) -> DoubtfulKind | None:
+    """Return the kind of the requests with a user agent, unless it cannot be pasted safely."""
+    reason = "None of them has succeeded, so they may be a robot's that is turned away."
+    return _with_value(USER_AGENT, agent, f"requests from the user agent “{shorten(agent, VALUE_LENGTH_MAX)}”", reason)
+
+
+def _with_value(field: str, value: str, requests: str, reason: str) -> DoubtfulKind | None:
+    if not value.isprintable() or "$" in value:  # a setting would take ``${…}`` for a variable
+        return None
+    matcher = format_matchers((Matcher(field, "=", value),))
+    return DoubtfulKind(requests, reason, matcher, "check first that they are no customer's", must_be_dead=True)
+
+
+def at_dead_paths(paths: Sequence[str]) -> DoubtfulKind | None:
+    """Return the kind of the requests for some ``PLAIN_PATH`` that have never worked. A single one is a route's."""
+    if len(paths) <= 1:
+        return None
+    pattern = "|".join(sorted(paths)).replace(".", "[.]")
+    return DoubtfulKind(
+        f"requests for {len(paths):,} paths that never worked",
+        "They may be a scanner's, which a firewall turns away.",
+        format_matchers((Matcher(PATH, "=~", pattern),)),
+        "a page that was broken all along then costs nothing",
+        must_be_dead=True,
     )

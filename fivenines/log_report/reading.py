@@ -17,6 +17,7 @@ from collector.logs.judging import Judge, Requests
 from collector.logs.lines.columns import ParsedLines
 from collector.logs.lines.parsing import LogParser, ParsedBlock
 from collector.logs.lines.streams import Block, Stream
+from collector.logs.positions import PACKED_SUFFIXES
 from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.tally import Tally
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict, have_verdict
@@ -27,13 +28,16 @@ from fivenines.log_report.possible_failures import PossibleFailures
 from fivenines.log_report.refusal.excerpt import Excerpt
 from fivenines.log_report.refusal.explaining import as_options, explain
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
-from fivenines.log_report.route_tally import RouteTally
+from fivenines.log_report.route_tally import ROUTE_FIELDS, RouteTally
 from fivenines.log_report.unreadable_times import UnreadableTimes
 from fivenines_core.wire.traffic import OTHER
 
 EARLY_VERDICT_LINES = 20_000
 """A large file that cannot be read is refused after this many lines."""
 _TAR_MARK_OFFSET = 257
+SMALL_BYTES = 200_000_000
+"""About a million lines."""
+USUAL_COMPRESSION = 10
 SAMPLES = 50
 SAMPLE_CHARACTERS = 20_000
 AHEAD_SECONDS = 86_400
@@ -52,10 +56,13 @@ class LogReading(WholeLog):
         super().__init__(Judge(log))
         self._log = log
         self._zone = zone
+        self.is_small = _is_small(files.paths)
+        """True if it takes little time to read every line's path, and to read the files again."""
+        self._fields = tuple(dict.fromkeys((*self.judge.fields, *ROUTE_FIELDS))) if self.is_small else self.judge.fields
         self._parser = LogParser(self.judge.fields, log.format)
         self.files = files
         self.routes = RouteTally(log, period)
-        self.kinds = KindTally(log, self.judge.parts)
+        self.kinds = KindTally(log, self.judge.parts, sees_all_paths=self.is_small)
         self.unreadable = UnreadableTimes()
         self.real_parts: set[int] = set()
         """The numbers of the parts that have a failure, or a success that is no 4xx.
@@ -74,7 +81,7 @@ class LogReading(WholeLog):
     def read(self, now: float, show_progress: Callable[[float], None]) -> None:
         """Read the files. Raises :class:`~collector.logs.files.LogFileError`."""
         failures = PossibleFailures(self._log.bad, self._log.fails_after_seconds)
-        results = parse_in_order(self._blocks(show_progress), self.judge.fields, self._log.format, failures)
+        results = parse_in_order(self._blocks(show_progress), self._fields, self._log.format, failures)
         try:
             for path, results_of_file in groupby(results, key=lambda result: result[0]):
                 self._judge_file(path, results_of_file, ValidTimes(now, ahead_seconds=AHEAD_SECONDS))
@@ -154,6 +161,15 @@ class LogReading(WholeLog):
             )
         if self.judge.parts.keys() == {OTHER}:
             raise LogFileError("no request has a part; check --part, and that --part-pattern matches its values")
+
+
+def _is_small(paths: Iterable[Path]) -> bool:
+    total = 0
+    for path in paths:
+        if not path.is_file():  # a pipe can be read only once
+            return False
+        total += path.stat().st_size * (USUAL_COMPRESSION if path.suffix in PACKED_SUFFIXES else 1)
+    return total <= SMALL_BYTES
 
 
 def read_text(path: Path) -> Iterator[tuple[str, int]]:

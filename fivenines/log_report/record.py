@@ -42,7 +42,7 @@ def _as_recorded(given: GivenTime, service: str) -> RecordedTime:
         end=end,
         at=end,
         by="the operator",
-        reason=f"given with --{given.kind}",
+        reason="given when this report was made",
     )
 
 

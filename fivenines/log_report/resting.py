@@ -1,75 +1,158 @@
-"""Say which missed verdicts and credits rest on one doubtful kind of failed request (pure).
+"""Find the kinds of request on which missed verdicts and credits rest (pure).
 
-For example, if most of a tenant's failures are callers that gave up waiting, the operator should know that before
-paying a credit. The note names the kind, and the ``--excluded`` matcher that would leave it out.
+A result *rests* on a kind if most of its downtime goes without it. An estimate chooses the suspects. The logs are then
+judged again without each, so that the figure which is promised for an option is the one that it gives.
 """
 
-import shlex
-from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from functools import cache
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache, partial
+from math import ceil, floor
+from typing import NamedTuple
 
-from cfa.reports.model.report import Report
+from cfa.reports.model.period import Period
+from cfa.reports.model.report import Report, ReportedDowntime
+from cfa.uptime.timeline import Uptime
 from fivenines.log_report.counted_log import CountedLog
-from fivenines.log_report.doubtful_kinds import DoubtfulKind
-from fivenines.log_report.kind_tally import WHOLE_SERVICE, KindTally, Majority
-from fivenines_core.model.formatting import join_names
+from fivenines.log_report.failure_costs import seconds_per_failure
+from fivenines.log_report.kind_tally import WHOLE_SERVICE, KindTally, Suspect
 from fivenines_core.model.spans import length
-from fivenines_core.wire.part import Part
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.part import Part, ServiceOrPart
 from fivenines_core.wire.traffic import OTHER
 
-NOTES_MAX = 4
-NAMES_MAX = 4
+KINDS_MAX = 4
+"""Each takes a further reading of the logs."""
+LEAST_SHARE_TO_TRY = 1 / 3
+LEAST_SHARE_UNTRIED = 2 / 3
+"""The estimate is rough. It must be clear if the logs cannot be judged again, and may be less than half if they can."""
+LONG_OUTAGE_SECONDS = 300
 THE_SERVICE = "the service"
 
 
-def what_results_rest_on(
-    reports: Sequence[Report], tally: KindTally, log: CountedLog, known_robot: str | None
-) -> Iterator[str]:
-    """Yield a note for each kind on which a result rests, beginning with the kind that has the most failures.
+class JudgedLog(NamedTuple):
+    """A log with the operator's report, followed by any statements."""
 
-    If the report already points out a suspected robot, ``known_robot`` is the matcher of its route. That route gets no
-    second note.
+    log: CountedLog
+    reports: Sequence[Report]
+
+
+JudgeWithout = Callable[[str], JudgedLog | None]
+"""A function that judges the logs without the requests of a matcher. It returns None if nothing is left to judge."""
+
+
+class Doubt(NamedTuple):
+    """A kind, and the ``names`` of the service and the tenants whose results rest on it.
+
+    ``suspect`` has the counts of the first of them, and ``remaining`` its figures without that kind, if they are known.
     """
-    majorities_in = cache(tally.majorities)
+
+    suspect: Suspect
+    names: list[str]
+    remaining: Uptime | None = None
+    may_hide_outage: bool = False
+
+
+class _Result(NamedTuple):
+    about: ServiceOrPart
+    period: Period
+    figures: Uptime
+    is_missed: bool
+
+    @property
+    def seconds(self) -> float:
+        return self.figures.downtime_seconds or 0.0
+
+
+def find_doubts(judged: JudgedLog, tally: KindTally, judge_without: JudgeWithout | None) -> Iterator[Doubt]:
+    """Yield what the results rest on, beginning with that of the service. Each result gets at most one kind."""
+    results = _results(judged.reports)
+    least_share = LEAST_SHARE_TO_TRY if judge_without else LEAST_SHARE_UNTRIED
+    by_matcher = _suspects(judged.log, results, tally, least_share)
+    explained: set[str] = set()
+    tried = 0
+    for matcher, suspects in by_matcher.items():
+        names = [name for name in suspects if name not in explained]
+        if not names or tried == KINDS_MAX:
+            continue
+        tried += 1
+        doubt = Doubt(suspects[names[0]], names)
+        if judge_without:
+            without = judge_without(matcher)
+            if without is None:
+                continue
+            remaining = _results(without.reports)
+            names = [
+                name for name in names if name not in remaining or 2 * remaining[name].seconds < results[name].seconds
+            ]
+            if not names:
+                continue
+            first = suspects[names[0]]
+            figures = remaining[names[0]].figures if names[0] in remaining else None
+            is_dead = first.kind.can_succeed and not first.may_have_worked
+            doubt = Doubt(first, names, figures, may_hide_outage(judged, without, is_dead=is_dead))
+        explained.update(names)
+        yield doubt
+
+
+def _results(reports: Sequence[Report]) -> dict[str, _Result]:
+    """Return the figures of the service and of each tenant. Those of a contract replace fivenines' own."""
+    results = []
+    for report in reports:
+        for part in report.parts:
+            is_missed = part.uptime_verdict == "missed"
+            results.append(_Result(Part(part.service, part.part), report.span, part, is_missed))
+        for line in report.uptime:
+            is_missed = line.uptime_verdict == "missed" or bool(line.credit)
+            results += [_Result(each.about, report.span, each, is_missed) for each in line.single_lines]
+    return {each.about.name if isinstance(each.about, Part) else THE_SERVICE: each for each in results}
+
+
+def _suspects(
+    log: CountedLog, results: dict[str, _Result], tally: KindTally, least_share: float
+) -> dict[str, dict[str, Suspect]]:
+    """Return the suspects by their matcher and the name of a missed result, in the order in which to try them."""
     part_numbers = {name: number for number, name in enumerate(log.parts) if name != OTHER}
     part_numbers[THE_SERVICE] = WHOLE_SERVICE
-    by_kind: defaultdict[DoubtfulKind, dict[str, Majority]] = defaultdict(dict)
-    for report in reports:
-        for name in _missed_in(report, log):
-            if name not in part_numbers:
-                continue
-            majority = majorities_in((report.span.start, report.span.end)).get(part_numbers[name])
-            if majority and majority.kind.matcher != known_robot:
-                by_kind[majority.kind][name] = majority
-    ranked = sorted(by_kind.items(), key=lambda item: -max(each.failures for each in item[1].values()))
-    for kind, by_name in ranked[:NOTES_MAX]:
-        yield _note(kind, by_name)
-
-
-def _missed_in(report: Report, log: CountedLog) -> Iterator[str]:
-    """Yield the service and the tenants whose failed requests have made them miss their target or earn a credit."""
-    lines = [line for line in report.uptime if line.uptime_verdict == "missed" or line.credit]
-    missed = {each.about: each.downtime_seconds for line in lines for each in line.single_lines}
-    for part in report.parts:
-        if part.uptime_verdict == "missed":
-            missed[Part(part.service, part.part)] = part.downtime_seconds
-    for name, downtime_seconds in missed.items():
+    sums_in = cache(lambda period: log.sums.between(period.start, period.end))
+    by_matcher: dict[str, dict[str, Suspect]] = {}
+    for name in sorted(results, key=lambda name: (name != THE_SERVICE, -results[name].seconds)):
+        result = results[name]
         # If most of the downtime was given with --downtime, the result rests on that, and not on failed requests.
-        given_seconds = length(log.downtime_in(report.span, [name]))
-        if 2 * given_seconds <= (downtime_seconds or 0.0):
-            yield name.name if isinstance(name, Part) else THE_SERVICE
+        is_given = 2 * length(log.downtime_in(result.period, [result.about])) > result.seconds
+        if not result.is_missed or is_given or name not in part_numbers:
+            continue
+        weigh = partial(seconds_per_failure, sums_in(result.period), part_numbers[name])
+        suspects = tally.suspects(part_numbers[name], least_share, weigh)
+        for suspect in sorted(suspects, key=lambda each: (not may_be_left_out(each), -round(each.share, 2))):
+            by_matcher.setdefault(suspect.kind.matcher, {})[name] = suspect
+    return by_matcher
 
 
-def _note(kind: DoubtfulKind, by_name: Mapping[str, Majority]) -> str:
-    names = sorted(by_name, key=lambda name: -by_name[name].failures)
-    if more := names[NAMES_MAX:]:
-        names[NAMES_MAX:] = [f"{len(more):,} more"]
-    # The service's failures include those of its tenants.
-    summed = [by_name[THE_SERVICE]] if THE_SERVICE in by_name else by_name.values()
-    failures = sum(each.failures for each in summed)
-    all_failures = sum(each.all_failures for each in summed)
-    return (
-        f"The result for {join_names(names)} rests on {kind.requests}: they are {failures:,} of {all_failures:,} "
-        f"failures. {kind.reason} --excluded {shlex.quote(kind.matcher)} leaves them out, but {kind.risk}."
-    )
+def may_be_left_out(suspect: Suspect) -> bool:
+    """Return False for a host or a user agent that has worked, since its failures are then as real as any."""
+    return not (suspect.kind.must_be_dead and suspect.may_have_worked)
+
+
+def may_hide_outage(judged: JudgedLog, without: JudgedLog, *, is_dead: bool) -> bool:
+    """Return whether most of a long outage goes with some requests, although nothing shows that the service worked.
+
+    They are *dead* if they are for something that has never worked.
+    """
+    remaining_rows = [row for report in without.reports for row in report.downtime]
+    for row in (row for report in judged.reports for row in report.downtime):
+        if row.downtime_seconds < LONG_OUTAGE_SECONDS or 2 * _seconds_in(row, remaining_rows) >= row.downtime_seconds:
+            continue
+        # The intervals at its ends also have the requests before and after it.
+        start = ceil(row.began_at / INTERVAL_SECONDS) * INTERVAL_SECONDS
+        end = floor(row.ended_at / INTERVAL_SECONDS) * INTERVAL_SECONDS
+        others = without.log.sums.between(start, end)
+        # Dead requests say nothing about the service, unless others have failed with them.
+        if start < end and not others.good.any() and (others.failed.any() or not is_dead):
+            return True
+    return False
+
+
+def _seconds_in(outage: ReportedDowntime, rows: Sequence[ReportedDowntime]) -> float:
+    """Return the downtime of the rows that are about the same service or tenant as an outage, and overlap it."""
+    overlapping = (row for row in rows if row.began_at < outage.ended_at and outage.began_at < row.ended_at)
+    return sum(row.downtime_seconds for row in overlapping if row.service == outage.service)

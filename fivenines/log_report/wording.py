@@ -3,12 +3,13 @@
 The parts of a service are typically its tenants, so the texts for users say "tenant".
 """
 
+import re
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from cfa.reports.figures.accounting import REQUEST_NOTES
 from cfa.reports.model.period import Period
-from cfa.reports.model.report import Report
+from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering.tenants import tenant_rows
 from cfa.uptime.part_calculator import PartUptime
 from fivenines.log_report.counted_log import CountedLog, Statement
@@ -59,6 +60,12 @@ ACCOUNTING = (
         "provided that at least 90 % of the period was watched."
     ),
 )
+
+
+def without_options(note: str) -> str:
+    """Return a note for a document, without its sentences that name an option of the command."""
+    sentences = re.split(r"(?<=\.) (?=[A-Z-])", note)
+    return " ".join(each for each in sentences if not re.search(r"(^| )--[a-z]", each))
 
 
 def origin(*, has_given_downtime: bool) -> str:
@@ -128,11 +135,20 @@ def downtime_and_divisor(report: Report) -> str:
     watched = duration(max(line.watched_seconds for line in report.uptime))
     if report.contract is None:
         down = f"down {duration(report.uptime[0].downtime_seconds or 0.0)} in {watched} of watched time"
-        return "; ".join([down, *_beside_the_verdict(report)])
-    most = duration(max(line.downtime_seconds or 0.0 for line in report.uptime))
-    if report.contract.counting.interval is None:
-        return f"the worst was down {most} in {watched} of watched time"
-    return f"the worst was down {most} in the contract's {duration(report.counted_seconds)}"
+        return "; ".join([down, *_estimate(report.uptime[0], report), *_beside_the_verdict(report)])
+    worst = max(report.uptime, key=lambda line: line.downtime_seconds or 0.0)
+    is_by_intervals = report.contract.counting.interval is not None
+    divisor = f"the contract's {duration(report.counted_seconds)}" if is_by_intervals else f"{watched} of watched time"
+    down = f"the worst was down {duration(worst.downtime_seconds or 0.0)} in {divisor}"
+    return "; ".join([down, *_estimate(worst, report)])
+
+
+def _estimate(line: ServiceUptime, report: Report) -> Iterator[str]:
+    """Yield a remark if most of a line's downtime is estimated, as the silences in a run of few failures are."""
+    if 2 * line.estimated_downtime_seconds > (line.downtime_seconds or 0.0):
+        rows = [row for row in report.downtime if row.service == line.service]
+        estimated = [row for row in rows if 2 * row.estimated_downtime_seconds > row.downtime_seconds]
+        yield f"most of that is estimated from {sum(row.failed_requests or 0 for row in estimated):,} failed requests"
 
 
 def _beside_the_verdict(report: Report) -> Iterator[str]:

@@ -5,15 +5,19 @@ lines are judged as the collector would judge them. ``settings`` is the user's r
 customers and their contracts. ``given`` has the times of ``--downtime`` and ``--idle``.
 
 Each ``_with_…`` function prints notes on standard error, and returns the report with the same notes added. The report
-keeps notes on its method in ``accounting``, and warnings about its figures in ``missing``.
+keeps notes on its method in ``accounting``, and warnings about its figures in ``missing``. It is for managers too, so
+only the terminal gets the options that the notes suggest.
 """
 
 import asyncio
+import contextlib
+import io
 import json
 import re
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache, partial
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
@@ -37,8 +41,9 @@ from fivenines.commands.reporting.given_times import (
     require_known_parts,
 )
 from fivenines.commands.reporting.log_options import LogOptions
+from fivenines.commands.shared.output import align_columns
 from fivenines.commands.shared.progress import progress_bar, spinner
-from fivenines.commands.shared.route_lines import route_lines
+from fivenines.commands.shared.route_lines import robot_lines
 from fivenines.config import Config, ConfigError, parse
 from fivenines.config.customers import names_of
 from fivenines.discovery.log_doubts import health_checks_in
@@ -46,12 +51,13 @@ from fivenines.discovery.log_sample import LogSample
 from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement
+from fivenines.log_report.doubt_wording import describe_doubt, remedy_for
 from fivenines.log_report.line_account import account_in_sentences, account_of_lines, caveats, remarks
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.record import GivenTime, watched_time
 from fivenines.log_report.refusal.excerpt import Excerpt
 from fivenines.log_report.remedies import HEALTH_CHECKS_HARM
-from fivenines.log_report.resting import what_results_rest_on
+from fivenines.log_report.resting import JudgedLog, JudgeWithout, find_doubts, may_hide_outage
 from fivenines.log_report.statements import statements_of
 from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
 from fivenines.log_report.terms import default_period
@@ -59,6 +65,9 @@ from fivenines_core.model.contracts import Customer, Sla
 from fivenines_core.model.gap_wording import named_gaps
 from fivenines_core.model.spans import union
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
+
+SLOW_LINES = 100_000
+"""Reading so many lines again takes a noticeable time."""
 
 
 class LogReports(NamedTuple):
@@ -68,11 +77,76 @@ class LogReports(NamedTuple):
     statements: Sequence[Statement]
 
 
-def report_of_logs(options: LogOptions, settings: CfaConfig, period_in: Callable[[str], Period | None]) -> LogReports:
-    """Return the usual report, and the statements of any customers in the ``settings``. Raises ``ValueError``.
+class _Judged(NamedTuple):
+    """One reading of the logs. ``of_customers`` are those statements whose figures the report does not have."""
 
-    ``period_in`` gives the chosen period in a time zone, if any.
-    """
+    reading: LogReading
+    log: CountedLog
+    report: Report
+    statements: Sequence[Statement] = ()
+    of_customers: Sequence[Statement] = ()
+
+    @property
+    def with_reports(self) -> JudgedLog:
+        return JudgedLog(self.log, [self.report, *(each.report for each in self.of_customers)])
+
+
+PeriodIn = Callable[[str], Period | None]
+"""A function that returns the chosen period in a time zone, if any."""
+
+
+def report_of_logs(options: LogOptions, settings: CfaConfig, period_in: PeriodIn) -> LogReports:
+    """Return the usual report, and the statements of any customers in the ``settings``. Raises ``ValueError``."""
+    return _with_doubts(options, partial(_judge_by_objective, settings, period_in))
+
+
+def report_under_sla(options: LogOptions, settings: CfaConfig, sla: Sla, period_in: PeriodIn) -> LogReports:
+    """Return the report of all tenants under one contract, and the statement of each. Raises ``ValueError``."""
+    if options.objective:
+        raise ValueError("an SLA has its own target; leave out --objective")
+    return _with_doubts(options, partial(_judge_by_sla, settings, sla, period_in))
+
+
+def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Judged]) -> LogReports:
+    """Judge the logs, and then say what the results rest on, and which runs and gaps make them doubtful."""
+    judged = judge(options)
+    reading = judged.reading
+
+    @cache
+    def judge_without(matcher: str) -> JudgedLog | None:
+        if reading.tally.lines >= SLOW_LINES:
+            typer.echo("Reading the logs again, without some doubtful requests.", err=True)
+        try:
+            with contextlib.redirect_stderr(io.StringIO()):
+                return judge(replace(options, excluded=[*(options.excluded or ()), matcher])).with_reports
+        except ValueError:  # no request is left
+            return None
+
+    judge_again = judge_without if reading.is_small else None
+    _print_robot(judged, judge_again)
+    doubts = list(find_doubts(judged.with_reports, reading.kinds, judge_again))
+    notes = [f"{describe_doubt(doubt)} {remedy_for(doubt)}".rstrip() for doubt in doubts]
+    runs = list(run_notes([each.row for each in judged.statements]))
+    for note in (*notes, *runs):
+        typer.echo(note, err=True)
+    _print_gaps(judged.report, judged.of_customers)
+    missing = (*judged.report.missing, *map(describe_doubt, doubts), *runs)
+    return LogReports(replace(judged.report, missing=missing), judged.statements)
+
+
+def _print_robot(judged: _Judged, judge_without: JudgeWithout | None) -> None:
+    """Print how to leave out a suspected robot, unless it may have been the only caller in a real outage."""
+    robot = judged.report.failing_routes and judged.report.failing_routes.robot
+    if not robot:
+        return
+    without = judge_without(robot.matcher) if judge_without else None
+    if without and may_hide_outage(judged.with_reports, without, is_dead=False):
+        return
+    for line in (*robot_lines(robot), route_wording.FOR_A_REPORT, f"  {route_wording.option(robot)}"):
+        typer.echo(line, err=True)
+
+
+def _judge_by_objective(settings: CfaConfig, period_in: PeriodIn, options: LogOptions) -> _Judged:
     now = time.time()
     config = _as_config(options)
     zone = config.cfa.report_zone
@@ -88,25 +162,15 @@ def report_of_logs(options: LogOptions, settings: CfaConfig, period_in: Callable
     report = _with_routes(report, reading)
     print_table(wording.worst_parts(report))
     if not settings.customers:
-        report = _with_doubtful_kinds(report, [], reading, log)
-        _print_gaps(report, [])
-        return LogReports(report, [])
+        return _Judged(reading, log, report)
     zone_of_contracts = zone if options.time_zone else settings.report_zone
     statements = statements_of_customers(
         log, settings, name=options.name, chosen=chosen, zone=zone_of_contracts, now=now
     )
-    report = _with_doubtful_kinds(report, statements, reading, log)
-    report = _with_runs(report, statements)
-    _print_gaps(report, statements)
-    return LogReports(report, statements)
+    return _Judged(reading, log, report, statements, of_customers=statements)
 
 
-def report_under_sla(
-    options: LogOptions, settings: CfaConfig, sla: Sla, period_in: Callable[[str], Period | None]
-) -> LogReports:
-    """Return the report of all tenants under one contract, and the statement of each. Raises ``ValueError``."""
-    if options.objective:
-        raise ValueError("an SLA has its own target; leave out --objective")
+def _judge_by_sla(settings: CfaConfig, sla: Sla, period_in: PeriodIn, options: LogOptions) -> _Judged:
     now = time.time()
     config = _as_config(options)
     usual_zone = config.cfa.report_zone if options.time_zone else settings.report_zone
@@ -127,11 +191,7 @@ def report_under_sla(
         typer.echo(wording.SETTINGS_IGNORED, err=True)
     report = _with_routes(report, reading)
     print_table(wording.worst_tenants(report))
-    of_tenants = [each for each in statements if each.row.name != OTHER]
-    report = _with_doubtful_kinds(report, [], reading, log)
-    report = _with_runs(report, of_tenants)
-    _print_gaps(report, [])
-    return LogReports(report, of_tenants)
+    return _Judged(reading, log, report, [each for each in statements if each.row.name != OTHER])
 
 
 def _counted(
@@ -167,31 +227,8 @@ def _with_notes(report: Report, reading: LogReading, config: Config, given: Sequ
     missing = (*caveats(reading, report.span), *_counted_health_checks(reading, config, now), *report.missing)
     for note in (*method, *missing):
         typer.echo(note, err=True)
-    return replace(report, accounting=(account_in_sentences(reading), *method, *report.accounting), missing=missing)
-
-
-def _with_doubtful_kinds(
-    report: Report, statements: Sequence[Statement], reading: LogReading, log: CountedLog
-) -> Report:
-    """Print a note if a missed verdict or a credit rests mostly on one doubtful kind of request, and add it.
-
-    The route of a suspected robot gets no such note, because :func:`_with_routes` has pointed it out.
-    """
-    robot = report.failing_routes.robot if report.failing_routes else None
-    reports = [report, *(each.report for each in statements)]
-    notes = what_results_rest_on(reports, reading.kinds, log, robot.matcher if robot else None)
-    return _with_printed(report, list(notes))
-
-
-def _with_runs(report: Report, statements: Sequence[Statement]) -> Report:
-    """Print the runs of failures that make statements doubtful, and add them to the operator's report."""
-    return _with_printed(report, list(run_notes([each.row for each in statements])))
-
-
-def _with_printed(report: Report, notes: Sequence[str]) -> Report:
-    for note in notes:
-        typer.echo(note, err=True)
-    return replace(report, missing=(*report.missing, *notes))
+    accounting = (account_in_sentences(reading), *map(wording.without_options, method), *report.accounting)
+    return replace(report, accounting=accounting, missing=tuple(map(wording.without_options, missing)))
 
 
 def _print_gaps(report: Report, statements: Sequence[Statement]) -> None:
@@ -208,9 +245,7 @@ def _with_routes(report: Report, reading: LogReading) -> Report:
     routes = reading.routes.result()
     if routes is None:
         return report
-    typer.echo("\n".join(["", *route_lines(routes)]), err=True)
-    if routes.robot:
-        typer.echo(f"{route_wording.FOR_A_REPORT}\n  {route_wording.option(routes.robot)}", err=True)
+    typer.echo("\n".join(["", *align_columns(route_wording.table(routes))]), err=True)
     return replace(report, failing_routes=routes)
 
 

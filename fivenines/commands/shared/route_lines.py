@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from cfa.reports.model.failing_routes import FailingRoutes
+from cfa.reports.model.failing_routes import FailingRoutes, SuspectedRobot
 from cfa.reports.rendering import route_wording
 from fivenines.commands.shared.output import align_columns
 
@@ -11,6 +11,9 @@ def route_lines(routes: FailingRoutes) -> Iterator[str]:
     """Yield the table, and the setting that leaves out a robot's route."""
     yield from align_columns(route_wording.table(routes))
     if routes.robot:
-        yield route_wording.suspicion(routes.robot)
-        yield route_wording.PASTE
-        yield f"  {route_wording.setting(routes.robot)}"
+        yield from robot_lines(routes.robot)
+
+
+def robot_lines(robot: SuspectedRobot) -> list[str]:
+    """Return why a robot is suspected, and the setting that leaves out its route."""
+    return [route_wording.suspicion(robot), route_wording.PASTE, f"  {route_wording.setting(robot)}"]

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from fivenines.log_report import reading
+from fivenines_core.model.formatting import duration, uptime_percent
 from tests.collector.logs.sample_lines import line
 from tests.fivenines.commands.reporting.log_runs import report, run
 
@@ -65,9 +67,96 @@ def test_scanners_at_the_bare_address_are_named_with_an_option_that_works(divisi
 
 
 def test_an_outage_of_the_usual_traffic_gets_no_note():
-    _, messages = report(HEALTHY + requests(OUTAGE, status=503))
+    _, messages = report(HEALTHY + requests(OUTAGE, status=503) + requests(OUTAGE, status=503, host="birch"))
     assert "missed" in messages
-    assert not notes_in(messages)
+    assert "rests on" not in messages
+
+
+HOUR, DAY_SECONDS = 3_600, 86_400
+OFFICE_HOURS = [second for second in range(0, 5 * DAY_SECONDS, 300) if second % DAY_SECONDS < 8 * HOUR]
+OFFICE = requests(OFFICE_HOURS[::2]) + requests(OFFICE_HOURS[1::2], host="birch")
+NIGHTS_TOO = range(30, 4 * DAY_SECONDS, 2 * HOUR)
+BURST = requests([HOUR + number // 10 for number in range(600)], status=500, path="/hook")
+DEAD_HOST = requests(NIGHTS_TOO, status=502, host="old")
+CRAWLER = requests(NIGHTS_TOO, status=503, agent="Crawler/1.0 (it's a robot)")
+SWEEPS = [each for second in NIGHTS_TOO for each in requests([second], status=503, path=f"/shell{second}.php")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("doubtful", "kind"),
+    [
+        (DEAD_HOST, "requests for the host old"),
+        (CRAWLER, "requests from the user agent “Crawler/1.0 (it's a robot)”"),
+        (SWEEPS, "requests for 49 paths that never worked"),
+    ],
+    ids=["host", "agent", "paths"],
+)
+def test_the_kind_with_most_downtime_is_named_and_its_option_gives_the_promised_figure(doubtful, kind):
+    icons = requests(OFFICE_HOURS[::9], path="/icon32.png")  # their route is the scanner's too
+    lines = OFFICE + icons + BURST + doubtful
+    document, messages = report(lines)
+
+    (names, said, option), *_ = notes_in(messages)
+    assert (names.startswith("the service"), said) == (True, kind)
+    assert re.search(r"most of that is estimated from \d\d failed requests", messages)
+    assert not any("--" in note for note in (*document["missing"], *document["accounting"]))
+    (without,) = report(lines, "--excluded", *shlex.split(option))[0]["uptime"]
+    assert without["downtime_seconds"] < 120 < 40 * HOUR < document["uptime"][0]["downtime_seconds"]
+    figure = f"{uptime_percent(without['uptime'])} uptime (down {duration(without['downtime_seconds'])})"
+    assert f"Without them, the service has {figure}" in messages
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("doubtful", "success"),
+    [(DEAD_HOST, {"host": "old"}), (CRAWLER, {"agent": "Crawler/1.0 (it's a robot)"})],
+    ids=["host", "agent"],
+)
+def test_a_host_or_agent_that_has_worked_once_is_named_without_an_option(doubtful, success):
+    _, messages = report(OFFICE + doubtful + requests([4 * DAY_SECONDS + 100], **success))
+    assert re.search(
+        r"the service.*? rests on requests (for the host old|from the user agent).*a real outage", messages
+    )
+    assert "--excluded" not in messages
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "outage",
+    [
+        pytest.param(requests(NIGHTS_TOO[5:11], status=499), id="a hang"),
+        pytest.param(
+            requests(OFFICE_HOURS[::9], path="/poll") + requests(NIGHTS_TOO[5:11], status=502, path="/poll") * 2,
+            id="a route that has worked",
+        ),
+        pytest.param(
+            [line(time=f"04/Mar/2024:21:{minute:02}:00 +0000", status=502, path="/poll") for minute in range(60)],
+            id="one caller, as a robot would be",
+        ),
+    ],
+)
+def test_no_option_would_leave_out_a_night_in_which_nothing_worked(outage):
+    worked = requests([0], path="/poll")
+    _, messages = report(OFFICE + worked + outage)
+    assert "This may be a real outage." in messages
+    assert "excluded" not in messages
+
+
+@pytest.mark.slow
+def test_no_option_would_shorten_an_outage_that_scanners_have_shared_with_customers():
+    scans = [each for second in NIGHTS_TOO[5:11] for each in requests([second], status=502, path=f"/{second}.php")]
+    _, messages = report(OFFICE + scans + requests([15 * HOUR], status=502))
+    assert re.search("rests on requests for 6 paths that never worked.*This may be a real outage", messages)
+    assert "--excluded" not in messages
+
+
+@pytest.mark.slow
+def test_a_large_log_is_read_once_and_promises_no_figure(monkeypatch):
+    monkeypatch.setattr(reading, "SMALL_BYTES", 0)
+    _, messages = report(HEALTHY + requests(OUTAGE, status=499))
+    assert [said for _, said, _ in notes_in(messages)] == ["callers that gave up waiting"]
+    assert "Without them" not in messages
 
 
 def test_a_verdict_that_is_not_missed_gets_no_note():

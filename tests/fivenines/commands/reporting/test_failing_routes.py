@@ -11,7 +11,7 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from fivenines.log_report import parallel
+from fivenines.log_report import parallel, reading
 from tests.collector.logs.sample_lines import FORMATS, line
 
 LOG = Path("access.log")
@@ -29,6 +29,7 @@ def _empty_folder(tmp_path, monkeypatch):
 @pytest.fixture
 def _as_in_a_large_log(monkeypatch):
     monkeypatch.setattr(parallel, "FULLY_READ_CHARACTERS", 0)
+    monkeypatch.setattr(reading, "SMALL_BYTES", 0)
 
 
 def visitors(count, name="nginx", **values):
@@ -145,7 +146,8 @@ def test_the_operators_page_has_the_routes_as_text_and_no_statement_has_them(opt
 
     (page,) = map(Path.read_text, Path("reports").glob("*.html"))
     assert "/&lt;blink&gt;" in page
-    assert """excluded: ['path="/xmlrpc.php"']""" in html.unescape(page)
+    assert "That may be a robot" in page
+    assert not re.search(r"excluded: |[ >]--[a-z]+[ <]", html.unescape(page.partition("</style>")[2]))
     assert not any(PRIVATE.search(content_of(path)) for path in Path("reports").rglob("*.*"))
     statements = list(Path("reports").glob("statements*/*"))
     assert statements
