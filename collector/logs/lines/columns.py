@@ -79,12 +79,15 @@ class ParsedLines:
         return any(self.columns[field].values)
 
     def waited_seconds(self, is_chosen: NDArray[np.bool_]) -> NDArray[np.float64]:
-        """Return how long the callers of the marked lines have waited, or NaN."""
+        """Return how long the callers of the marked lines have waited at least, or NaN."""
         seconds = self.seconds[is_chosen]
         if not self.conventions.waited_between or not len(seconds):
             return seconds
         start, end = (self.columns[field].where(is_chosen).as_times() for field in self.conventions.waited_between)
-        return np.where(end >= start, end - start, seconds)
+        # Whole seconds, which are Cloudflare's default, differ by 1 for a caller that left just after a second's turn.
+        are_whole = (start % 1 == 0) & (end % 1 == 0)
+        at_least = np.where(are_whole, end - start - 1, end - start)
+        return np.where(end >= start, np.fmax(at_least, seconds), seconds)
 
     def combinations(self, fields: Sequence[str]) -> tuple[list[tuple[str, ...]], NDArray[np.int64]]:
         """Return the distinct combinations of some fields' values, and for each line the index of its own."""

@@ -155,6 +155,22 @@ def test_every_row_of_the_table_decides_a_sample(index, all_samples, monkeypatch
     assert judged(text) != before
 
 
+@pytest.mark.parametrize(
+    ("start", "more", "expected"),
+    [
+        (AT, {}, "left_at_once"),
+        ("2024-03-04T10:00:01Z", {}, "left_at_once"),
+        (1709546401, {}, "left_at_once"),
+        ("2024-03-04T10:00:01Z", {"EdgeTimeToFirstByteMs": 1400}, "gave_up"),
+        ("2024-03-04T10:00:00Z", {}, "gave_up"),
+        ("2024-03-04T10:00:00.900Z", {}, "gave_up"),
+    ],
+)
+def test_whole_seconds_that_differ_by_one_are_no_proof_of_waiting(start, more, expected):
+    text = as_json(EdgeStartTimestamp=start, EdgeEndTimestamp=AT, EdgeResponseStatus=499, **more)
+    assert verdicts(judged(text)) == expected
+
+
 def test_a_time_of_cloudflare_that_is_only_the_start_shows_no_wait():
     text = as_json(EdgeStartTimestamp=AT, EdgeResponseStatus=499)
     assert verdicts(judged(text)) == "gave_up_untimed"
