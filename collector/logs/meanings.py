@@ -85,6 +85,9 @@ MEANINGS = (
     Meaning("0", ".*client_(timed_out|cert_).*", BAD_REQUEST),
     Meaning(r"5\d\d", ".*denied_by_security_policy.*", BLOCKED),
     Meaning(_SUCCESS, ".*backend_connection_closed_after_partial_response_sent.*", NO_RESPONSE),
+    Meaning("404", ".*(config_not_found|retriable_error).*", NO_RESPONSE),  # faults within Google
+    # Cloud Run refuses a request for lack of an instance, in two wordings. An application's own 429 has no message.
+    Meaning("429", "The request was aborted .* available instance.*", NO_RESPONSE),
     # Azure's Front Door
     Meaning("0", "ClientDisconnected", CALLER_LEFT),
     # AWS' load balancers

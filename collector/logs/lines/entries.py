@@ -23,6 +23,7 @@ _URL_KEYS = ("url", "uri", "uris")
 """The ends of the keys that hold a whole URL. The last is Azure's ``requestUri_s``."""
 _BESIDE_THE_HOST = re.compile(r"^\w++://|[/?].*+")
 """Deleting its matches from ``https://example.com/cart?id=1`` leaves ``example.com``."""
+_ORIGIN = re.compile(r"^\w++://[^/]*+")
 _SCALARS = (str, int, float)
 _decode = msgspec.json.Decoder(Entry).decode
 
@@ -118,6 +119,9 @@ class Keys:
                 at_path = [f"{text} ".split(" ")[word] for text in at_path]  # the added blank ensures a second word
             if field == HOST and _plain(path[-1]).endswith(_URL_KEYS):
                 at_path = [_BESIDE_THE_HOST.sub("", text) for text in at_path]
+            # Routes are told apart by the start of the path, but Google's load balancer logs the whole URL.
+            if field == PATH and self.conventions.routing and _plain(path[-1]).endswith(_URL_KEYS):
+                at_path = [_ORIGIN.sub("", url) for url in at_path]
             if field == STATUS:  # a shipper's record may have a status of its own, such as "info"
                 at_path = _as_statuses(at_path)
             texts = [earlier or text for earlier, text in zip(texts, at_path, strict=True)] if any(texts) else at_path

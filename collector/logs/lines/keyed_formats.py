@@ -14,7 +14,7 @@ from collections.abc import Mapping
 
 from collector.logs.lines.corrections import corrected
 from collector.logs.lines.entries import DURATION_MS, Entry, Keys, json_entry
-from collector.logs.lines.log_format import DURATION, ENVOYS_ROUTING, GIVEN_FORMAT, Conventions, Routing, TimeOf
+from collector.logs.lines.log_format import DURATION, ENVOYS_ROUTING, FLAGS, GIVEN_FORMAT, Conventions, Routing, TimeOf
 from collector.logs.lines.templates import QUOTED
 from collector.logs.lines.times import ANY_TIME
 
@@ -180,8 +180,18 @@ JSON_KEYS = (
     W3C_KEYS,
     *AZURE_KEYS,
     Keys(
+        Conventions(
+            "the JSON of Google's load balancer",
+            time_of=TimeOf.START,
+            # If the name of the service is taken from the URL, a scanner gets this answer too.
+            routing=Routing(FLAGS, "serverless_neg_routing_failed", entry_point="resource.labels.forwarding_rule_name"),
+        ),
+        USUAL_KEYS | {"flags": "jsonPayload.statusDetails"},
+        sign="jsonPayload.statusDetails",
+    ),
+    Keys(
         Conventions("Google Cloud's JSON", time_of=TimeOf.START),
-        USUAL_KEYS | {"flags": "jsonPayload.statusDetails jsonPayload.proxyStatus"},
+        USUAL_KEYS | {"flags": "jsonPayload.proxyStatus textPayload"},
         sign="httpRequest.requestUrl",
     ),
     Keys(

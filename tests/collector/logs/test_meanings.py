@@ -42,6 +42,11 @@ def google(details, ms=2000, **status):
     return as_json(timestamp=AT, httpRequest=request, jsonPayload={"statusDetails": details})
 
 
+def cloud_run(status, **more):
+    request = {"requestUrl": "https://a.test/", "latency": "0s", "status": status}
+    return as_json(timestamp=AT, httpRequest=request, logName="run.googleapis.com%2Frequests", **more)
+
+
 def front_door(status, error, ms=2000, **more):
     properties = {"trackingReference": "0a", "httpStatusCode": status, "timeTaken": ms / 1000, "ErrorInfo": error}
     return as_json(time=AT, properties=properties | more)
@@ -91,6 +96,10 @@ OTHERS = {
         cloudflare(504, ClientRequestSource="orangeToOrange"),
         google("backend_connection_closed_after_partial_response_sent", status=200),
         google("backend_connection_closed_after_partial_response_sent", ms=5),
+        google("config_not_found", status=404),
+        google("retriable_error", status=404),
+        cloud_run(429, textPayload="The request was aborted because there was no available instance. Additional…"),
+        cloud_run(429, textPayload="The request was aborted after waiting too long for an available instance."),
         front_door("0", "OriginTimeout", ms=5),
         "Mon Mar  4 10:00:02 2024 - HARAKIRI [core 0] 192.0.2.7 - GET /a since 1709546372\n",
     ],
@@ -102,8 +111,12 @@ OTHERS = {
         *(envoy(200, flag) for flag in ("RL", "UAEX", "IH")),
         google("client_cert_not_provided"),
         google("denied_by_security_policy", status=502),
+        google("throttled_by_security_policy", status=429),
+        google("response_sent_by_backend", status=404),
+        cloud_run(429),
+        cloud_run(403, textPayload="The request was not authenticated."),
     ],
-    "no_route": [envoy(200, "NR")],
+    "no_route": [envoy(200, "NR"), google("serverless_neg_routing_failed", status=404)],
     "no_request": [
         envoy(0, "UF").replace('"PUT ', '"- '),
         line("envoy json", status=0).replace('"method":"PUT",', ""),
@@ -169,6 +182,12 @@ def test_every_row_of_the_table_decides_a_sample(index, all_samples, monkeypatch
 def test_whole_seconds_that_differ_by_one_are_no_proof_of_waiting(start, more, expected):
     text = as_json(EdgeStartTimestamp=start, EdgeEndTimestamp=AT, EdgeResponseStatus=499, **more)
     assert verdicts(judged(text)) == expected
+
+
+def test_a_service_that_googles_balancer_no_longer_finds_has_failed_but_a_scanner_has_not():
+    not_found = google("serverless_neg_routing_failed", status=404)
+    text = google("response_sent_by_backend", status=200) + not_found + not_found.replace("a.test/", "a.test/.env")
+    assert [each.verdict for each in judged(text)] == [Verdict.GOOD, Verdict.LOST_ROUTE, Verdict.NO_ROUTE]
 
 
 def test_a_time_of_cloudflare_that_is_only_the_start_shows_no_wait():
