@@ -43,6 +43,10 @@ def completed_w3c(entry: Entry) -> Entry:
         entry["time-taken"] = f"{entry['time-taken']}ms"
     if entry.get("sc-status") == "000":  # CloudFront's caller has left
         entry["sc-status"] = "499"
+    # CloudFront's real-time log has the distribution here. The standard log has the viewer's host, and exports of it
+    # may call the distribution cs_host, so the names alone do not tell which is which.
+    if "cs-host" in entry and str(entry.get("x-host-header")).endswith(".cloudfront.net"):
+        entry["viewer-host"] = entry["cs-host"]
     return entry
 
 

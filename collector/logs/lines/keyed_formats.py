@@ -57,7 +57,7 @@ W3C_KEYS = Keys(
         "time": "timestamp(ms) time timestamp",
         "status": "sc-status",
         "duration": "time-taken",
-        "host": "x-host-header cs-host cs(Host)",  # at CloudFront, the last is the name of the distribution
+        "host": "viewer-host x-host-header cs-host cs(Host)",  # at CloudFront, the last is the distribution
         "path": "cs-uri-stem cs-uri",
         "method": "cs-method",
         "user_agent": "cs(User-Agent)",

@@ -206,6 +206,20 @@ def test_a_default_server_and_an_address_name_no_tenant(host):
     assert [request.part for request in judged(line(host=host))] == ["other"]
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "#Fields: timestamp sc-status cs-host x-host-header\n1709546402.000\t200\tacme.test\td1.cloudfront.net\n",
+        as_json(**{"timestamp": AT, "sc-status": 200, "cs-host": "acme.test", "x-host-header": "d1.cloudfront.net"}),
+        as_json(**{"timestamp": AT, "sc-status": 200, "cs-host": "d1.cloudfront.net", "x-host-header": "acme.test"}),
+        "date,time,sc_status,cs_host,x_host_header\n2024-03-04,10:00:02,200,d1.cloudfront.net,acme.test\n",
+    ],
+    ids=["real-time", "real-time as JSON", "standard from a shipper", "standard from Athena"],
+)
+def test_cloudfronts_host_is_the_viewers_and_not_the_distribution(text):
+    assert judged(text)[0].part == "acme.test"
+
+
 def test_a_given_key_with_a_whole_url_gives_its_host():
     text = as_json(at=AT, code=200, url="https://Acme.test:8443/cart?page=2")
     assert [each.part for each in judged(text, format={"time": "at", "status": "code", "host": "url"})] == ["acme.test"]
