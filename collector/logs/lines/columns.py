@@ -1,5 +1,6 @@
 """Hold parsed lines as columns, so that each distinct value is worked on only once (pure)."""
 
+import re
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -17,6 +18,7 @@ from collector.logs.lines.times import parse_times
 
 _COUNTED_NUMBERS_MAX = 10_000
 """Up to this number, counting finds the distinct ones faster than sorting."""
+_FRACTION = re.compile(r"[.,]0*[1-9]")
 
 
 class Column(NamedTuple):
@@ -129,7 +131,10 @@ def as_columns(found: Found, fields: Sequence[str]) -> ParsedLines:
     absent = Column([""], np.zeros(len(logged_at), np.int32))
     wanted = {DURATION, *fields, *conventions.own_fields}
     columns = {each: Column.of(found.values[each]) if each in found.values else absent for each in wanted}
-    durations = [seconds_in(text, conventions.duration_unit_seconds) for text in columns[DURATION].values]
+    unit_seconds = conventions.duration_unit_seconds
+    if conventions.fractions_are_seconds and any(map(_FRACTION.search, columns[DURATION].values)):
+        unit_seconds = 1.0
+    durations = [seconds_in(text, unit_seconds) for text in columns[DURATION].values]
     seconds = np.array(durations, np.float64)[columns[DURATION].indexes]
     if DURATION in fields and None in durations:
         # A setting needs the duration, so a success without one may have been too slow. A failure counts in any case.

@@ -88,13 +88,14 @@ _GATEWAY = _AZURE | {
     "listener": _at_azure("listenerName"),
     "original_host": _at_azure("originalHost"),
 }
+_EITHER_GATEWAY = Conventions(
+    "the format of Azure's Application Gateway", duration_unit_seconds=0.001, fractions_are_seconds=True
+)
+"""Version 1 logs whole milliseconds and no listener. Version 2 logs seconds, but an export may lack its listener."""
 AZURE_KEYS = (
     Keys(Conventions("the format of Azure's Application Gateway"), _GATEWAY, sign="listener"),
-    Keys(
-        Conventions("the format of Azure's Application Gateway v1", duration_unit_seconds=0.001),
-        _GATEWAY,
-        sign="original_host",
-    ),
+    Keys(_EITHER_GATEWAY, _GATEWAY, sign="original_host"),
+    Keys(_EITHER_GATEWAY, _GATEWAY, sign="TimeGenerated"),
     Keys(
         Conventions("the format of Azure's Front Door"),
         _AZURE

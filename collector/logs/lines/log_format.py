@@ -52,6 +52,8 @@ class Conventions:
     time_of: TimeOf = TimeOf.END
     time_format: str = ""
     """The format for ``strptime``, if the time is not to be recognised."""
+    fractions_are_seconds: bool = False
+    """If any duration has a fraction, all are in seconds. It tells two versions of a program apart."""
     host_remedy: str = ""
     """How to make the server log the host."""
     may_be_traefik: bool = False

@@ -40,9 +40,10 @@ def table_format(header: str, given: Keys | None) -> KeyedFormat | None:
     names = names_in(header)
     if not names:
         return None
-    for keys in [given] if given else [VERCEL_KEYS, *AZURE_KEYS, _CSV_KEYS, W3C_KEYS]:
-        if keys.are_among(names):
-            return _CsvFormat(partial(_csv_entry, names, delimiter_of(header)), [keys])
+    # One table of Azure may have the rows of several of its programs.
+    for programs in [[given]] if given else [[VERCEL_KEYS], AZURE_KEYS, [_CSV_KEYS], [W3C_KEYS]]:
+        if any(keys.are_among(names) for keys in programs):
+            return _CsvFormat(partial(_csv_entry, names, delimiter_of(header)), programs)
     return None
 
 

@@ -95,3 +95,21 @@ def test_a_header_that_is_added_to_a_followed_file_stays_in_force(path, follow):
         append(path, text)
         log.poll()
     assert (log.good, log.failed) == (once("a"), once("b"))
+
+
+@pytest.mark.parametrize("host", ["originalHost_s", "host_s"])
+@pytest.mark.parametrize(
+    ("durations", "expected"),
+    [(["20", "0.004"], ["GAVE_UP", "LEFT_AT_ONCE"]), (["20000.0", "4"], ["GAVE_UP", "LEFT_AT_ONCE"])],
+    ids=["version 2", "version 1"],
+)
+def test_without_a_listener_the_gateways_durations_show_their_unit(host, durations, expected):
+    rows = [f"{AT},a.test,499,{duration}" for duration in durations]
+    requests = judged(text_of(f"TimeGenerated,{host},httpStatus_d,timeTaken_d", *rows))
+    assert [each.verdict.name for each in requests[:2]] == expected
+
+
+def test_one_table_of_azure_may_have_rows_of_the_gateway_and_of_front_door():
+    header = "TimeGenerated,listenerName_s,httpStatus_d,trackingReference_s,httpStatusCode_s"
+    text = text_of(header, f"{AT},web,502,,", f"{AT},,502,,", f"{AT},,,0a,200")
+    assert verdicts(judged(text)) == "failed failed good note"
