@@ -36,12 +36,16 @@ def cause_in_the_file(excerpt: Excerpt, line: str) -> str | None:
         return (
             "This is binary data. Leave the file out, or export it as text; for a journal, use journalctl -o short-iso."
         )
-    if line == UNREADABLE_LINE:
-        return f"The line is cut off or damaged, or has more than {LINE_LENGTH_MAX:,} characters."
     if _JSON_ARRAY.match(excerpt.heading):
         return "This is a JSON array, which cannot be followed. Have each request written on a line of its own."
     if listing := _LIST_WITHIN_JSON.match(text):
         return f"This is a list within JSON. Put each request on a line:\n{_through_jq(f'.{listing[1]}[]', excerpt)}"
+    if line == UNREADABLE_LINE:
+        cause = f"The line is cut off or damaged, or has more than {LINE_LENGTH_MAX:,} characters."
+        if excerpt.heading != UNREADABLE_LINE:
+            return cause
+        # Even the first line is too long, so the text that would show a list is gone.
+        return f"{cause} If it is a batch from Azure's Event Hubs, use:\n{_through_jq('.records[]', excerpt)}"
     if excerpt.heading.strip() == "{":
         return f"This JSON is spread over many lines. Put each request on one:\n{_through_jq('.', excerpt)}"
     return None

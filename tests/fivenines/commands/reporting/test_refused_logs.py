@@ -129,6 +129,8 @@ def test_a_shown_line_is_short_and_cannot_steer_the_terminal():
     ("content", "remedy"),
     [
         (json.dumps({"events": ENTRIES}, indent=2), "jq -c '.events[]' a.log"),
+        pytest.param(f"{json.dumps({'records': ENTRIES})}\n" * 9, "jq -c '.records[]' a.log", id="short batches"),
+        pytest.param(f"{json.dumps({'records': ENTRIES * 200})}\n" * 9, "jq -c '.records[]' a.log", id="long batches"),
         (f"{json.dumps(ENTRIES[0], indent=2)}\n" * 9, "jq -c '.' a.log"),
         (requests('192.0.2.7 - "GET / HTTP/1.1" RC'), "kubectl logs --timestamps"),
         (requests("2024-03-14 10:00:02,200 GET /cart"), "have no status"),
