@@ -17,6 +17,8 @@ from fivenines_core.wire.traffic import TrafficSource
 # ``%t``, or the columns ``sc-status`` and ``time`` in the ``#Fields:`` line of a W3C log.
 _STATUS = re.compile(r"\$\{?status\b|%[<>]?s\b|^#Fields:.*sc-status")
 _TIME = re.compile(r"\$\{?(time_local|time_iso8601|msec)\b|%(\{[^}]*\})?t|^#Fields:.*time")
+ONLY_A_TIME = re.compile(r"%\{[^}]+\}t")
+"""A format such as ``%{%d/%m/%Y %H:%M:%S}t``, which only says how the times in a known format are written."""
 _EXAMPLE = "{time: ts, status: response.code, host: vhost}"
 
 
@@ -44,7 +46,7 @@ def _require_time_and_status(setting: str | dict[str, str]) -> str | dict[str, s
         if not setting.keys() >= {"time", "status"}:
             raise ValueError(f"name at least the keys of time and status, as in {_EXAMPLE}")
         return setting
-    if not (_STATUS.search(setting) and _TIME.search(setting)):
+    if not (_STATUS.search(setting) and _TIME.search(setting)) and not ONLY_A_TIME.fullmatch(setting):
         raise ValueError(
             "a log format needs $status, and one of $time_local, $time_iso8601 and $msec, or Apache's %>s and %t; "
             "in a shell, put it in single quotes"

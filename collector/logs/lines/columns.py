@@ -124,10 +124,12 @@ def _distinct(numbers: NDArray[np.integer]) -> tuple[NDArray[np.integer], NDArra
     return renumbered(numbers)
 
 
-def as_columns(found: Found, fields: Sequence[str]) -> ParsedLines:
+def as_columns(found: Found, fields: Sequence[str], time_format: str = "") -> ParsedLines:
     """Convert the times and durations of some lines, and make a column of each of the ``fields``."""
     conventions = found.conventions
-    logged_at, is_local = parse_times(found.values[TIME], conventions.time_format)
+    logged_at, is_local = parse_times(found.values[TIME], time_format or conventions.time_format)
+    if any(name.endswith("[UTC]") for name in found.fields):  # Azure's portal has the zone only in the header
+        is_local[:] = False
     absent = Column([""], np.zeros(len(logged_at), np.int32))
     wanted = {DURATION, *fields, *conventions.own_fields}
     columns = {each: Column.of(found.values[each]) if each in found.values else absent for each in wanted}

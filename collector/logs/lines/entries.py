@@ -192,8 +192,11 @@ def _paths_to(field: str, own_keys: str | None, names: frozenset[str]) -> tuple[
 
 
 def _plain(key: str) -> str:
-    """Return the same for ``status_code``, ``statusCode`` and ``Status Code``."""
-    return key.lower().replace("_", "").replace("-", "").replace(" ", "")
+    """Return the same for ``status_code``, ``statusCode`` and ``Status Code``.
+
+    Azure's portal adds the zone to a column's name, as in ``TimeGenerated [UTC]``. That is left out too.
+    """
+    return re.sub(r"[-_ ]|\[(utc|local|local time)\]$", "", key.lower())
 
 
 @lru_cache(maxsize=4)

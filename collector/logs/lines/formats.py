@@ -1,8 +1,10 @@
 """Choose the formats to try on a log's lines from its ``format`` setting (pure)."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from collector.config.logs import ONLY_A_TIME
+from collector.logs.lines.apache import from_apache
 from collector.logs.lines.entries import KeyedFormat, Keys
 from collector.logs.lines.free_formats import FREE_FORMATS
 from collector.logs.lines.json_format import JsonFormat
@@ -31,6 +33,8 @@ class Formats:
     keys: Keys | None = None
     header: str = ""
     """The keys or the W3C header that the setting gives."""
+    time_format: str = ""
+    """The form of the times, if the setting gives nothing else."""
 
     def under(self, header: str) -> list[LogFormat]:
         """Return the format of a table with this header, or nothing if it is none."""
@@ -45,6 +49,9 @@ def formats_for(setting: FormatSetting) -> Formats:
             exact=[*TEXT_FORMATS, JsonFormat(JSON_KEYS), KeyedFormat(labelled_values, PAIR_KEYS)],
             loose=[KeyedFormat(object_behind_a_prefix, JSON_KEYS), KeyedFormat(pairs, PAIR_KEYS), *FREE_FORMATS],
         )
+    if isinstance(setting, str) and ONLY_A_TIME.fullmatch(setting):
+        _, conventions = from_apache(setting)
+        return replace(formats_for(None), time_format=conventions.time_format)
     if isinstance(setting, str):
         return Formats(header=setting) if setting.startswith(W3C_HEADER) else Formats(exact=[custom_format(setting)])
     keys = given_keys(setting)

@@ -93,5 +93,5 @@ class LogParser:
         return rest
 
     def _columns(self, found: Found, log_format: LogFormat) -> ParsedLines:
-        lines = as_columns(found, self.fields)
+        lines = as_columns(found, self.fields, self.formats.time_format)
         return self._second_look.complete(lines, found, log_format) if self._second_look else lines

@@ -43,7 +43,9 @@ _WORD = re.compile(
     r"|[A-Za-z_]+(?=:[\d\0])"  # the key in status:200
     r'|(?!:(?!:))[^\s|,;=()\[\]{}"\0]+)'  # anything else between separators
 )
-_CLOCK = re.compile(r"(?<!\d)\d\d?([:.])\d\d\1\d\d(?:([.,])\d{1,6})?(?!\d)( [AP]M)?(?:( ?)(?:Z|[-+]\d\d:?\d\d)\b)?")
+_CLOCK = re.compile(
+    r"(?<!\d)\d\d?([:.])\d\d\1\d\d(?:([.,])\d{1,6})?(?!\d)( [AP]M| [ap]m)?(?:( ?)(?:Z|[-+]\d\d:?\d\d)\b)?"
+)
 """A time of day, such as ``9:05:01,250 PM +01:00``. :func:`_clock_format` names its groups."""
 _DATES = {
     r"\b\d{4}([-/.])\d\d\1\d\d": ("%Y %m %d",),
@@ -113,6 +115,16 @@ def share_of_statuses(values: Sequence[str]) -> float:
     """Return the share of the numbers that are usual statuses. Zeros, and values that are no numbers, are ignored."""
     numbers = [value for value in values if value.isdecimal() and value.strip("0")]
     return sum(bool(re.fullmatch(USUAL_STATUS, number)) for number in numbers) / max(1, len(numbers))
+
+
+def guess_time_forms(example: str) -> Iterator[str]:
+    """Yield formats that give only the form of an unusual time, so that a known format keeps all its fields."""
+    _, variables = _cut_out_time(example)
+    for variable in variables:
+        if variable.startswith("%"):
+            yield variable
+            # A date and a time of day in two columns of CSV are read with a blank between them.
+            yield re.sub(r'"?[,;\t|] ?"?(?=%[HI])', " ", variable)
 
 
 def guess_templates(example: str, lines: Sequence[str]) -> Iterator[str]:

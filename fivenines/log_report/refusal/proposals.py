@@ -11,7 +11,13 @@ from collector.logs.lines.notes import looks_like_a_failed_request, may_be_a_req
 from collector.logs.lines.wrappers import Unwrapped
 from collector.logs.tally import Tally
 from fivenines.log_report.refusal.excerpt import Excerpt
-from fivenines.log_report.refusal.guessing import STATUS_SHARE, guess_keys, guess_templates, share_of_statuses
+from fivenines.log_report.refusal.guessing import (
+    STATUS_SHARE,
+    guess_keys,
+    guess_templates,
+    guess_time_forms,
+    share_of_statuses,
+)
 from fivenines.log_report.refusal.showing import harmless
 
 EXAMPLES = 3
@@ -62,6 +68,7 @@ def _guesses(lines: Sequence[Unwrapped], heading: str) -> Iterator[str]:
     for texts in [bare] if bare == whole else [bare, whole]:  # a prefix may hold the only time
         step = len(texts) // EXAMPLES + 1
         for example in texts[::step]:
+            yield from guess_time_forms(example)
             yield from guess_templates(example, texts)
 
 

@@ -4,13 +4,15 @@ import json
 import random
 import re
 import shlex
+from datetime import UTC, datetime
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import pytest
 from typer.testing import CliRunner
 
 from fivenines import cli
-from tests.collector.logs.sample_lines import line
+from tests.collector.logs.sample_lines import judged, line
 
 ENTRIES = [{"time": "2024-03-14T10:00:00Z", "status": 200}] * 9
 
@@ -65,6 +67,26 @@ def test_a_proposal_can_be_pasted_and_counts_right(text):
     messages = " ".join(run(text, *options, status=0).split())
     assert "good 16 failed 4 (5xx or no response: 4) left out 0 unreadable 0" in messages
     assert list(Path("reports").glob("*2024-03-14*"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("header", "time", "start"),
+    [
+        ("time,tenant,status,duration_ms", "14/03/2024 10:00:02", "09:00"),
+        ("date,time,tenant,status,duration_ms", "14/03/2024,10:00:02", "09:00"),
+        ('"TimeGenerated [UTC]",tenant,httpStatus_d,timeTaken_d', '"3/14/2024, 1:00:02.391 PM"', "13:00"),
+        ('"TimeGenerated [UTC]",tenant,httpStatus_d,timeTaken_d', '"14/03/2024, 1:00:02.391 pm"', "13:00"),
+        ('"TimeGenerated [Local Time]",tenant,httpStatus_d,timeTaken_d', "14/03/2024 10:00:02.391", "09:00"),
+    ],
+)
+def test_the_proposal_for_an_unusual_date_keeps_all_columns_and_the_zone(header, time, start):
+    text = f"{header}\n{time},acme,200,31000\n" + requests(f"{time},acme,RC,12")
+    wanted = ["--part", "tenant", "--fails-after", "30s", "--time-zone", "Europe/Berlin"]
+    (options,) = proposals(run(text, *wanted))
+    assert "good 16 failed 5" in " ".join(run(text, *wanted, *options, status=0).split())
+    first, *_ = judged(text, part="tenant", format=options[1], zone=ZoneInfo("Europe/Berlin"))
+    assert (first.part, f"{datetime.fromtimestamp(first.ended_at, UTC):%d %H:%M}") == ("acme", f"14 {start}")
 
 
 @pytest.mark.slow
