@@ -1,6 +1,12 @@
-"""Say what has become of the lines of the files that were read (shell)."""
+"""Say what has become of the lines of the files that were read (shell).
 
-from collections.abc import Iterator
+A document shows a note without those of its sentences that have an option. So a remedy is a sentence of its own.
+"""
+
+from collections.abc import Iterable, Iterator
+
+import numpy as np
+from numpy.typing import NDArray
 
 from cfa.reports.model.period import Period
 from collector.logs.server_gaps import describe_gaps
@@ -8,12 +14,12 @@ from collector.logs.verdicts import COUNTED, Verdict
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.wording import unreadable_lines
 from fivenines_core.model.formatting import duration, join_names
-from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
+from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 _LEFT_OUT = {
     Verdict.CALLERS_FAULT: "4xx",
     Verdict.LEFT_AT_ONCE: "the caller left within a second",
-    Verdict.EXCLUDED: "--excluded",
+    Verdict.EXCLUDED: "excluded by a rule",
     Verdict.NO_REQUEST: "TCP connections, WebSockets or the proxy's own",
     Verdict.NO_BACKEND: "for no backend of HAProxy",
     Verdict.NO_ROUTE: "for no route of the proxy",
@@ -44,7 +50,7 @@ def _counts(reading: LogReading) -> dict[str, str]:
         "5xx or no response": reading.tally.of(Verdict.FAILED),
         "the caller gave up": reading.tally.of(Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED),
         "the proxy had lost their route": reading.tally.of(Verdict.LOST_ROUTE),
-        "--fails-after": reading.tally.of(Verdict.TOO_SLOW),
+        "too slow": reading.tally.of(Verdict.TOO_SLOW),
     }
     return {
         "good": f"{reading.tally.of(Verdict.GOOD):,}",
@@ -65,16 +71,20 @@ def remarks(reading: LogReading, period: Period, zone: str, now: float) -> Itera
     for copy, original in reading.files.copies.items():
         yield f"{copy} is not counted, because its lines are in {original} too."
     if reading.judge.has_local_times:
-        yield f"The log's times have no offset, and are taken to be in {zone}. --time-zone sets that."
+        yield f"The log's times have no offset, and are taken to be in {zone}. Set that with --time-zone."
     yield from _left_out_by_time(reading, period, now)
 
 
 def _left_out_by_time(reading: LogReading, period: Period, now: float) -> Iterator[str]:
     sums = reading.sums
-    if dropped := reading.tally.of(*COUNTED) - sums.requests():
+    dropped = reading.tally.of(*COUNTED) - sums.requests()
+    outside = sums.requests(end=now) - sums.requests(period.start, min(period.end, now))
+    if sums.first_at < period.start:  # where the log begins makes no difference to a later period
+        outside += dropped
+    elif dropped:
         first = f"{period.local(sums.first_at):%d %b %Y %H:%M}"
         yield f"The log is taken to begin on {first}. Earlier requests are left out: {dropped:,}."
-    if outside := sums.requests(end=now) - sums.requests(period.start, min(period.end, now)):
+    if outside:
         yield f"Requests outside {period.name}, which this report does not cover: {outside:,}."
     if ahead := sums.requests(start=now):
         yield f"Requests that are dated in the future are left out: {ahead:,}. Check the server's clock, and --time-zone."
@@ -82,22 +92,40 @@ def _left_out_by_time(reading: LogReading, period: Period, now: float) -> Iterat
 
 def caveats(reading: LogReading, period: Period) -> Iterator[str]:
     """Yield what the reader should know before trusting the figures."""
-    yield from unreadable_lines(reading.unreadable.count_in(period))
-    yield from describe_gaps(reading.servers.gaps(), (period.start, period.end), period.zone)
-    if len(reading.compose_services) > 1:
+    span = period.start, period.end
+    for note in unreadable_lines(reading.unreadable.count_in(period)):
+        yield f"{note} One is in {reading.unreadable.place_in(period)}."
+    yield from describe_gaps(reading.servers.gaps(), span, period.zone)
+    for path, original, lines in reading.repeated_ends():
+        if reading.servers.has_lines(path, span):
+            yield f"{path} repeats the last {lines:,} lines of {original}, so they count twice. Leave it out of --log."
+    services = [name for name, times in reading.compose_services.items() if _count_in(period, times)]
+    if len(services) > 1:
         yield (
-            f"{join_names(sorted(reading.compose_services))} have each logged requests. If one passes them on to another, "
-            "they count twice; then read the output of `docker compose logs SERVICE` for the outer one."
+            f"{join_names(sorted(services))} have each logged requests. If one passes them on to another, they may "
+            "count twice. Then give --log the output of `docker compose logs SERVICE` for the outer one."
         )
-    if former := reading.tally.of(Verdict.FORMER_ROUTE):
+    if former := _count_in(period, reading.former_route_times):
         yield (
             f"Requests for a route that the proxy had lacked for over a day are left out, as if it had been removed: "
             f"{former:,}. If a service was dead for longer, give that time with --downtime."
         )
-    if reading.unnamed_seconds:
+    if reading.unnamed_seconds and period.start <= reading.sums.first_at:
         yield (
-            f"The first {duration(reading.unnamed_seconds)} are left out, since requests with a part begin only after "
-            "them, apart from any strays. Without --part, they count."
+            f"The first {duration(reading.unnamed_seconds)} of the logs are left out, since requests with a part begin "
+            "only after them, apart from any strays. Without --part, they count."
         )
-    if reading.judge.places.has_overflowed:
-        yield f"Parts beyond the first {HIGHEST_PARTS_MAX:,} count as other. Use --part-pattern to match only real ones."
+    if unprintable := _count_in(period, reading.unprintable_part_times):
+        yield (
+            "Requests whose part has an invisible character, such as a no-break space or the joiner in an emoji, count "
+            f"as other: {unprintable:,}. Correct the name in the log, or cut the character off with --part-pattern."
+        )
+    if reading.judge.places.has_overflowed and reading.judge.parts.get(OTHER) in reading.sums.between(*span).part:
+        yield (
+            f"The logs have over {HIGHEST_PARTS_MAX:,} parts, and those that were read last count as other. "
+            "Use --part-pattern to match only real ones."
+        )
+
+
+def _count_in(period: Period, times: Iterable[NDArray[np.float64]]) -> int:
+    return sum(int(np.count_nonzero((period.start <= some) & (some < period.end))) for some in times)

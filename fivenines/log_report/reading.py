@@ -1,18 +1,20 @@
 """Read whole log files, and refuse those from which a report would mislead (shell)."""
 
-from collections import deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures.process import BrokenProcessPool
 from datetime import tzinfo
 from itertools import groupby
+from operator import eq
 from pathlib import Path
 
 import numpy as np
+from numpy.typing import NDArray
 
 from cfa.reports.model.period import Period
 from collector.config.logs import LoggedRequests
 from collector.logs.blocks import Blocks
-from collector.logs.files import FoundFiles, LogFileError, read_chunks
+from collector.logs.files import STANDARD_INPUT, FoundFiles, LogFileError, read_chunks
 from collector.logs.judging import Judge, Requests
 from collector.logs.lines.columns import ParsedLines
 from collector.logs.lines.parsing import LogParser, ParsedBlock
@@ -20,6 +22,7 @@ from collector.logs.lines.streams import Block, Stream
 from collector.logs.positions import PACKED_SUFFIXES
 from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.tally import Tally
+from collector.logs.twins import CONVINCING_BYTES
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict, have_verdict
 from collector.logs.whole_log import WholeLog
 from fivenines.log_report.kind_tally import KindTally
@@ -30,6 +33,8 @@ from fivenines.log_report.refusal.explaining import as_options, explain
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
 from fivenines.log_report.route_tally import ROUTE_FIELDS, RouteTally
 from fivenines.log_report.unreadable_times import UnreadableTimes
+from fivenines_core.model.formatting import join_first_names
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.traffic import OTHER
 
 EARLY_VERDICT_LINES = 20_000
@@ -73,8 +78,14 @@ class LogReading(WholeLog):
         """The beginnings of the latest blocks of lines. A pipe could not be read again for a sample."""
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
-        self.compose_services: set[str] = set()
-        """The names with which ``docker compose logs`` has prefixed requests."""
+        self._characters = Counter[Path]()
+        self._ends = defaultdict[Path, str](str)
+        """The length of each file's text, and its last characters."""
+        self.compose_services = defaultdict[str, list[NDArray[np.float64]]](list)
+        """The names with which ``docker compose logs`` has prefixed requests, each with the intervals of its blocks."""
+        self.former_route_times: list[NDArray[np.float64]] = []
+        self.unprintable_part_times: list[NDArray[np.float64]] = []
+        """The times of the requests that have a note. The report's period may be known only after the reading."""
         self.unnamed_seconds = 0.0
         """The time at the start that is left out, because its requests have no part, apart from any strays."""
 
@@ -83,13 +94,13 @@ class LogReading(WholeLog):
         failures = PossibleFailures(self._log.bad, self._log.fails_after_seconds)
         results = parse_in_order(self._blocks(show_progress), self._fields, self._log.format, failures)
         try:
-            for path, results_of_file in groupby(results, key=lambda result: result[0]):
-                self._judge_file(path, results_of_file, ValidTimes(now, ahead_seconds=AHEAD_SECONDS))
+            self._judge_files(results, ValidTimes(now, ahead_seconds=AHEAD_SECONDS))
         except BrokenProcessPool as error:
             raise LogFileError(
                 "a process that was reading the logs has died, perhaps for lack of memory; try again, or use a single "
                 "process: taskset -c 0 fivenines report …"
             ) from error
+        self.former_route_times.clear()  # ``finish`` judges and counts all of them again
         self.finish(now)
         self._require_requests()
         self.unnamed_seconds = self.sums.begin_with_named_parts(self.judge.parts.get(OTHER))
@@ -104,6 +115,24 @@ class LogReading(WholeLog):
         is_real = is_success | have_verdict(requests.verdict, FAILURES)
         real_requests_by_part = np.bincount(requests.part[is_real])
         self.real_parts.update(np.flatnonzero(real_requests_by_part).tolist())
+        self.former_route_times.append(requests.ended_at[requests.verdict == Verdict.FORMER_ROUTE])
+        if self._log.part and not all(map(str.isprintable, lines.columns[self._log.part].values)):
+            is_printable = lines.columns[self._log.part].converted(str.isprintable)
+            is_other = have_verdict(requests.verdict, COUNTED) & (requests.part == self.judge.parts.get(OTHER))
+            self.unprintable_part_times.append(requests.ended_at[is_other & ~is_printable])
+
+    def repeated_ends(self) -> Iterator[tuple[Path, Path, int]]:
+        """Yield each file that only repeats the end of another, as Plesk's ``.webstat`` does, that other, and its lines."""
+        longest_by_end: dict[str, Path] = {}
+        for path, characters in self._characters.most_common():
+            # A pipe cannot be read again, and a short file may hold nothing but health checks.
+            if path == STANDARD_INPUT or not path.is_file() or characters < CONVINCING_BYTES:
+                continue
+            longest = longest_by_end.setdefault(self._ends[path], path)
+            # Two servers' files may both end with a night of equal health checks, so all lines are compared.
+            end_of_longest = _lines_of(longest, start=self._characters[longest] - characters)
+            if path != longest and all(map(eq, _lines_of(path), end_of_longest)):
+                yield path, longest, sum(1 for _ in _lines_of(path))
 
     def _blocks(self, show_progress: Callable[[float], None]) -> Iterator[tuple[Path, Block]]:
         sizes = {path: path.stat().st_size for path in self.files.paths}
@@ -113,6 +142,8 @@ class LogReading(WholeLog):
         for path, size in sizes.items():
             stream = Stream(self._parser.formats)
             for text, position in read_text(path):
+                self._characters[path] += len(text)
+                self._ends[path] = (self._ends[path] + text[-CONVINCING_BYTES:])[-CONVINCING_BYTES:]
                 for block in stream.blocks(text):
                     yield path, block
                 if not has_pipe:
@@ -120,27 +151,54 @@ class LogReading(WholeLog):
             yield path, stream.finish()
             done_bytes += size
 
-    def _judge_file(self, path: Path, results: Iterable[tuple[Path, Block, ParsedBlock]], valid: ValidTimes) -> None:
+    def _judge_files(self, results: Iterable[tuple[Path, Block, ParsedBlock]], valid: ValidTimes) -> None:
+        """Go on after a file that cannot be read, so that its refusal can say whether the others can."""
+        refusal = ""
+        refused = []
+        others = Tally()
+        for path, results_of_file in groupby(results, key=lambda result: result[0]):
+            tally, excerpt = self._judge_file(path, results_of_file, valid)
+            if tally.is_unreadable:
+                refusal = refusal or f"{path}: {self._refusal(tally, excerpt)}"
+                refused.append(str(path))
+            else:
+                others.add(tally)
+            # With a wrong format, nobody should wait for all files.
+            if refused and self.tally.is_unreadable and self.tally.unreadable >= EARLY_VERDICT_LINES:
+                raise LogFileError(refusal)
+        if refused and others.of(*COUNTED):
+            refusal += f"\nThe other files can be read. For a report of those, leave out {join_first_names(refused)}."
+        if refused:
+            raise LogFileError(refusal)
+
+    def _judge_file(
+        self, path: Path, results: Iterable[tuple[Path, Block, ParsedBlock]], valid: ValidTimes
+    ) -> tuple[Tally, Excerpt]:
         reader = StreamReader(self._parser, self.judge, self._zone)
         tally = Tally()
         excerpt = Excerpt(str(path), valid, self._zone)
+        lines_before = 0
         for _, block, parsed in results:
             end_of_whole_lines = block.text.rfind("\n", 0, SAMPLE_CHARACTERS) + 1
             if beginning := block.text[:end_of_whole_lines]:
                 self.samples.append(block._replace(text=beginning))
-            self.compose_services |= parsed.services - {""}
             judged = reader.judge(parsed, valid)
             self.add(judged, path)
-            self.unreadable.add(block, judged)
+            for service in parsed.services - {""}:
+                self.compose_services[service] += [
+                    np.unique(np.floor(requests.ended_at / INTERVAL_SECONDS)) * INTERVAL_SECONDS
+                    for _, requests in judged.requests
+                ]
+            self.unreadable.add(block, judged, str(path), lines_before)
+            lines_before += parsed.all_lines
             tally.add(judged.tally)
             excerpt.offer(block, parsed, judged.tally)
             is_all_unreadable = tally.unreadable == tally.possible_requests
             if is_all_unreadable and tally.unreadable >= EARLY_VERDICT_LINES:
                 break
-        if tally.is_unreadable:
-            raise LogFileError(f"{path}: {self._refusal(tally, excerpt)}")
         if tally.unreadable:
             self._excerpt = excerpt
+        return tally, excerpt
 
     def _refusal(self, tally: Tally, excerpt: Excerpt) -> str:
         elsewhere = "".join(block.text for block in self.samples)
@@ -170,6 +228,13 @@ def _is_small(paths: Iterable[Path]) -> bool:
             return False
         total += path.stat().st_size * (USUAL_COMPRESSION if path.suffix in PACKED_SUFFIXES else 1)
     return total <= SMALL_BYTES
+
+
+def _lines_of(path: Path, start: int = 0) -> Iterator[str]:
+    """Yield a file's lines, from the character with the index ``start``."""
+    for text, _ in read_text(path):
+        yield from text[start:].split("\n")[:-1]
+        start = max(0, start - len(text))
 
 
 def read_text(path: Path) -> Iterator[tuple[str, int]]:

@@ -16,9 +16,11 @@ class UnreadableTimes:
 
     def __init__(self) -> None:
         self._lines = Counter[Span]()
+        self._places: dict[Span, str] = {}
+        """The first line with each of these times, as in ``access.log, line 12``, or only its file."""
 
-    def add(self, block: Block, judged: JudgedBlock) -> None:
-        """Add those of a block."""
+    def add(self, block: Block, judged: JudgedBlock, file: str, lines_before: int) -> None:
+        """Add those of a block, which follows ``lines_before`` other lines in its ``file``."""
         if not judged.tally.unreadable:
             return
         by_format = [requests.ended_at[~np.isnan(requests.ended_at)] for _, requests in judged.requests]
@@ -34,12 +36,21 @@ class UnreadableTimes:
         numbers = [number for number, line in enumerate(lines) if line in unknown]
         for number in numbers:
             around = times[max(0, number - others) : number + 2]
-            self._lines[around.min(), around.max()] += 1
+            span = around.min(), around.max()
+            self._lines[span] += 1
+            self._places.setdefault(span, f"{file}, line {lines_before + number + 1}")
         # The rest had a wrapper, or a known format with a wrong time or status.
-        self._lines[earliest, latest] += judged.tally.unreadable - len(numbers)
+        if rest := judged.tally.unreadable - len(numbers):
+            self._lines[earliest, latest] += rest
+            self._places.setdefault((earliest, latest), file)
 
     def count_in(self, period: Period) -> int:
         """Return how many lines may be of a period."""
-        return sum(
-            count for (since, until), count in self._lines.items() if since < period.end and period.start <= until
-        )
+        return sum(self._lines[span] for span in self._spans_in(period))
+
+    def place_in(self, period: Period) -> str:
+        """Return where one of those lines is. There must be one."""
+        return self._places[self._spans_in(period)[0]]
+
+    def _spans_in(self, period: Period) -> list[Span]:
+        return [(since, until) for since, until in self._lines if since < period.end and period.start <= until]

@@ -70,7 +70,10 @@ def test_it_says_what_became_of_every_line():
     _, messages = report(lines, "--excluded", 'path="/a"', "--excluded", 'path="/b"')
     assert "Read 15 lines from 1 file" in messages
     assert "good 5 failed 4 (5xx or no response: 3; the caller gave up: 1)" in messages
-    assert "left out 5 (4xx: 1; the caller left within a second: 1; --excluded: 2; probes of fivenines: 1)" in messages
+    assert (
+        "left out 5 (4xx: 1; the caller left within a second: 1; excluded by a rule: 2; probes of fivenines: 1)"
+        in messages
+    )
     assert "unreadable 1 " in messages
 
 
@@ -203,7 +206,7 @@ def test_a_refusal_names_the_cause_and_quotes_no_line_that_was_read(lines, optio
 def test_no_tenant_is_flawless_in_the_time_before_the_host_was_logged():
     document, messages = report(five_minutes(0, host="192.0.2.1", failed=60) + five_minutes(5))
     assert [(part["part"], part["watched_seconds"]) for part in document["parts"]] == [("acme", 300)]
-    assert "The first 5 min are left out" in messages
+    assert "The first 5 min of the logs are left out" in messages
 
 
 @pytest.mark.parametrize("options", [[], ["--sla", "gold"]])
