@@ -96,7 +96,7 @@ def caveats(reading: LogReading, period: Period) -> Iterator[str]:
     for note in unreadable_lines(reading.unreadable.count_in(period)):
         yield f"{note} One is in {reading.unreadable.place_in(period)}."
     yield from describe_gaps(reading.servers.gaps(), span, period.zone)
-    for path, original, lines in reading.repeated_ends():
+    for path, original, lines in reading.ends.repeated():
         if reading.servers.has_lines(path, span):
             yield f"{path} repeats the last {lines:,} lines of {original}, so they count twice. Leave it out of --log."
     services = [name for name, times in reading.compose_services.items() if _count_in(period, times)]

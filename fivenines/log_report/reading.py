@@ -1,11 +1,10 @@
 """Read whole log files, and refuse those from which a report would mislead (shell)."""
 
-from collections import Counter, defaultdict, deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures.process import BrokenProcessPool
 from datetime import tzinfo
 from itertools import groupby
-from operator import eq
 from pathlib import Path
 
 import numpy as np
@@ -13,18 +12,16 @@ from numpy.typing import NDArray
 
 from cfa.reports.model.period import Period
 from collector.config.logs import LoggedRequests
-from collector.logs.blocks import Blocks
-from collector.logs.files import STANDARD_INPUT, FoundFiles, LogFileError, read_chunks
+from collector.logs.files import FoundFiles, LogFileError
 from collector.logs.judging import Judge, Requests
 from collector.logs.lines.columns import ParsedLines
 from collector.logs.lines.parsing import LogParser, ParsedBlock
 from collector.logs.lines.streams import Block, Stream
-from collector.logs.positions import PACKED_SUFFIXES
 from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.tally import Tally
-from collector.logs.twins import CONVINCING_BYTES
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict, have_verdict
 from collector.logs.whole_log import WholeLog
+from fivenines.log_report.file_texts import FileEnds, are_quickly_read_again, read_text
 from fivenines.log_report.kind_tally import KindTally
 from fivenines.log_report.parallel import parse_in_order
 from fivenines.log_report.possible_failures import PossibleFailures
@@ -39,10 +36,6 @@ from fivenines_core.wire.traffic import OTHER
 
 EARLY_VERDICT_LINES = 20_000
 """A large file that cannot be read is refused after this many lines."""
-_TAR_MARK_OFFSET = 257
-SMALL_BYTES = 200_000_000
-"""About a million lines."""
-USUAL_COMPRESSION = 10
 SAMPLES = 50
 SAMPLE_CHARACTERS = 20_000
 AHEAD_SECONDS = 86_400
@@ -61,7 +54,7 @@ class LogReading(WholeLog):
         super().__init__(Judge(log))
         self._log = log
         self._zone = zone
-        self.is_small = _is_small(files.paths)
+        self.is_small = are_quickly_read_again(files.paths)
         """True if it takes little time to read every line's path, and to read the files again."""
         self._fields = tuple(dict.fromkeys((*self.judge.fields, *ROUTE_FIELDS))) if self.is_small else self.judge.fields
         self._parser = LogParser(self.judge.fields, log.format)
@@ -78,9 +71,7 @@ class LogReading(WholeLog):
         """The beginnings of the latest blocks of lines. A pipe could not be read again for a sample."""
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
-        self._characters = Counter[Path]()
-        self._ends = defaultdict[Path, str](str)
-        """The length of each file's text, and its last characters."""
+        self.ends = FileEnds()
         self.compose_services = defaultdict[str, list[NDArray[np.float64]]](list)
         """The names with which ``docker compose logs`` has prefixed requests, each with the intervals of its blocks."""
         self.former_route_times: list[NDArray[np.float64]] = []
@@ -121,19 +112,6 @@ class LogReading(WholeLog):
             is_other = have_verdict(requests.verdict, COUNTED) & (requests.part == self.judge.parts.get(OTHER))
             self.unprintable_part_times.append(requests.ended_at[is_other & ~is_printable])
 
-    def repeated_ends(self) -> Iterator[tuple[Path, Path, int]]:
-        """Yield each file that only repeats the end of another, as Plesk's ``.webstat`` does, that other, and its lines."""
-        longest_by_end: dict[str, Path] = {}
-        for path, characters in self._characters.most_common():
-            # A pipe cannot be read again, and a short file may hold nothing but health checks.
-            if path == STANDARD_INPUT or not path.is_file() or characters < CONVINCING_BYTES:
-                continue
-            longest = longest_by_end.setdefault(self._ends[path], path)
-            # Two servers' files may both end with a night of equal health checks, so all lines are compared.
-            end_of_longest = _lines_of(longest, start=self._characters[longest] - characters)
-            if path != longest and all(map(eq, _lines_of(path), end_of_longest)):
-                yield path, longest, sum(1 for _ in _lines_of(path))
-
     def _blocks(self, show_progress: Callable[[float], None]) -> Iterator[tuple[Path, Block]]:
         sizes = {path: path.stat().st_size for path in self.files.paths}
         all_bytes = max(1, sum(sizes.values()))
@@ -142,8 +120,7 @@ class LogReading(WholeLog):
         for path, size in sizes.items():
             stream = Stream(self._parser.formats)
             for text, position in read_text(path):
-                self._characters[path] += len(text)
-                self._ends[path] = (self._ends[path] + text[-CONVINCING_BYTES:])[-CONVINCING_BYTES:]
+                self.ends.add(path, text)
                 for block in stream.blocks(text):
                     yield path, block
                 if not has_pipe:
@@ -219,32 +196,3 @@ class LogReading(WholeLog):
             )
         if self.judge.parts.keys() == {OTHER}:
             raise LogFileError("no request has a part; check --part, and that --part-pattern matches its values")
-
-
-def _is_small(paths: Iterable[Path]) -> bool:
-    total = 0
-    for path in paths:
-        if not path.is_file():  # a pipe can be read only once
-            return False
-        total += path.stat().st_size * (USUAL_COMPRESSION if path.suffix in PACKED_SUFFIXES else 1)
-    return total <= SMALL_BYTES
-
-
-def _lines_of(path: Path, start: int = 0) -> Iterator[str]:
-    """Yield a file's lines, from the character with the index ``start``."""
-    for text, _ in read_text(path):
-        yield from text[start:].split("\n")[:-1]
-        start = max(0, start - len(text))
-
-
-def read_text(path: Path) -> Iterator[tuple[str, int]]:
-    """Yield a file's whole lines, many at a time, with the position in the file."""
-    chunks = read_chunks(path)
-    first, position = next(chunks, (b"", 0))
-    if first.startswith(b"ustar", _TAR_MARK_OFFSET):
-        raise LogFileError(f"{path} is a tar archive; unpack it with tar -xf, and name the logs in it")
-    blocks = Blocks(first)
-    yield blocks.feed(first), position
-    for chunk, position in chunks:
-        yield blocks.feed(chunk), position
-    yield blocks.finish(), position

@@ -102,7 +102,7 @@ def without_a_part(report: Report) -> Iterator[str]:
     all_requests = sum(line.requests for line in report.parts)
     for line in report.parts:
         if line.part == OTHER and (line.failed_requests or 2 * line.requests > all_requests):
-            yield f"Requests without a {line.label}, or without a match of the pattern, count as other: {line.requests:,}."
+            yield f"Requests without a usable {line.label}, or without a match of the pattern, count as other: {line.requests:,}."
 
 
 def uncovered_time(log: CountedLog, period: Period, names: Sequence[ServiceOrPart] = ()) -> Iterator[str]:

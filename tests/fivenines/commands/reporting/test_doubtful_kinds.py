@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from fivenines.log_report import reading
+from fivenines.log_report import file_texts
 from fivenines_core.model.formatting import duration, uptime_percent
 from tests.collector.logs.sample_lines import line
 from tests.fivenines.commands.reporting.log_runs import report, run
@@ -153,7 +153,7 @@ def test_no_option_would_shorten_an_outage_that_scanners_have_shared_with_custom
 
 @pytest.mark.slow
 def test_a_large_log_is_read_once_and_promises_no_figure(monkeypatch):
-    monkeypatch.setattr(reading, "SMALL_BYTES", 0)
+    monkeypatch.setattr(file_texts, "SMALL_BYTES", 0)
     _, messages = report(HEALTHY + requests(OUTAGE, status=499))
     assert [said for _, said, _ in notes_in(messages)] == ["callers that gave up waiting"]
     assert "Without them" not in messages

@@ -11,7 +11,7 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from fivenines.log_report import parallel, reading
+from fivenines.log_report import file_texts, parallel
 from tests.collector.logs.sample_lines import FORMATS, line
 
 LOG = Path("access.log")
@@ -29,7 +29,7 @@ def _empty_folder(tmp_path, monkeypatch):
 @pytest.fixture
 def _as_in_a_large_log(monkeypatch):
     monkeypatch.setattr(parallel, "FULLY_READ_CHARACTERS", 0)
-    monkeypatch.setattr(reading, "SMALL_BYTES", 0)
+    monkeypatch.setattr(file_texts, "SMALL_BYTES", 0)
 
 
 def visitors(count, name="nginx", **values):
