@@ -65,6 +65,8 @@ def statuses_in(labels: Mapping[str, str]) -> dict[str, str]:
 
 def failure_in(labels: Mapping[str, str]) -> tuple[str, str] | None:
     """Return the first label whose status is a failure, with that status."""
+    if (labels.get("classification"), labels.get("grpc_status")) == ("success", "2"):  # Linkerd's cancelled stream
+        return None
     return next((status for status in statuses_in(labels).items() if is_failure_status(*status)), None)
 
 

@@ -78,7 +78,8 @@ _LINKERD = Program(
     failures=Failures(
         "status_code",
         # The statuses are named too, because its histogram has no classification.
-        ('classification="failure"', 'status_code=~"5..|499"', 'grpc_status=~"1|2|4|13|14|15"'),
+        # gRPC's 2 is left to the classification: a cancelled stream and any gRPC-Web call get it too, as successes.
+        ('classification="failure"', 'status_code=~"5..|499"', 'grpc_status=~"1|4|13|14|15"'),
         ('status_code=~"4..", status_code!="499"', 'grpc_status=~"3|[5-9]|10|11|12|16"'),
     ),
     only='direction="inbound", target_port!="4191"',  # the proxy counts the requests to its own admin port too
@@ -92,7 +93,7 @@ _LINKERD = Program(
         "until a response's body begins, and includes gRPC's errors."
     ),
     tenant="in no label",
-    cannot_see=f"a caller that gives up, which is not counted; and {_NEVER_ARRIVE}",
+    cannot_see=f"a caller that gives up, which is no failure; and {_NEVER_ARRIVE}",
 )
 _OTEL_SERVER = Program(
     name="OpenTelemetry or ASP.NET Core, at the servers",
@@ -222,7 +223,7 @@ PROGRAMS = (
         route_labels=(),
         set_up="In place of `scrape`, name the `prometheus` that scrapes the mesh.",
         cannot_see=(
-            "a caller that gives up, which is not counted; calls while the service has no ready pod; "
+            "a caller that gives up, which is no failure; calls while the service has no ready pod; "
             "and callers outside the mesh"
         ),
     ),
