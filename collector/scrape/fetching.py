@@ -11,6 +11,7 @@ from yarl import URL
 
 from collector.clients.payloads import RequestRejectedError, inflate
 from collector.config.scrape_access import ScrapeAccess
+from collector.scrape.prometheus_query import NO_CACHE
 from collector.scrape.reader import PAGE_LIMITS, FetchLimits, ScrapeReader
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_secret, read_token
@@ -97,6 +98,10 @@ async def _follow_redirects(
             text = inflate(body, response.headers.get("Content-Encoding", "identity"), 2 * limits.bytes_max)
             if response.status == 200:
                 return text.decode("utf-8", "replace"), response.headers.get("Date", "")
+            # Google's managed Prometheus refuses any parameter that it does not know, and names it.
+            if response.status == 400 and NO_CACHE in url.query and NO_CACHE.encode() in text:
+                url = url.without_query_params(NO_CACHE)
+                continue
             detail = _prometheus_error(text)
             if response.status in (401, 403) and not detail:
                 detail = _LOGIN_HINT if is_own else f"redirected to {url.origin()}, which gets no login; use that URL"

@@ -28,15 +28,20 @@ LOOKBACK_SECONDS = 120
 LOOKBACK = f"{LOOKBACK_SECONDS // 60}m"
 ASKED_MAX = 50
 """The limit on the instances in one query."""
+NO_CACHE = "nocache"
+"""The only parameter that Prometheus' own API lacks. A server that refuses it is asked again without it."""
 
 
 def query_url(server: str, query: str, at: int | None = None) -> str:
     """Return the URL that evaluates ``query`` now, or at the time ``at``. The server's own parameters are kept.
 
-    Without ``nocache``, VictoriaMetrics would move a recent time back by its ``-search.latencyOffset``.
+    Without ``nocache``, VictoriaMetrics would move a recent time back by its ``-search.latencyOffset``. It does not
+    do so for raw samples, which most queries ask for.
     """
     parts = urlsplit(server)
-    parameters = urlencode({"query": query, "nocache": 1} | ({} if at is None else {"time": at}), quote_via=quote)
+    wants_raw_samples = query.endswith("]")
+    values = {"query": query, NO_CACHE: None if wants_raw_samples else 1, "time": at}
+    parameters = urlencode({name: value for name, value in values.items() if value is not None}, quote_via=quote)
     path = parts.path.rstrip("/").removesuffix(PATH) + PATH
     return parts._replace(path=path, query="&".join(filter(None, (parts.query, parameters))), fragment="").geturl()
 

@@ -8,12 +8,18 @@ from pathlib import Path
 
 import aiohttp
 import pytest
+from aiohttp import web
+from aiohttp.test_utils import RawTestServer
 
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.scrape import prometheus_reader
+from collector.scrape.fetching import fetch_url
 from collector.scrape.parts import ServiceParts
+from collector.scrape.prometheus_query import latest_query, query_url, samples_query
+from collector.scrape.prometheus_response import parse_response
 from fivenines.commands.checking.check_counters import check_counters
+from tests.cfa.shell_world import eventually
 from tests.collector.receivers import real
 from tests.collector.scrape.service_ledger import readings_of
 from tests.collector.stored_samples import StoredSeries, scrape_at, store
@@ -44,17 +50,50 @@ def samples(start: int) -> Iterator[StoredSeries]:
                 yield process | {"__name__": "shop_build_info", "version": version}, {start + at: 1 for at in counts}
 
 
+def as_google(url: str) -> RawTestServer:
+    """Stands in front of a server, and refuses unknown parameters as Google's managed Prometheus does."""
+
+    async def handle(request: web.BaseRequest) -> web.Response:
+        if unknown := request.query.keys() - {"query", "time", "timeout"}:
+            return web.json_response({"error": {"code": 400, "message": f'Unknown name "{min(unknown)}"'}}, status=400)
+        async with aiohttp.request("GET", url + request.path, params=request.query) as response:
+            return web.Response(status=response.status, body=await response.read())
+
+    return RawTestServer(handle)
+
+
+@pytest.mark.slow
+@pytest.mark.peer("victoria-metrics")
+async def test_victoria_metrics_gives_its_newest_sample_to_both_kinds_of_query(tmp_path: Path) -> None:
+    async with real("victoria-metrics", tmp_path) as receiver, aiohttp.ClientSession(auto_decompress=False) as session:
+        now = int(time.time())
+        await store(receiver, session, [({"__name__": "shop_total"}, {now - 60: 1, now - 1: 2})])
+        await eventually(lambda: receiver.held("shop_total", 600), 20)
+        for query in (samples_query("shop_total", "shop_total"), latest_query("shop_total")):
+            text, _ = await fetch_url(query_url(receiver.base, query, now), {}, None, session)
+            assert [series.last_value for series in parse_response(text).data.result] == [2]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "kind", [pytest.param(kind, marks=pytest.mark.peer(kind)) for kind in ("prometheus", "victoria-metrics")]
+    ("kind", "is_strict"),
+    [
+        pytest.param(kind, is_strict, marks=pytest.mark.peer(kind))
+        for kind, is_strict in (("prometheus", False), ("victoria-metrics", False), ("prometheus", True))
+    ],
 )
 async def test_summed_durations_are_exact_across_restarts_and_changing_pods(
-    kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    kind: str, is_strict: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(prometheus_reader, "RAW_DURATIONS_SERIES_MAX", 0)
-    async with real(kind, tmp_path) as receiver, aiohttp.ClientSession(auto_decompress=False) as session:
+    async with (
+        real(kind, tmp_path) as receiver,
+        as_google(receiver.base) as google,
+        aiohttp.ClientSession(auto_decompress=False) as session,
+    ):
         start = int(time.time()) - 151
-        target = ScrapeTarget(name="shop/prometheus", zone="", role="server", url=f"{receiver.base}?dedup=true")
+        url = str(google.make_url("")) if is_strict else f"{receiver.base}?dedup=true"
+        target = ScrapeTarget(name="shop/prometheus", zone="", role="server", url=url)
         counters = ServiceCounters(
             service="shop", source="prometheus", targets=(target,), total="shop_requests", bad='code=~"5.."',
             part="route", duration="shop_seconds", build_info="shop_build_info",
