@@ -66,6 +66,11 @@ class SampleWindow:
 
     def extend_back(self, start: int, all_series: Iterable[QuerySeries]) -> None:
         """Add the samples from ``start`` up to the window's present start."""
+        self.add_earlier(start, all_series)
+        self.start = start
+
+    def add_earlier(self, start: int, all_series: Iterable[QuerySeries]) -> None:
+        """Like :meth:`extend_back`, for only some processes. The window's start stays where it is."""
         for series in all_series:
             numbers = np.fromiter(chain.from_iterable(series.values), np.float64, 2 * len(series.values))
             times, values = numbers.reshape(-1, 2).T
@@ -79,7 +84,14 @@ class SampleWindow:
                 times = np.concatenate([times[is_new], later.times])
                 values = np.concatenate([values[is_new], later.values])
                 self._by_labels[labels] = SeriesSamples(later.labels, times, values)
-        self.start = start
+
+    def without_baseline(self, since: float) -> list[Process]:
+        """Return the processes whose first sample is in a range that begins at ``since``."""
+        since = max(since, self.countable_since)
+        all_series = self.all_series()
+        earlier = {process_of(series.labels) for series in all_series if series.times[0] <= since}
+        processes = dict.fromkeys(process_of(series.labels) for series in all_series)
+        return [process for process in processes if process not in earlier]
 
     def first_cut(self, since: float) -> float | None:
         """Return the first time from ``since`` on at which a range can begin, or None if there is none before the end.

@@ -149,6 +149,8 @@ class PrometheusHistory:
         while True:
             since = max(earliest, interval_of(window.end) - seconds)
             await self._fill(window, since)
+            async with self._network.session() as session:
+                await self._queries.find_baselines(session, window, since, self._owed_since - BASELINE_SECONDS)
             cut = await asyncio.to_thread(window.first_cut, since)
             if cut is not None:
                 return cut

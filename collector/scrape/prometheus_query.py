@@ -19,7 +19,7 @@ from collector.config.selector import (
     parse_selector,
 )
 from collector.scrape.metrics_page import START, bucket_sample_name, counter_names
-from collector.scrape.series_tracker import PROCESS_LABELS
+from collector.scrape.series_tracker import PROCESS_LABELS, Process
 from collector.scrape.websockets import websocket_metrics
 
 PATH = "/api/v1/query"
@@ -52,24 +52,36 @@ def samples_query(selector: str, metric: str) -> str:
     return f"{_selector(metric, matchers)}[{LOOKBACK}]"
 
 
-def counter_selectors(config: CountedRequests) -> list[str]:
-    """Return a selector for each name that ``total`` and ``errors`` may have."""
+def history_selectors(config: CountedRequests, processes: Sequence[Process] = ()) -> list[str]:
+    """Return a selector for each metric that the past needs. With ``processes``, they match few others than those."""
+    only = _any_process_of(processes)
     selectors = []
     for name, matchers in map(parse_selector, filter(None, (config.total, config.errors))):
-        selectors += [_selector(each, matchers) for each in counter_names(name)]
-    return selectors
+        selectors += [_selector(each, (*matchers, *only)) for each in counter_names(name)]
+    return selectors + websocket_selectors(config, only)
 
 
-def websocket_selectors(config: CountedRequests) -> list[str]:
+def last_scrapes_query(selector: str, seconds: int) -> str:
+    """Return the query for the time of each process's last sample in so many seconds, at most five minutes early."""
+    return f"max_over_time((max by ({','.join(PROCESS_LABELS)}) (timestamp({selector})))[{seconds}s:5m])"
+
+
+def websocket_selectors(config: CountedRequests, only: Matchers = ()) -> list[str]:
     """Return the selectors for Envoy's WebSockets if ``errors`` needs them."""
     if not config.errors:
         return []
     _, matchers = parse_selector(config.errors)
-    return [_selector(name, matchers) for name in websocket_metrics(config)]
+    return [_selector(name, (*matchers, *only)) for name in websocket_metrics(config)]
 
 
-def _any_instance_of(instances: Iterable[str]) -> Matcher:
-    return Matcher("instance", "=~", "|".join(map(re.escape, instances)))
+def _any_of(label: str, values: Iterable[str]) -> Matcher:
+    return Matcher(label, "=~", "|".join(map(re.escape, values)))
+
+
+def _any_process_of(processes: Sequence[Process]) -> Matchers:
+    """Return a matcher for each label of a process, or none if there are no processes."""
+    by_label = zip(PROCESS_LABELS, zip(*processes, strict=True), strict=False)
+    return tuple(_any_of(label, sorted({value or "" for value in values})) for label, values in by_label)
 
 
 def up_queries(instances: Sequence[str]) -> list[str]:
@@ -85,7 +97,7 @@ def start_queries(instances: Sequence[str]) -> list[str]:
 def _selectors_for_instances(name: str, instances: Sequence[str]) -> list[str]:
     """Return selectors of a metric that cover these instances, at most ``ASKED_MAX`` in each."""
     groups = (instances[start : start + ASKED_MAX] for start in range(0, len(instances), ASKED_MAX))
-    return [_selector(name, (_any_instance_of(group),)) for group in groups]
+    return [_selector(name, (_any_of("instance", group),)) for group in groups]
 
 
 def lost_instances_query(selector: str) -> str:

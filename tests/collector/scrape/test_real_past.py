@@ -275,6 +275,70 @@ async def test_one_process_has_the_same_counts_in_its_hole_wherever_reading_is_i
         assert good == pytest.approx(dict.fromkeys(range(3 * HOUR, until, 300), 300), abs=60)
 
 
+async def good_and_failed(url, since, until):
+    rows = [row async for counts in ranges_of(url, since, until) for row in counts.rows.tolist()]
+    return sum(good for _, _, good, _ in rows), sum(failed for _, _, _, failed in rows)
+
+
+def pods_with_a_hole(since, until):
+    """Both pods serve a request a second. One is not scraped for a while, and has its first 1,800 failures then."""
+    own = [at for at in SCRAPES if not since < at < until]
+    return [
+        series({at: at for at in SCRAPES}, instance="pod-b:80"),
+        series({at: at - 1_800 * (at > since) for at in own}),
+        series({at: 1_800 for at in own if at > since}, "500"),
+    ]
+
+
+async def test_a_long_hole_of_one_process_is_counted_and_spread_wherever_the_ranges_begin(server):
+    await load(server, pods_with_a_hole(2 * HOUR, 5 * HOUR))
+    for until in range(5 * HOUR + 600, 8 * HOUR, 1_200):
+        assert await good_and_failed(server.base, HOUR, until) == (2 * (until - HOUR) - 1_800, 1_800)
+        good = await read_history(server.base, HOUR, until)
+        assert good[2 * HOUR + 300] == good[4 * HOUR + 3_000] == pytest.approx(550, abs=2)
+
+
+async def test_a_hole_that_is_longer_than_any_range_is_counted_once(server):
+    await load(server, pods_with_a_hole(2 * HOUR, 6 * HOUR + 600))
+    counters = counters_at(server.base)
+    history = PrometheusHistory(counters, counters.targets[0], Network(60), CollectorConfig())
+    await history.prepare(START + HOUR)
+    rows = []
+    until = START + 7 * HOUR
+    while until > START + HOUR:
+        counts = await history.read(max(START + HOUR, until - HOUR), until)
+        rows += counts.rows.tolist()
+        until, _ = counts.span
+    assert sum(good for _, _, good, _ in rows) == 12 * HOUR - 1_800
+    assert sum(failed for _, _, _, failed in rows) == 1_800
+
+
+async def test_a_pod_that_gets_an_earlier_pods_address_has_no_hole(server):
+    old = series({at: 1 for at in SCRAPES if at < 2 * HOUR}, pod="old")
+    new = series({at: at for at in SCRAPES if at > 6 * HOUR}, pod="new")
+    await load(server, [old, new])
+    assert await good_and_failed(server.base, HOUR, 7 * HOUR) == (HOUR - 60, 0)
+
+
+async def test_a_process_that_has_restarted_in_a_long_hole_counts_from_zero(server):
+    before = {at: 1_000_000 for at in SCRAPES if at < 2 * HOUR}
+    after = {at: at - 6 * HOUR for at in SCRAPES if at > 6 * HOUR}
+    await load(server, [series(before | after)])
+    assert await good_and_failed(server.base, HOUR, 7 * HOUR) == (HOUR - 40, 0)
+
+
+async def test_the_past_is_read_from_a_server_that_refuses_the_search_for_holes(server, caplog):
+    await load(server, [series({at: at for at in SCRAPES if at > 6 * HOUR})])
+    proxy = Proxy(server.base)
+
+    async def without_subqueries(request):
+        return web.Response(status=422) if "timestamp" in request.query["query"] else await proxy.handle(request)
+
+    async with RawTestServer(without_subqueries) as front:
+        assert await good_and_failed(str(front.make_url("")), HOUR, 7 * HOUR) == (HOUR - 60, 0)
+    assert "may lack requests in long holes" in caplog.text
+
+
 async def test_each_sample_is_asked_for_once_in_queries_of_a_limited_size(server, monkeypatch):
     monkeypatch.setattr(history_queries, "SAMPLES_PER_QUERY", 20)
     await load(server, [series({at: at for at in SCRAPES})])
