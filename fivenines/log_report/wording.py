@@ -9,7 +9,8 @@ from itertools import pairwise
 
 from cfa.reports.figures.accounting import REQUEST_NOTES
 from cfa.reports.model.period import Period
-from cfa.reports.model.report import Report, ServiceUptime
+from cfa.reports.model.report import Report
+from cfa.reports.rendering.overview import mostly_estimated
 from cfa.reports.rendering.tenants import tenant_rows
 from cfa.uptime.part_calculator import PartUptime
 from fivenines.log_report.counted_log import CountedLog, Statement
@@ -135,20 +136,12 @@ def downtime_and_divisor(report: Report) -> str:
     watched = duration(max(line.watched_seconds for line in report.uptime))
     if report.contract is None:
         down = f"down {duration(report.uptime[0].downtime_seconds or 0.0)} in {watched} of watched time"
-        return "; ".join([down, *_estimate(report.uptime[0], report), *_beside_the_verdict(report)])
+        return "; ".join([down, *mostly_estimated(report.uptime[0], report), *_beside_the_verdict(report)])
     worst = max(report.uptime, key=lambda line: line.downtime_seconds or 0.0)
     is_by_intervals = report.contract.counting.interval is not None
     divisor = f"the contract's {duration(report.counted_seconds)}" if is_by_intervals else f"{watched} of watched time"
     down = f"the worst was down {duration(worst.downtime_seconds or 0.0)} in {divisor}"
-    return "; ".join([down, *_estimate(worst, report)])
-
-
-def _estimate(line: ServiceUptime, report: Report) -> Iterator[str]:
-    """Yield a remark if most of a line's downtime is estimated, as the silences in a run of few failures are."""
-    if 2 * line.estimated_downtime_seconds > (line.downtime_seconds or 0.0):
-        rows = [row for row in report.downtime if row.service == line.service]
-        estimated = [row for row in rows if 2 * row.estimated_downtime_seconds > row.downtime_seconds]
-        yield f"most of that is estimated from {sum(row.failed_requests or 0 for row in estimated):,} failed requests"
+    return "; ".join([down, *mostly_estimated(worst, report)])
 
 
 def _beside_the_verdict(report: Report) -> Iterator[str]:

@@ -183,7 +183,7 @@ class _EventWriter:
             return
         if self._parts(rows[0]):
             counted = wording.seconds_between(down.values())
-            yield f"It hit few other users, if any, and so counts as {counted} of downtime for the service as a whole."
+            yield f"It hit few other users, if any. For the service as a whole, it counts as {counted} of downtime."
             return
         services = {row.service for row in rows}
         used = ({parse_name(name).service for name in customer.services} for customer in self._report.customers)

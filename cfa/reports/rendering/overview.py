@@ -70,12 +70,23 @@ def _tone_of_misses(missed: Sequence[object], unknown: Sequence[object]) -> Tone
 
 def _headline(services: Sequence[ServiceUptime], report: Report) -> str:
     """Lead with the services that missed. Without any, the verdicts come with all that casts doubt on them."""
-    missed = [report.title_of(line.service) for line in services if line.uptime_verdict == "missed"]
+    lines = [line for line in services if line.uptime_verdict == "missed"]
+    missed = [report.title_of(line.service) for line in lines]
     if not missed or layout.counts_requests(report):
         return f"{layout.verdicts(report)}."
     who = join_names(missed) if len(missed) <= MAX_PHRASES else f"{len(missed):,} of {len(services):,} services"
-    whose = "its" if len(missed) == 1 else "their"
-    return f"{who} missed {whose} objective."
+    if len(missed) > 1:
+        return f"{who} missed their objective."
+    return "; ".join([f"{who} missed its objective", *mostly_estimated(lines[0], report)]) + "."
+
+
+def mostly_estimated(line: ServiceUptime, report: Report) -> Iterator[str]:
+    """Yield a remark if most of a line's downtime is estimated from requests, as the silences in a run are."""
+    rows = [row for row in report.downtime if row.service == line.service and row.failed_requests]
+    estimated = [row for row in rows if 2 * row.estimated_downtime_seconds > row.downtime_seconds]
+    if 2 * sum(row.estimated_downtime_seconds for row in estimated) > (line.downtime_seconds or 0.0):
+        requests = sum(row.failed_requests or 0 for row in estimated)
+        yield f"most of the downtime is estimated from {wording.counted(requests, 'failed request')}"
 
 
 def _missed(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple[str, str]]:

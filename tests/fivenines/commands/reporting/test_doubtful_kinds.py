@@ -99,7 +99,7 @@ def test_the_kind_with_most_downtime_is_named_and_its_option_gives_the_promised_
 
     (names, said, option), *_ = notes_in(messages)
     assert (names.startswith("the service"), said) == (True, kind)
-    assert re.search(r"most of that is estimated from \d\d failed requests", messages)
+    assert re.search(r"most of the downtime is estimated from \d\d failed requests", messages)
     assert not any("--" in note for note in (*document["missing"], *document["accounting"]))
     (without,) = report(lines, "--excluded", *shlex.split(option))[0]["uptime"]
     assert without["downtime_seconds"] < 120 < 40 * HOUR < document["uptime"][0]["downtime_seconds"]
@@ -149,6 +149,13 @@ def test_no_option_would_shorten_an_outage_that_scanners_have_shared_with_custom
     _, messages = report(OFFICE + scans + requests([15 * HOUR], status=502))
     assert re.search("rests on requests for 6 paths that never worked.*This may be a real outage", messages)
     assert "--excluded" not in messages
+
+
+@pytest.mark.slow
+def test_the_headline_of_the_page_says_if_a_few_requests_make_most_of_the_downtime():
+    run(OFFICE + DEAD_HOST, formats="html")
+    (page,) = Path("reports").glob("*.html")
+    assert "missed its objective; most of the downtime is estimated from 32 failed requests." in page.read_text()
 
 
 @pytest.mark.slow
