@@ -7,6 +7,7 @@ from fivenines_core.model.formatting import duration, join_names, uptime_percent
 
 NAMES_MAX = 4
 OPTION_LENGTH_MAX = 4_000
+_UNTRIED = "The logs are too large to read again, or a pipe. So check yourself that this was no real outage."
 
 
 def describe_doubt(doubt: Doubt) -> str:
@@ -17,22 +18,30 @@ def describe_doubt(doubt: Doubt) -> str:
         names.append(f"{len(more):,} more")
     whose = f"for {names[0]}, " if len(names) > 1 else ""
     counts = f"{whose}they are {suspect.failures:,} of {suspect.all_failures:,} failures"
-    sentences = [f"The result for {join_names(names)} rests on {suspect.kind.requests}: {counts}."]
+    rests = "rests" if doubt.is_tried else "probably rests"
+    sentences = [f"The result for {join_names(names)} {rests} on {suspect.kind.requests}: {counts}."]
     if doubt.remaining and doubt.remaining.uptime is not None:
         down = duration(doubt.remaining.downtime_seconds or 0.0)
         uptime = uptime_percent(doubt.remaining.uptime)
         sentences.append(f"Without them, {names[0]} has {uptime} uptime (down {down}).")
-    sentences.append(suspect.kind.reason if _seems_harmless(doubt) else "This may be a real outage.")
+    sentences.append(_objection(doubt) or suspect.kind.reason)
     return " ".join(sentences)
 
 
-def remedy_for(doubt: Doubt) -> str:
-    """Return the sentence with the option that leaves the kind out, or "" if that should not be done."""
+def remedy_for(doubt: Doubt) -> list[str]:
+    """Return the lines with the option that leaves the kind out; none if that should not be done."""
     kind = doubt.suspect.kind
-    if not _seems_harmless(doubt) or len(kind.matcher) > OPTION_LENGTH_MAX:
+    if _objection(doubt) or len(kind.matcher) > OPTION_LENGTH_MAX:
+        return []
+    untried = [] if doubt.is_tried else [_UNTRIED]
+    option = f"--excluded {shlex.quote(kind.matcher)}"
+    return [*untried, f"This option leaves them out, but {kind.risk}:", f"  {option}"]
+
+
+def _objection(doubt: Doubt) -> str:
+    """Return why the kind should not be left out, or "" if nothing speaks against that."""
+    if doubt.may_hide_outage:
+        return "But little else succeeded at those times, so this may be a real outage."
+    if may_be_left_out(doubt.suspect):
         return ""
-    return f"--excluded {shlex.quote(kind.matcher)} leaves them out, but {kind.risk}."
-
-
-def _seems_harmless(doubt: Doubt) -> bool:
-    return may_be_left_out(doubt.suspect) and not doubt.may_hide_outage
+    return f"But such requests {'have also' if doubt.is_tried else 'may also have'} succeeded, so this may be a real outage."

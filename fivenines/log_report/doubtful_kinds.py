@@ -6,13 +6,20 @@ from typing import NamedTuple
 
 from collector.config.logs import LoggedRequests
 from collector.config.selector import Matcher, format_matchers
-from collector.logs.lines.log_format import HOST, PATH, USER_AGENT
+from collector.logs.lines.log_format import HOST, PATH, STATUS, USER_AGENT
 from collector.logs.meanings import HEROKUS_IDLE_TIMEOUT
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.routes import VALUE_LENGTH_MAX, matcher_for
 
 PLAIN_PATH = re.compile(r"/[\w/.~%@,=:-]*", re.ASCII)
 """A path in which only the dot means something else in a pattern."""
+TURNED_AWAY = (500, 501, 503)
+"""The failing statuses with which servers answer unwanted requests.
+
+Only these count for a user agent or a path. A robot that gets 502 or 504 has met an outage, as a customer would have.
+"""
+_IS_TURNED_AWAY = Matcher(STATUS, "=~", "|".join(map(str, TURNED_AWAY)))
+AGENT_LENGTH_MAX = 160
 
 
 class DoubtfulKind(NamedTuple):
@@ -49,6 +56,8 @@ FELL_IDLE = DoubtfulKind(
 )
 LEAST_FAILURES_OF_A_ROUTE = 10
 """Fewer failures than this may share a route by chance."""
+LEAST_FAILURES_OF_A_RUN = 5
+"""So many can make a lasting run. Fewer may share a host or a user agent by chance."""
 
 
 def without_a_tenant(log: LoggedRequests) -> DoubtfulKind:
@@ -80,20 +89,22 @@ def at_route(route: str) -> DoubtfulKind | None:
 def at_host(host: str) -> DoubtfulKind | None:
     """Return the kind of the requests for a host, unless it cannot be pasted safely."""
     reason = "None of them has succeeded, so that host may have been retired."
-    return _with_value(HOST, host, f"requests for the host {shorten(host, VALUE_LENGTH_MAX)}", reason)
+    return _with_value(f"requests for the host {shorten(host, VALUE_LENGTH_MAX)}", reason, Matcher(HOST, "=", host))
 
 
 def of_agent(agent: str) -> DoubtfulKind | None:
     """Return the kind of the requests with a user agent, unless it cannot be pasted safely."""
     reason = "None of them has succeeded, so they may be a robot's that is turned away."
-    return _with_value(USER_AGENT, agent, f"requests from the user agent “{shorten(agent, VALUE_LENGTH_MAX)}”", reason)
+    requests = f"requests from the user agent “{shorten(agent, AGENT_LENGTH_MAX)}”"
+    return _with_value(requests, reason, Matcher(USER_AGENT, "=", agent), _IS_TURNED_AWAY)
 
 
-def _with_value(field: str, value: str, requests: str, reason: str) -> DoubtfulKind | None:
-    if not value.isprintable() or "$" in value:  # a setting would take ``${…}`` for a variable
+def _with_value(requests: str, reason: str, own: Matcher, *further: Matcher) -> DoubtfulKind | None:
+    if not own.value.isprintable() or "$" in own.value:  # a setting would take ``${…}`` for a variable
         return None
-    matcher = format_matchers((Matcher(field, "=", value),))
-    return DoubtfulKind(requests, reason, matcher, "check first that they are no customer's", must_be_dead=True)
+    matcher = format_matchers((own, *further))
+    risk = "a customer who could never use the service is then not counted either"
+    return DoubtfulKind(requests, reason, matcher, risk, LEAST_FAILURES_OF_A_RUN, must_be_dead=True)
 
 
 def at_dead_paths(paths: Sequence[str]) -> DoubtfulKind | None:
@@ -104,7 +115,7 @@ def at_dead_paths(paths: Sequence[str]) -> DoubtfulKind | None:
     return DoubtfulKind(
         f"requests for {len(paths):,} paths that never worked",
         "They may be a scanner's, which a firewall turns away.",
-        format_matchers((Matcher(PATH, "=~", pattern),)),
+        format_matchers((Matcher(PATH, "=~", pattern), _IS_TURNED_AWAY)),
         "a page that was broken all along then costs nothing",
         must_be_dead=True,
     )

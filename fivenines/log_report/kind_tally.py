@@ -9,6 +9,7 @@ The tally counts every failure by kind, and a sample of the successes. Parts and
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
@@ -183,10 +184,11 @@ class KindTally:
         gave_up = have_verdict(requests.verdict, (Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED))
         fell_idle = lines.columns[FLAGS].converted(HEROKUS_IDLE_TIMEOUT.__eq__)
         paths = lines.columns[PATH]
-        of_values = [self._numbered(_ROUTE, Column(routes_of(paths.values), paths.indexes))]
-        for field in (HOST, USER_AGENT, PATH) if with_paths else (HOST, USER_AGENT):
-            values, indexes = lines.columns[field]
-            of_values.append(self._numbered(field, Column([as_label(field, value) for value in values], indexes)))
+        routes = Column(routes_of(paths.values), paths.indexes)
+        of_values = [routes.converted(partial(self._number_of, _ROUTE)), self._numbers_in(lines, HOST)]
+        has_met_outage = (requests.verdict != Verdict.GOOD) & ~np.isin(requests.status, doubtful_kinds.TURNED_AWAY)
+        for field in (USER_AGENT, PATH) if with_paths else (USER_AGENT,):
+            of_values.append(np.where(has_met_outage, _NO_KIND, self._numbers_in(lines, field)))
         # LOST_ROUTE means that a proxy no longer finds what it has recently served. That is an outage and no robot's
         # doing, so such a failure makes none of its values doubtful.
         has_lost_route = requests.verdict == Verdict.LOST_ROUTE
@@ -210,9 +212,9 @@ class KindTally:
         # has an empty label. An empty host is not marked, because the log may have no hosts at all.
         return lines.columns[HOST].converted(lambda host: bool(host) and not as_label(HOST, host))
 
-    def _numbered(self, field: str, column: Column) -> Ints:
-        """Return for each line the number of its value's kind."""
-        return column.converted(lambda value: self._number_of(field, value))
+    def _numbers_in(self, lines: ParsedLines, field: str) -> Ints:
+        """Return for each line the number of the kind of its value in a field."""
+        return lines.columns[field].converted(lambda value: self._number_of(field, as_label(field, value)))
 
     def _number_of(self, field: str, value: str) -> int:
         """Return the number of a value's kind, or ``_NO_KIND``."""

@@ -13,7 +13,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedDowntime
 from cfa.uptime.timeline import Uptime
 from fivenines.log_report.counted_log import CountedLog
-from fivenines.log_report.failure_costs import seconds_per_failure
+from fivenines.log_report.failure_costs import FailureCosts
 from fivenines.log_report.kind_tally import WHOLE_SERVICE, KindTally, Suspect
 from fivenines_core.model.spans import length
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -50,6 +50,8 @@ class Doubt(NamedTuple):
     names: list[str]
     remaining: Uptime | None = None
     may_hide_outage: bool = False
+    is_tried: bool = False
+    """True if the logs were judged again without the kind."""
 
 
 class _Result(NamedTuple):
@@ -89,7 +91,7 @@ def find_doubts(judged: JudgedLog, tally: KindTally, judge_without: JudgeWithout
             first = suspects[names[0]]
             figures = remaining[names[0]].figures if names[0] in remaining else None
             is_dead = first.kind.can_succeed and not first.may_have_worked
-            doubt = Doubt(first, names, figures, may_hide_outage(judged, without, is_dead=is_dead))
+            doubt = Doubt(first, names, figures, may_hide_outage(judged, without, is_dead=is_dead), is_tried=True)
         explained.update(names)
         yield doubt
 
@@ -113,7 +115,7 @@ def _suspects(
     """Return the suspects by their matcher and the name of a missed result, in the order in which to try them."""
     part_numbers = {name: number for number, name in enumerate(log.parts) if name != OTHER}
     part_numbers[THE_SERVICE] = WHOLE_SERVICE
-    sums_in = cache(lambda period: log.sums.between(period.start, period.end))
+    costs_in = cache(lambda period: FailureCosts(log.sums.between(period.start, period.end)))
     by_matcher: dict[str, dict[str, Suspect]] = {}
     for name in sorted(results, key=lambda name: (name != THE_SERVICE, -results[name].seconds)):
         result = results[name]
@@ -121,7 +123,7 @@ def _suspects(
         is_given = 2 * length(log.downtime_in(result.period, [result.about])) > result.seconds
         if not result.is_missed or is_given or name not in part_numbers:
             continue
-        weigh = partial(seconds_per_failure, sums_in(result.period), part_numbers[name])
+        weigh = partial(costs_in(result.period).seconds, part_numbers[name])
         suspects = tally.suspects(part_numbers[name], least_share, weigh)
         for suspect in sorted(suspects, key=lambda each: (not may_be_left_out(each), -round(each.share, 2))):
             by_matcher.setdefault(suspect.kind.matcher, {})[name] = suspect
@@ -134,7 +136,7 @@ def may_be_left_out(suspect: Suspect) -> bool:
 
 
 def may_hide_outage(judged: JudgedLog, without: JudgedLog, *, is_dead: bool) -> bool:
-    """Return whether most of a long outage goes with some requests, although nothing shows that the service worked.
+    """Return whether most of a long outage goes with some requests, although little shows that the service worked.
 
     They are *dead* if they are for something that has never worked.
     """
@@ -145,9 +147,12 @@ def may_hide_outage(judged: JudgedLog, without: JudgedLog, *, is_dead: bool) -> 
         # The intervals at its ends also have the requests before and after it.
         start = ceil(row.began_at / INTERVAL_SECONDS) * INTERVAL_SECONDS
         end = floor(row.ended_at / INTERVAL_SECONDS) * INTERVAL_SECONDS
-        others = without.log.sums.between(start, end)
+        everything, others = judged.log.sums.between(start, end), without.log.sums.between(start, end)
+        # A few successes do not show that it worked, since a proxy may serve some files itself.
+        failing_intervals = set(everything.start[everything.failed > 0])
+        has_worked = 2 * len(failing_intervals & set(others.start[others.good > 0])) >= len(failing_intervals)
         # Dead requests say nothing about the service, unless others have failed with them.
-        if start < end and not others.good.any() and (others.failed.any() or not is_dead):
+        if not has_worked and (others.failed.any() or not is_dead):
             return True
     return False
 

@@ -63,11 +63,13 @@ from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
 from fivenines.log_report.terms import default_period
 from fivenines_core.model.contracts import Customer, Sla
 from fivenines_core.model.gap_wording import named_gaps
+from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.spans import union
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 SLOW_LINES = 100_000
 """Reading so many lines again takes a noticeable time."""
+SHOWN_CHARS = 60
 
 
 class LogReports(NamedTuple):
@@ -115,7 +117,7 @@ def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Judged]) ->
     @cache
     def judge_without(matcher: str) -> JudgedLog | None:
         if reading.tally.lines >= SLOW_LINES:
-            typer.echo("Reading the logs again, without some doubtful requests.", err=True)
+            typer.echo(f"Reading the logs again, without {shorten(matcher, SHOWN_CHARS)}", err=True)
         try:
             with contextlib.redirect_stderr(io.StringIO()):
                 return judge(replace(options, excluded=[*(options.excluded or ()), matcher])).with_reports
@@ -125,7 +127,7 @@ def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Judged]) ->
     judge_again = judge_without if reading.is_small else None
     _print_robot(judged, judge_again)
     doubts = list(find_doubts(judged.with_reports, reading.kinds, judge_again))
-    notes = [f"{describe_doubt(doubt)} {remedy_for(doubt)}".rstrip() for doubt in doubts]
+    notes = ["\n".join(["", describe_doubt(doubt), *remedy_for(doubt)]) for doubt in doubts]
     runs = list(run_notes([each.row for each in judged.statements]))
     for note in (*notes, *runs):
         typer.echo(note, err=True)

@@ -33,7 +33,10 @@ OUTAGE = range(1000, 3000, 5)
 
 
 def notes_in(messages):
-    return re.findall(r"The result for (.*?) rests on (.*?): .*? --excluded ('.*?') leaves them out, but", messages)
+    """Return the names, the kind and the quoted option of each note that has one."""
+    quoted = "(?:'[^']*'|\"'\")+"
+    note = rf"The result for (.*?) (?:probably )?rests on (.*?): .*? leaves them out, but .*?: --excluded ({quoted})"
+    return re.findall(note, " ".join(messages.split()))
 
 
 @pytest.mark.slow
@@ -138,16 +141,17 @@ def test_a_host_or_agent_that_has_worked_once_is_named_without_an_option(doubtfu
 )
 def test_no_option_would_leave_out_a_night_in_which_nothing_worked(outage):
     worked = requests([0], path="/poll")
-    _, messages = report(OFFICE + worked + outage)
-    assert "This may be a real outage." in messages
+    from_the_proxy = requests([11 * HOUR + 1_000], path="/robots.txt")
+    _, messages = report(OFFICE + worked + from_the_proxy + outage)
+    assert "little else succeeded at those times, so this may be a real outage." in messages
     assert "excluded" not in messages
 
 
 @pytest.mark.slow
 def test_no_option_would_shorten_an_outage_that_scanners_have_shared_with_customers():
-    scans = [each for second in NIGHTS_TOO[5:11] for each in requests([second], status=502, path=f"/{second}.php")]
-    _, messages = report(OFFICE + scans + requests([15 * HOUR], status=502))
-    assert re.search("rests on requests for 6 paths that never worked.*This may be a real outage", messages)
+    scans = [each for second in NIGHTS_TOO[5:11] for each in requests([second], status=503, path=f"/{second}.php")]
+    _, messages = report(OFFICE + scans + requests([15 * HOUR], status=503))
+    assert re.search("rests on requests for 6 paths that never worked.*this may be a real outage", messages)
     assert "--excluded" not in messages
 
 
@@ -164,6 +168,14 @@ def test_a_large_log_is_read_once_and_promises_no_figure(monkeypatch):
     _, messages = report(HEALTHY + requests(OUTAGE, status=499))
     assert [said for _, said, _ in notes_in(messages)] == ["callers that gave up waiting"]
     assert "Without them" not in messages
+    assert "check yourself that this was no real outage" in messages
+
+
+@pytest.mark.slow
+def test_robots_that_get_502_have_met_an_outage():
+    _, messages = report(OFFICE + [each.replace(" 503 ", " 502 ") for each in SWEEPS + CRAWLER])
+    assert "missed its objective" in messages
+    assert "--excluded" not in messages
 
 
 def test_a_verdict_that_is_not_missed_gets_no_note():
