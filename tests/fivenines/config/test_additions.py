@@ -36,6 +36,8 @@ NEW = f"    - {URL}\n"
         ),
         ("services:\n  shop: http://a/  # one\n", f"services:\n  shop: [http://a/, '{URL}']  # one\n"),
         ("services:\n  shop: http://a/?x=1,2\n", f"services:\n  shop: ['http://a/?x=1,2', '{URL}']\n"),
+        ("services:\n  shop: http://${HOST}/\n", f"services:\n  shop: ['http://${{HOST}}/', '{URL}']\n"),
+        ("services:\n  shop: http://[::1]/\n", f"services:\n  shop: ['http://[::1]/', '{URL}']\n"),
         ("services:\n  shop: [http://a/]\n", f"services:\n  shop: [http://a/, '{URL}']\n"),
         ("services:\n  shop:\n  - http://a/  # one\n\ncfa: {}\n", f"services:\n  shop:\n  - http://a/  # one\n  - {URL}\n\ncfa: {{}}\n"),
         (
