@@ -140,7 +140,7 @@ def test_a_bare_number_is_refused_unless_a_release_gave_it_a_unit(capsys):
 @pytest.mark.parametrize("text", ["ann@a.example", "mailto:ann@a.example", '"Lee, Ann" <ann@a.example>;'])
 def test_recipients(text):
     for flag, value in values(Recipients, text):
-        recipients = value[0] if isinstance(value, list) else value
+        recipients = value[0] if isinstance(value, list | tuple) else value
         assert recipients.addresses() == ["ann@a.example"], flag
 
 
