@@ -46,7 +46,7 @@ def make_client(*, endpoint_url: str | None, region: str | None, credentials_fil
         import botocore.session  # noqa: PLC0415
         from botocore.config import Config  # noqa: PLC0415
     except ImportError as error:
-        raise ArchiveUnavailable("an archive in S3 needs boto3: python -m pip install 'boto3>=1.40'") from error
+        raise ArchiveUnavailable("an archive in S3 needs boto3: python -m pip install 'boto3>=1.45'") from error
     session = botocore.session.get_session()
     if credentials_file is not None:
         session.set_config_variable("credentials_file", str(credentials_file))
