@@ -33,8 +33,9 @@ from fivenines_core.wire.traffic import OTHER
 KINDS_MAX = 100_000
 VALUE_LENGTH_MAX = 300
 FIRST_SUCCESSES = 20_000
-SUCCESSES_OF_A_BLOCK = 50
-"""Once ``FIRST_SUCCESSES`` have been counted, at most this many of each block are. That shows which kinds are usual."""
+SUCCESSES_OF_A_BLOCK = 150
+SAMPLED_BLOCK_EVERY = 3
+"""After ``FIRST_SUCCESSES``, only so many successes of every third block count. That shows which kinds are usual."""
 WHOLE_SERVICE = -1
 """It stands in place of a part's number."""
 _ALL, _GAVE_UP, _FELL_IDLE, _NO_TENANT, _FIRST_VALUE = range(5)
@@ -75,6 +76,7 @@ class KindTally:
         """Tables with four columns: the start of an interval, the part, the kind and the failures."""
         self._successes = Counter[tuple[int, int]]()
         """The sampled successes, by part (or ``WHOLE_SERVICE``) and kind."""
+        self._blocks = 0
         self._have_worked: set[int] = set()
 
     def add(self, lines: ParsedLines, requests: Requests) -> None:
@@ -165,10 +167,14 @@ class KindTally:
         self._have_worked.update(self._number_of(_FAMILY, family) for family in set(_families_of(paths)))
 
     def _sample_of_successes(self, lines: ParsedLines, requests: Requests) -> NDArray[np.bool_]:
+        self._blocks += 1
+        has_first_successes = self._successes[WHOLE_SERVICE, _ALL] >= FIRST_SUCCESSES
+        if has_first_successes and self._blocks % SAMPLED_BLOCK_EVERY:
+            return np.zeros(len(lines), np.bool_)
         # In a large log, most successes are read without their path.
         is_fully_read = lines.columns[PATH].converted(bool) if lines.has(PATH) else np.ones(len(lines), np.bool_)
         indexes = np.flatnonzero(is_fully_read & (requests.verdict == Verdict.GOOD))
-        if self._successes[WHOLE_SERVICE, _ALL] >= FIRST_SUCCESSES:
+        if has_first_successes:
             step = 1 + len(indexes) // SUCCESSES_OF_A_BLOCK
             indexes = indexes[::step]
         is_sampled = np.zeros(len(lines), np.bool_)
