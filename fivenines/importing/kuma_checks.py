@@ -35,9 +35,6 @@ _CONTENT_TYPES = {
 _ACCEPT = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 """Kuma asks for HTML first, as a browser does, and many servers choose their response by that."""
 _PLAIN_PATH = re.compile(r"(\$|[A-Za-z_]\w*)(\.[A-Za-z_]\w*|\[\d+\])*")
-_ESCAPED_IN_JSON = re.compile(r"[^ -~]|[/<>&]")
-"""Characters that a server may escape in JSON: non-ASCII ones (Python, PHP), ``/`` (PHP), and ``<>&`` (Go)."""
-_HTML_TAG = re.compile(r"</?[A-Za-z!]")
 _NOTES = {
     "description": "its description is not imported",
     "expiry_notification": "a certificate opens a ticket at min_days, not on the days in Kuma's settings",
@@ -158,11 +155,6 @@ def _keyword(entry: Entry, monitor: Section) -> Settings:
     # A quote mark next to JSON's punctuation suggests that the keyword is a piece of JSON.
     if re.search(r'"[:,]|[:,{\[]"', keyword):
         entry.changes.append("Kuma removes the spacing from JSON before it looks for the keyword; fivenines does not")
-    if _ESCAPED_IN_JSON.search(keyword) and not _HTML_TAG.search(keyword):
-        entry.changes.append(
-            r"if the response is JSON, Kuma decodes escapes such as \u00e9 and \/ before it looks for the keyword; "
-            "here that takes a condition under require"
-        )
     return _http(entry, monitor) | {"lacks" if monitor.number("invert_keyword") else "expect_body": keyword}
 
 

@@ -70,7 +70,7 @@ def test_columns_become_settings(columns, settings):
         ({"proxyId": 1}, "changed", "proxy"),
         ({"maxredirects": 99}, "changed", "lowered to 50"),
         ({"type": "push", "pushToken": "short"}, "changed", "new URL"),
-        ({"type": "keyword", "keyword": "opérationnel"}, "changed", "escapes"),
+        ({"type": "keyword", "keyword": '"status":"up"'}, "changed", "spacing"),
         ({"timeout": "1e999"}, "left out", "timeout"),
         ({"upsideDown": True}, "left out", "expects a failure"),
         ({"active": False}, "left out", "paused"),
