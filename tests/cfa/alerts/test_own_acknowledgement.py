@@ -21,7 +21,7 @@ from cfa.delivery.sending.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.messages.compose import compose
 from cfa.messages.message import MessageContext
-from cfa.reports.model.incidents import _outages
+from cfa.reports.model.incidents import ReportedIncident
 from cfa.state.database import EngineDatabase
 from fivenines.cli import app
 from fivenines_core.io.listener import listening
@@ -55,7 +55,8 @@ def test_the_other_team_is_not_acknowledged_even_after_a_restart():
         None,
         ["ada", None],
     )
-    assert [bool(next(_outages(incident, each)).acknowledged_at) for each in ("blog", "shop")] == [True, False]
+    outages = ReportedIncident.of(incident, story.config.cfa.inventory).outages
+    assert {outage.service: bool(outage.acknowledged_at) for outage in outages} == {"blog": True, "shop": False}
 
 
 @pytest.mark.parametrize(("services", "shown"), [((), ()), (("shop", "blog"), ()), (("blog", "blog"), ("blog",))])
