@@ -4,8 +4,6 @@ import asyncio
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from msgspec.structs import replace
-
 from fivenines.config import Config
 from fivenines.config.discover import KubernetesEntry
 from fivenines.kubernetes.api import ListingFailed, list_objects
@@ -51,7 +49,7 @@ async def find_routes(remembered: Sequence[Route], config: Config, now: float, t
     wanted = [route for route in routes if route.schemes_to_try and route.entry_among(config.discovery_entries)]
     trial = Trial(config)
     await trial.run([route for route in wanted if service_name(route.host) not in written], trial_seconds)
-    routes = [replace(route, scheme=trial.schemes.get(route.key, route.scheme)) for route in routes]
+    routes = [route.working_over(trial.schemes.get(route.key)) for route in routes]
 
     return Findings(
         routes=without_replaced(routes),

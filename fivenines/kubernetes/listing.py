@@ -127,7 +127,8 @@ def _with_memory(listed: Route, earlier: Route | None) -> Route:
     """Return a listed route with what is known of it. An object that is made anew keeps its claim to the host."""
     if earlier is None:
         return listed
-    return replace(listed, created_at=earlier.created_at, found_at=earlier.found_at, scheme=earlier.scheme)
+    known = replace(listed, created_at=earlier.created_at, found_at=earlier.found_at, scheme=earlier.scheme)
+    return replace(known, is_scheme_borrowed=earlier.is_scheme_borrowed or earlier.key != listed.key)
 
 
 def _owners(routes: Sequence[Route]) -> dict[str, str]:

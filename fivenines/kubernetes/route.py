@@ -30,6 +30,8 @@ class Route(msgspec.Struct, frozen=True, kw_only=True):
     found_at: float
     scheme: Scheme | None = None
     """The scheme over which it has worked. Until it has, it is not watched."""
+    is_scheme_borrowed: bool = False
+    """True while it has only the scheme of the route whose place it has taken. Its own may be the other."""
     deleted_at: float | None = None
     incident: str = ""
     """The incident in which its service has paged since it was deleted."""
@@ -61,12 +63,17 @@ class Route(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def schemes_to_try(self) -> tuple[Scheme, ...]:
         """The schemes over which it has yet to be tried, the better first."""
-        if self.deleted_at is not None or self.scheme == "https":
+        own_scheme = None if self.is_scheme_borrowed else self.scheme
+        if self.deleted_at is not None or own_scheme == "https":
             return ()
         # With a certificate, plain HTTP is mostly redirected by the controller, and says nothing about the backend.
         if self.has_tls:
             return ("https",)
-        return () if self.scheme else ("https", "http")
+        return () if own_scheme else ("https", "http")
+
+    def working_over(self, scheme: Scheme | None) -> "Route":
+        """Return it with the scheme over which it has just worked, if there is one."""
+        return msgspec.structs.replace(self, scheme=scheme, is_scheme_borrowed=False) if scheme else self
 
     def entry_among(self, entries: Sequence[KubernetesEntry]) -> KubernetesEntry | None:
         """Return the entry that has listed it. If that has been edited since, any entry for its domain stands in."""

@@ -36,6 +36,7 @@ class Tickets:
             Remark(route, findings.not_working[route.key])
             for route in findings.routes
             if route.key in findings.not_working and now - route.found_at >= NOT_WORKING_SECONDS
+            if not route.is_scheme_borrowed  # it is watched, so its failure pages
         ]
         remarks = [*overdue, *(remark for remark in findings.remarks if remark.needs_attention)]
         if not findings.failures:  # a failed listing has no remarks, which does not show that they are mended

@@ -238,6 +238,16 @@ def test_a_move_to_an_http_route_keeps_the_service_and_its_check(works):
     assert [(str(each), each.deleted_at) for each in story.shop.discovered_from] == [("HTTPRoute shop/web", None)]
 
 
+def test_a_route_that_has_taken_anothers_place_is_tried_until_it_has_a_scheme_of_its_own():
+    story = _Story()
+    story.list(ingress(SHOP))
+    for now in (115, 130):
+        story.list(http_route(SHOP), now=now, works=False)
+    (route,) = story.routes
+    assert (route.scheme, route.schemes_to_try) == ("https", ("https", "http"))
+    assert (route.working_over("http").scheme, route.working_over("http").schemes_to_try) == ("http", ())
+
+
 def test_a_failed_listing_changes_nothing_even_after_an_edit_of_the_entry():
     story = _Story(when_removed="forget")
     story.list(ingress(SHOP))
