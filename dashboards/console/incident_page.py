@@ -125,13 +125,12 @@ def build(
     """
     own = [services.get(name) or Service(name=name) for name in services_of(incident)[:SERVICES_MAX]]
     update_numbers = {update: number for number, update in numbered_updates(incident.timeline).items()}
-    notifies = not own or any(service.notifies for service in own)
     return IncidentPage(
         faults=tuple((fault.since, fault_text(fault, incident)) for fault in incident.faults[-MAX_FAULTS:]),
         facts=(
-            _duration_fact(incident, now, notifies=notifies),
+            _duration_fact(incident, now),
             *_cost_facts(incident, narrowed or incident, own, services),
-            _notified_fact(incident, notifies=notifies),
+            _notified_fact(incident),
         ),
         next_steps=_next_steps(incident),
         contacts=tuple(service for service in own if service.runbook or service.owner),
@@ -189,7 +188,7 @@ def graph_span(incident: Incident, now: float, *, has_fine_steps: bool = True) -
     return int(incident.started_at - margin), None if ended_at is None else int(ended_at + margin)
 
 
-def _duration_fact(incident: Incident, now: float, *, notifies: bool) -> Fact:
+def _duration_fact(incident: Incident, now: float) -> Fact:
     if incident.is_about_standing_errors and incident.state == "open":
         return Fact("Seen for", duration_of(incident, now), "these errors are no outage, and page nobody")
     if incident.state == "open":
@@ -197,7 +196,7 @@ def _duration_fact(incident: Incident, now: float, *, notifies: bool) -> Fact:
         pages = [each.at for each in incident.timeline if each.event == "paged" and each.at >= incident.started_at]
         first_paged_at = min(pages, default=incident.paged_at)
         paged = ""
-        if first_paged_at and notifies:
+        if first_paged_at and incident.notifies:
             paged = f", paged after {wording.duration(first_paged_at - start_before_page(incident, first_paged_at))}"
         return Fact(
             "Duration",
@@ -303,7 +302,7 @@ def _request_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
     return facts
 
 
-def _notified_fact(incident: Incident, *, notifies: bool) -> Fact:
+def _notified_fact(incident: Incident) -> Fact:
     """Return the destinations that have accepted the notification, and those still pending.
 
     ``incident.told`` maps each destination to the time at which it accepted, or to None while that is pending. It
@@ -312,7 +311,7 @@ def _notified_fact(incident: Incident, *, notifies: bool) -> Fact:
     if incident.told is None:
         return Fact("Notified", wording.NOTHING, "")
     if not incident.told:
-        if not notifies:
+        if not incident.notifies:
             return Fact("Notified", "Nobody", "it has notify: none")
         if incident.is_blip:
             return Fact("Notified", "Nobody", "it was too short to page")

@@ -57,7 +57,7 @@ def test_healthy_time_between_returns_is_in_no_duration(services):
     story = flapping(*services)
     story.restart()
     story.run(150, down(*services))
-    fact = _duration_fact(in_console(story), START + story.second, notifies=True)
+    fact = _duration_fact(in_console(story), START + story.second)
     assert "3 min 30 s" in str(fact)
     assert "paged after 2 min" in str(fact)
     story.run(620)
