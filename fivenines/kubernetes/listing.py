@@ -26,7 +26,7 @@ class Listing(NamedTuple):
 
 
 class Remark(NamedTuple):
-    """Why a route is not watched, or not as its object says. ``needs_attention`` is False if that is likely intended."""
+    """The reason for skipping a route or its annotations. ``needs_attention`` is False if that is likely intended."""
 
     route: Route
     reason: str

@@ -26,7 +26,7 @@ RELOAD_SECONDS = 30.0
 
 
 class RunningUp(NamedTuple):
-    """What discovery needs of ``fivenines up``."""
+    """The functions of ``fivenines up`` that discovery calls."""
 
     written: Callable[[], Config]
     """Return the file's settings, as they were last applied."""

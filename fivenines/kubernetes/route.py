@@ -13,7 +13,7 @@ Scheme = Literal["https", "http"]
 
 
 class Route(msgspec.Struct, frozen=True, kw_only=True):
-    """What the cluster says of a route, followed by what fivenines has found out about it."""
+    """One host of one object: first the fields from the cluster, and then the results of watching it."""
 
     host: str
     kind: str
@@ -38,12 +38,12 @@ class Route(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def key(self) -> tuple[str, str, str, str]:
-        """What identifies it from one listing to the next."""
+        """The fields that identify it from one listing to the next."""
         return self.host, self.kind, self.namespace, self.name
 
     @property
     def place(self) -> tuple[str, str, str]:
-        """What it has in common with a route that takes its place, as after a move to an HTTPRoute."""
+        """The fields that it shares with a route that replaces it, as after a move to an HTTPRoute."""
         return self.host, self.namespace, self.probed_path
 
     @property
