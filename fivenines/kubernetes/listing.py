@@ -128,7 +128,9 @@ def _with_memory(listed: Route, earlier: Route | None) -> Route:
     if earlier is None:
         return listed
     known = replace(listed, created_at=earlier.created_at, found_at=earlier.found_at, scheme=earlier.scheme)
-    return replace(known, is_scheme_borrowed=earlier.is_scheme_borrowed or earlier.key != listed.key)
+    # A host that had its own certificate is used over HTTPS. Falling back to HTTP would hide a move that has lost it.
+    borrows_now = earlier.key != listed.key and not earlier.has_tls
+    return replace(known, is_scheme_borrowed=earlier.is_scheme_borrowed or borrows_now)
 
 
 def _owners(routes: Sequence[Route]) -> dict[str, str]:

@@ -248,6 +248,17 @@ def test_a_route_that_has_taken_anothers_place_is_tried_until_it_has_a_scheme_of
     assert (route.working_over("http").scheme, route.working_over("http").schemes_to_try) == ("http", ())
 
 
+def test_a_host_that_had_a_certificate_does_not_fall_back_to_http_after_a_move():
+    story = _Story()
+    secure = ingress(SHOP)
+    secure["spec"]["tls"] = [{"hosts": [SHOP]}]
+    story.list(secure)
+    for now in (115, 130):
+        story.list(http_route(SHOP), now=now, works=False)
+    (route,) = story.routes
+    assert (route.kind, route.scheme, route.schemes_to_try) == ("HTTPRoute", "https", ())
+
+
 def test_a_failed_listing_changes_nothing_even_after_an_edit_of_the_entry():
     story = _Story(when_removed="forget")
     story.list(ingress(SHOP))
