@@ -7,7 +7,7 @@ from fivenines_core.model.formatting import duration, join_names, uptime_percent
 
 NAMES_MAX = 4
 OPTION_LENGTH_MAX = 4_000
-_UNTRIED = "The logs are too large to read again, or a pipe. So check yourself that this was no real outage."
+UNTRIED = "The logs are too large to read again, or a pipe. So check yourself that this was no real outage."
 
 
 def describe_doubt(doubt: Doubt) -> str:
@@ -33,7 +33,7 @@ def remedy_for(doubt: Doubt) -> list[str]:
     kind = doubt.suspect.kind
     if _objection(doubt) or len(kind.matcher) > OPTION_LENGTH_MAX:
         return []
-    untried = [] if doubt.is_tried else [_UNTRIED]
+    untried = [] if doubt.is_tried else [UNTRIED]
     option = f"--excluded {shlex.quote(kind.matcher)}"
     return [*untried, f"This option leaves them out, but {kind.risk}:", f"  {option}"]
 

@@ -125,8 +125,10 @@ class KindTally:
         fixed_kinds = {_GAVE_UP: GAVE_UP, _FELL_IDLE: FELL_IDLE, _NO_TENANT: without_a_tenant(self._log)}
         of_fields = {_ROUTE: doubtful_kinds.at_route, HOST: doubtful_kinds.at_host, USER_AGENT: doubtful_kinds.of_agent}
         values = list(self._numbers)
+        # A part without any success, such as a dead host, does not show what is usual.
+        usual_in = part if self._successes[part, _ALL] else WHOLE_SERVICE
         for number in np.flatnonzero(shares > least_share).tolist():
-            if number == _ALL or 2 * self._successes[part, number] > self._successes[part, _ALL]:
+            if number == _ALL or 2 * self._successes[usual_in, number] > self._successes[usual_in, _ALL]:
                 continue
             if number in fixed_kinds:
                 yield fixed_kinds[number], [number], self._may_have_worked(number)

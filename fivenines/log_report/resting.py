@@ -4,7 +4,7 @@ A result *rests* on a kind if most of its downtime goes without it. An estimate 
 judged again without each, so that the figure which is promised for an option is the one that it gives.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from math import ceil, floor
 from typing import NamedTuple
@@ -69,31 +69,37 @@ def find_doubts(judged: JudgedLog, tally: KindTally, judge_without: JudgeWithout
     """Yield what the results rest on, beginning with that of the service. Each result gets at most one kind."""
     results = _results(judged.reports)
     least_share = LEAST_SHARE_TO_TRY if judge_without else LEAST_SHARE_UNTRIED
-    by_matcher = _suspects(judged.log, results, tally, least_share)
     explained: set[str] = set()
     tried = 0
-    for matcher, suspects in by_matcher.items():
-        names = [name for name in suspects if name not in explained]
-        if not names or tried == KINDS_MAX:
+    for suspects in _suspects(judged.log, results, tally, least_share).values():
+        unexplained = {name: suspect for name, suspect in suspects.items() if name not in explained}
+        if not unexplained or tried == KINDS_MAX:
             continue
         tried += 1
-        doubt = Doubt(suspects[names[0]], names)
-        if judge_without:
-            without = judge_without(matcher)
-            if without is None:
-                continue
-            remaining = _results(without.reports)
-            names = [
-                name for name in names if name not in remaining or 2 * remaining[name].seconds < results[name].seconds
-            ]
-            if not names:
-                continue
-            first = suspects[names[0]]
-            figures = remaining[names[0]].figures if names[0] in remaining else None
-            is_dead = first.kind.can_succeed and not first.may_have_worked
-            doubt = Doubt(first, names, figures, may_hide_outage(judged, without, is_dead=is_dead), is_tried=True)
-        explained.update(names)
-        yield doubt
+        doubt = _try(unexplained, judged, judge_without) if judge_without else _untried(unexplained)
+        if doubt:
+            explained.update(doubt.names)
+            yield doubt
+
+
+def _untried(suspects: Mapping[str, Suspect]) -> Doubt:
+    """Return the doubt about one kind, whose ``suspects`` are by the name of a result, from the estimate alone."""
+    return Doubt(next(iter(suspects.values())), list(suspects))
+
+
+def _try(suspects: Mapping[str, Suspect], judged: JudgedLog, judge_without: JudgeWithout) -> Doubt | None:
+    """Judge the logs without one kind, and return the doubt about the results that then lose most of their downtime."""
+    without = judge_without(next(iter(suspects.values())).kind.matcher)
+    if without is None:
+        return None
+    before, after = _results(judged.reports), _results(without.reports)
+    names = [name for name in suspects if name not in after or 2 * after[name].seconds < before[name].seconds]
+    if not names:
+        return None
+    first = suspects[names[0]]
+    remaining = after[names[0]].figures if names[0] in after else None
+    is_dead = first.kind.can_succeed and not first.may_have_worked
+    return Doubt(first, names, remaining, may_hide_outage(judged, without, is_dead=is_dead), is_tried=True)
 
 
 def _results(reports: Sequence[Report]) -> dict[str, _Result]:
@@ -125,9 +131,14 @@ def _suspects(
             continue
         weigh = partial(costs_in(result.period).seconds, part_numbers[name])
         suspects = tally.suspects(part_numbers[name], least_share, weigh)
-        for suspect in sorted(suspects, key=lambda each: (not may_be_left_out(each), -round(each.share, 2))):
+        for suspect in sorted(suspects, key=_likeliest_first):
             by_matcher.setdefault(suspect.kind.matcher, {})[name] = suspect
     return by_matcher
+
+
+def _likeliest_first(suspect: Suspect) -> tuple[bool, float, bool]:
+    """Return a sort key. If a dead host and one of its routes have the same failures, the host is the cause."""
+    return not may_be_left_out(suspect), -round(suspect.share, 2), suspect.may_have_worked
 
 
 def may_be_left_out(suspect: Suspect) -> bool:

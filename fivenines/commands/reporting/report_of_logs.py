@@ -51,7 +51,7 @@ from fivenines.discovery.log_sample import LogSample
 from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement
-from fivenines.log_report.doubt_wording import describe_doubt, remedy_for
+from fivenines.log_report.doubt_wording import UNTRIED, describe_doubt, remedy_for
 from fivenines.log_report.line_account import account_in_sentences, account_of_lines, caveats, remarks
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.record import GivenTime, watched_time
@@ -79,8 +79,8 @@ class LogReports(NamedTuple):
     statements: Sequence[Statement]
 
 
-class _Judged(NamedTuple):
-    """One reading of the logs. ``of_customers`` are those statements whose figures the report does not have."""
+class _Outcome(NamedTuple):
+    """The documents from one reading of the logs. ``of_customers`` are the statements whose figures the report lacks."""
 
     reading: LogReading
     log: CountedLog
@@ -89,7 +89,8 @@ class _Judged(NamedTuple):
     of_customers: Sequence[Statement] = ()
 
     @property
-    def with_reports(self) -> JudgedLog:
+    def judged(self) -> JudgedLog:
+        """The log with every report that has figures of its own."""
         return JudgedLog(self.log, [self.report, *(each.report for each in self.of_customers)])
 
 
@@ -109,10 +110,10 @@ def report_under_sla(options: LogOptions, settings: CfaConfig, sla: Sla, period_
     return _with_doubts(options, partial(_judge_by_sla, settings, sla, period_in))
 
 
-def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Judged]) -> LogReports:
+def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Outcome]) -> LogReports:
     """Judge the logs, and then say what the results rest on, and which runs and gaps make them doubtful."""
-    judged = judge(options)
-    reading = judged.reading
+    outcome = judge(options)
+    reading = outcome.reading
 
     @cache
     def judge_without(matcher: str) -> JudgedLog | None:
@@ -120,35 +121,36 @@ def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Judged]) ->
             typer.echo(f"Reading the logs again, without {shorten(matcher, SHOWN_CHARS)}", err=True)
         try:
             with contextlib.redirect_stderr(io.StringIO()):
-                return judge(replace(options, excluded=[*(options.excluded or ()), matcher])).with_reports
+                return judge(replace(options, excluded=[*(options.excluded or ()), matcher])).judged
         except ValueError:  # no request is left
             return None
 
     judge_again = judge_without if reading.is_small else None
-    _print_robot(judged, judge_again)
-    doubts = list(find_doubts(judged.with_reports, reading.kinds, judge_again))
+    _print_robot(outcome, judge_again)
+    doubts = list(find_doubts(outcome.judged, reading.kinds, judge_again))
     notes = ["\n".join(["", describe_doubt(doubt), *remedy_for(doubt)]) for doubt in doubts]
-    runs = list(run_notes([each.row for each in judged.statements]))
+    runs = list(run_notes([each.row for each in outcome.statements]))
     for note in (*notes, *runs):
         typer.echo(note, err=True)
-    _print_gaps(judged.report, judged.of_customers)
-    missing = (*judged.report.missing, *map(describe_doubt, doubts), *runs)
-    return LogReports(replace(judged.report, missing=missing), judged.statements)
+    _print_gaps(outcome.report, outcome.of_customers)
+    missing = (*outcome.report.missing, *map(describe_doubt, doubts), *runs)
+    return LogReports(replace(outcome.report, missing=missing), outcome.statements)
 
 
-def _print_robot(judged: _Judged, judge_without: JudgeWithout | None) -> None:
+def _print_robot(outcome: _Outcome, judge_without: JudgeWithout | None) -> None:
     """Print how to leave out a suspected robot, unless it may have been the only caller in a real outage."""
-    robot = judged.report.failing_routes and judged.report.failing_routes.robot
+    robot = outcome.report.failing_routes and outcome.report.failing_routes.robot
     if not robot:
         return
     without = judge_without(robot.matcher) if judge_without else None
-    if without and may_hide_outage(judged.with_reports, without, is_dead=False):
+    if without and may_hide_outage(outcome.judged, without, is_dead=False):
         return
-    for line in (*robot_lines(robot), route_wording.FOR_A_REPORT, f"  {route_wording.option(robot)}"):
+    untried = [] if judge_without else [UNTRIED]
+    for line in (*robot_lines(robot), *untried, route_wording.FOR_A_REPORT, f"  {route_wording.option(robot)}"):
         typer.echo(line, err=True)
 
 
-def _judge_by_objective(settings: CfaConfig, period_in: PeriodIn, options: LogOptions) -> _Judged:
+def _judge_by_objective(settings: CfaConfig, period_in: PeriodIn, options: LogOptions) -> _Outcome:
     now = time.time()
     config = _as_config(options)
     zone = config.cfa.report_zone
@@ -164,15 +166,15 @@ def _judge_by_objective(settings: CfaConfig, period_in: PeriodIn, options: LogOp
     report = _with_routes(report, reading)
     print_table(wording.worst_parts(report))
     if not settings.customers:
-        return _Judged(reading, log, report)
+        return _Outcome(reading, log, report)
     zone_of_contracts = zone if options.time_zone else settings.report_zone
     statements = statements_of_customers(
         log, settings, name=options.name, chosen=chosen, zone=zone_of_contracts, now=now
     )
-    return _Judged(reading, log, report, statements, of_customers=statements)
+    return _Outcome(reading, log, report, statements, of_customers=statements)
 
 
-def _judge_by_sla(settings: CfaConfig, sla: Sla, period_in: PeriodIn, options: LogOptions) -> _Judged:
+def _judge_by_sla(settings: CfaConfig, sla: Sla, period_in: PeriodIn, options: LogOptions) -> _Outcome:
     now = time.time()
     config = _as_config(options)
     usual_zone = config.cfa.report_zone if options.time_zone else settings.report_zone
@@ -193,7 +195,7 @@ def _judge_by_sla(settings: CfaConfig, sla: Sla, period_in: PeriodIn, options: L
         typer.echo(wording.SETTINGS_IGNORED, err=True)
     report = _with_routes(report, reading)
     print_table(wording.worst_tenants(report))
-    return _Judged(reading, log, report, [each for each in statements if each.row.name != OTHER])
+    return _Outcome(reading, log, report, [each for each in statements if each.row.name != OTHER])
 
 
 def _counted(

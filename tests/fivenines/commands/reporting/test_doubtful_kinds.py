@@ -111,6 +111,25 @@ def test_the_kind_with_most_downtime_is_named_and_its_option_gives_the_promised_
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("path", ["/cart", "/icon32.png"], ids=["the usual route", "a rare route"])
+def test_under_an_sla_a_tenant_that_has_never_worked_rests_on_its_host(path):
+    Path("fivenines.yaml").write_text(SLA)
+    icons = requests(OFFICE_HOURS[::9], path="/icon32.png")
+    dead_host = requests(NIGHTS_TOO, status=502, host="old", path=path)
+    _, messages = report(OFFICE + icons + dead_host, "--sla", "gold")
+    assert notes_in(messages) == [("old", "requests for the host old", "'host=\"old\"'")]
+
+
+@pytest.mark.slow
+def test_a_large_log_does_not_blame_a_dead_tenant_on_the_usual_route(monkeypatch):
+    monkeypatch.setattr(file_texts, "SMALL_BYTES", 0)
+    Path("fivenines.yaml").write_text(SLA)
+    _, messages = report(OFFICE + DEAD_HOST, "--sla", "gold")
+    assert "The result for old probably rests on requests for the host old" in messages
+    assert "--excluded" not in messages
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("doubtful", "success"),
     [(DEAD_HOST, {"host": "old"}), (CRAWLER, {"agent": "Crawler/1.0 (it's a robot)"})],
@@ -134,7 +153,10 @@ def test_a_host_or_agent_that_has_worked_once_is_named_without_an_option(doubtfu
             id="a route that has worked",
         ),
         pytest.param(
-            [line(time=f"04/Mar/2024:21:{minute:02}:00 +0000", status=502, path="/poll") for minute in range(60)],
+            [
+                line(time=f"04/Mar/2024:21:{minute:02}:00 +0000", status=502, host="acme", path="/poll")
+                for minute in range(60)
+            ],
             id="one caller, as a robot would be",
         ),
     ],

@@ -111,6 +111,16 @@ def test_the_pasted_line_removes_the_robots_failures_and_no_others(path):
     assert "failed 21 (5xx or no response: 21)\n left out 84 " in report(*option)
 
 
+@pytest.mark.parametrize("is_large", [False, True])
+def test_the_robots_option_comes_with_a_warning_if_it_could_not_be_tried(is_large, monkeypatch):
+    if is_large:
+        monkeypatch.setattr(file_texts, "SMALL_BYTES", 0)
+    LOG.write_text(site())
+    output = report()
+    advice = output[output.index("Only if no customer uses that route") : output.index(" --excluded ")]
+    assert ("check yourself that this was no real outage" in advice) == is_large
+
+
 def test_watch_and_the_check_give_the_line_with_the_files_exclusions_and_do_not_apply_it():
     LOG.write_text(site() + line(path="/healthz"))
     watched = run("watch", "--name", "api", "--no-start", "--clients", "access.log")
