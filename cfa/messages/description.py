@@ -48,7 +48,7 @@ class Description:
 
     @property
     def title(self) -> str:
-        """What fails and how, in one line."""
+        """One line with the failing name and its problem."""
         return self.problem if self.named is None else with_name(self.named, self.problem)
 
 

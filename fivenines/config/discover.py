@@ -99,7 +99,7 @@ def owners_of_discovered(entries: Sequence[KubernetesEntry], default_team: str |
 
 
 class Discover(Frozen):
-    """Where services are found without being written down. See docs/guide/kubernetes-discovery.md."""
+    """The sources of services that are not written in the file. See docs/guide/kubernetes-discovery.md."""
 
     kubernetes: Annotated[
         tuple[KubernetesEntry, ...],

@@ -39,7 +39,7 @@ class _Job(NamedTuple):
 
 
 class Handover:
-    """What one component passes from each of its runs to the next. It never holds on to a run that has ended."""
+    """The objects that one component passes from each of its runs to the next. It never holds on to a run that has ended."""
 
     def __init__(self) -> None:
         self.owners: dict[_Key, _Owner] = {}

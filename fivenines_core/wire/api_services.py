@@ -257,7 +257,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Refusals(msgspec.Struct, frozen=True, kw_only=True):
-    """How many of the last five minutes' ``requests`` were ``refused`` with a 4xx, and the commonest ``status``."""
+    """The last five minutes' ``requests``, those ``refused`` with a 4xx, and the commonest ``status`` of these."""
 
     refused: int
     requests: int

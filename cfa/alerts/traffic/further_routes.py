@@ -15,7 +15,7 @@ from fivenines_core.wire.marks import Timestamp
 
 
 class NamedRoutes(msgspec.Struct, omit_defaults=True):
-    """What pages have said of routes and hosts, and the ``further`` ones, which began to fail after the first."""
+    """The routes and hosts that pages have named, and the ``further`` ones, which began to fail after the first."""
 
     leads: tuple[Lead, ...] = ()
     """Those of the latest page."""

@@ -23,7 +23,7 @@ MISCONFIGURED = "misconfigured"
 
 
 class DiscoveryResult(NamedTuple):
-    """What discovery does with one ``host`` of one object, its ``source``. ``label`` is the outcome in a word."""
+    """The outcome of discovery for one ``host`` of one object, its ``source``. ``label`` gives it in a word."""
 
     label: str
     host: str

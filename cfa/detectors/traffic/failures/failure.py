@@ -1,4 +1,4 @@
-"""What is remembered of the failure of one series, and what its counts last said about it (pure).
+"""The stored state of the failure of one series, with the latest finding from its counts (pure).
 
 Its start and its end come from what the counts cover, and not from the clock. So a source that cannot be read proves
 nothing.

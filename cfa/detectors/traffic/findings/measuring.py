@@ -98,7 +98,7 @@ def _failing_fraction(edge: Span, failure: OpenFailure, counts: CountTable, tick
 
 
 class _Lateness(NamedTuple):
-    """How much earlier a failure ends by its writers' own times, and how much earlier it may begin."""
+    """The seconds by which a failure ends earlier by its writers' own times, and by which it may begin earlier."""
 
     of_end: float = 0.0
     of_start: float = 0.0

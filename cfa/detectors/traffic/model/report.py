@@ -106,7 +106,7 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def source(self) -> TrafficSource:
-        """Who counts it."""
+        """The source of its counts."""
         return self.series.source
 
     @property
@@ -126,7 +126,7 @@ class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def severity(self) -> Severity:
-        """What it deserves."""
+        """Its severity, which is "watch" until it is due."""
         if not self.is_due:
             return "watch"
         return "ticket" if self.is_ticket else "page"
