@@ -3,4 +3,4 @@
 The package's metadata is built from it. Read it here, because a checkout's metadata is stale until the next install.
 """
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"

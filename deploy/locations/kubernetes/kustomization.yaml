@@ -6,7 +6,7 @@ kind: Kustomization
 namespace: fivenines
 resources: [centre.yaml, canaries.yaml]
 images:
-  - {name: fivenines, newName: registry.example.org/fivenines, newTag: 0.6.0}   # change
+  - {name: fivenines, newName: registry.example.org/fivenines, newTag: 0.7.0}   # change
 configMapGenerator:
   # A fixed name, so that a change is reloaded: a reload rejects a mistake, whereas a restart would stop at it.
   - {name: centre, files: [fivenines.yaml], options: {disableNameSuffixHash: true}}
