@@ -5,6 +5,8 @@ from dataclasses import dataclass
 
 import yaml
 
+from fivenines_core.model.grouping import group_by
+
 PROMETHEUS_URL = "http://127.0.0.1:9090"
 SCRAPE_INTERVAL = "5s"
 TOKEN_FILE = "fivenines_token"  # noqa: S105 (a file beside prometheus.yml)
@@ -32,9 +34,7 @@ def prometheus_config(
 
     ``access`` has the token and TLS settings by job. Nothing is global, so that a job works when copied elsewhere.
     """
-    jobs: dict[str, list[ScrapeTarget]] = {}
-    for target in targets:
-        jobs.setdefault(target.job, []).append(target)
+    jobs = group_by(targets, lambda target: target.job)
     config = {
         "scrape_configs": [
             {

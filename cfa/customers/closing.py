@@ -25,6 +25,7 @@ from cfa.state.file import NotStoredError
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.handover import carry_over, rest_of
 from fivenines_core.model.contracts import Customer
+from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_customers import CustomerRow
 
 CATCH_UP_PERIODS = 3
@@ -127,9 +128,7 @@ class Closing:
 
     async def release_automatic(self) -> None:
         """Release the reports under ``send: automatically`` that have their counts, and need no review."""
-        by_period: dict[str, list[ContractPeriod]] = {}
-        for contract in filter(self._has_turn, self._automatic()):
-            by_period.setdefault(contract.period.name, []).append(contract)
+        by_period = group_by(filter(self._has_turn, self._automatic()), lambda contract: contract.period.name)
         for period, contracts in by_period.items():
             computed = await self._desk.drafts(Period.parse(period, self._config.report_zone))
             with contextlib.suppress(NotStoredError):  # the reports keep their turn until the disk has room

@@ -13,6 +13,7 @@ from typing import Literal, NamedTuple
 import msgspec
 
 from cfa.incidents.incident import Incident
+from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.marks import NEVER
 
 NotificationKind = Literal["trigger", "update", "resolve", "ticket"]
@@ -261,7 +262,4 @@ class DrillDelivery:
 
 def by_incident(notifications: Iterable[Notification]) -> dict[str, list[Notification]]:
     """Group notifications by their incident's id, and keep their order."""
-    groups: dict[str, list[Notification]] = {}
-    for notification in notifications:
-        groups.setdefault(notification.incident.id, []).append(notification)
-    return groups
+    return group_by(notifications, lambda notification: notification.incident.id)

@@ -26,6 +26,7 @@ from cfa.statistics.evidence import SequentialTest
 from cfa.statistics.matrix import StatusMatrix
 from cfa.statistics.objective import Objective
 from cfa.statistics.windows import GOOD, KINDS, RESOLUTIONS, Counts, RollingWindows, sum_by_kind
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.resources import is_check
 from fivenines_core.wire.categories import Connection, Level, Outcome
 from fivenines_core.wire.observation import Observation
@@ -51,10 +52,7 @@ class AttemptGroup(msgspec.Struct, frozen=True):
 def _by_bucket(groups: list[AttemptGroup]) -> dict[int, list[AttemptGroup]]:
     """Sort groups by the start of the windows' shortest bucket into which they fall."""
     width = RESOLUTIONS[0].seconds
-    buckets: dict[int, list[AttemptGroup]] = {}
-    for group in groups:
-        buckets.setdefault(int(group.at) // width * width, []).append(group)
-    return buckets
+    return group_by(groups, lambda group: int(group.at) // width * width)
 
 
 class CanaryStatistics:

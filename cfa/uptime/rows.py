@@ -7,7 +7,6 @@ The charges come in three :class:`Stages`: with nothing excused (``everything``)
 (``unplanned``), and with the exclusions excused too (``unexcused``). The differences are the excused downtime.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from math import ceil, floor
@@ -23,6 +22,7 @@ from cfa.uptime.requests.downtime import Downtime, spans_of
 from cfa.uptime.requests.worst import worst_source
 from cfa.uptime.stages import Stages
 from fivenines_core.model.formatting import failed_percent
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.spans import Span, clip, length, subtract, union
 from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.slots import SLOT_SECONDS
@@ -111,9 +111,7 @@ class Rows:
 
     def of_outages(self, pieces: Iterable[Piece], start: float, end: float) -> Iterator[DowntimeRow]:
         """Yield the outages of a period, given its ``pieces``."""
-        by_outage = defaultdict(list)
-        for piece in pieces:
-            by_outage[piece.outage.id].append(piece)
+        by_outage = group_by(pieces, lambda piece: piece.outage.id)
         for episode in self._episodes:
             own = [piece for outage in episode.of_checks for piece in by_outage.get(outage.id, ())]
             spans = clip(episode.spans, start, end)

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import msgspec
 import numpy as np
 
+from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import BAD, Level, Source
 from fivenines_core.wire.counts import OUTCOMES
@@ -149,9 +150,7 @@ def _sum_by_interval(group: Ints, rows: Totals) -> Totals:
 
 def combine_partial_counts(partial_counts: Iterable[PartialCounts], start: float, end: float) -> list[Availability]:
     """Return the availability for each source and level, from counts that cover different intervals of the span."""
-    by_observer: dict[tuple[Source, Level], list[PartialCounts]] = {}
-    for part in partial_counts:
-        by_observer.setdefault((part.source, part.level), []).append(part)
+    by_observer = group_by(partial_counts, lambda part: (part.source, part.level))
     intervals = len(range(0, int(end - interval_of(start)), INTERVAL_SECONDS))
     return [_build_availability(by_observer[observer], intervals) for observer in sorted(by_observer)]
 

@@ -17,6 +17,8 @@ from typing import NamedTuple
 
 import msgspec
 
+from fivenines_core.model.grouping import group_by
+
 HEAD_LINES = 16
 HEAD_BYTES = 128 * 1024
 WHOLE = 2**62
@@ -131,13 +133,11 @@ def find_again(positions: Mapping[str, Position], files: Collection[SeenFile]) -
     two positions get the same file.
     """
     current = _current_paths(files)
-    by_first_line = defaultdict(list)
-    for file in files:
-        by_first_line[file.head[:1]].append(file)
+    by_first_line = group_by(files, lambda file: file.head[:1])
     pairs = [
         (_rank(file, position), name, file)
         for name, position in positions.items()
-        for file in by_first_line[position.head[:1]]
+        for file in by_first_line.get(position.head[:1], ())
         if begin_alike(position.head, file.head)
         and not _has_started_over(file, position)
         and (file.inode == position.inode or not _is_from_another_log(file, position.origin, current))

@@ -20,6 +20,7 @@ from dashboards.console.timeline import audience_text, reason_text, shown_entrie
 from fivenines_core.model.faults import fault_text, start_before_page
 from fivenines_core.model.formatting import budget_percent
 from fivenines_core.model.gap_events import GapEvent
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -342,9 +343,7 @@ def _responses(incident: Incident) -> tuple[Response, ...]:
 
     The typical one has the commonest reason, and a response body if possible.
     """
-    by_check: dict[str | None, list[FailureExample]] = {}
-    for example in incident.failed_requests:
-        by_check.setdefault(example.check if incident.is_about_checks else None, []).append(example)
+    by_check = group_by(incident.failed_requests, lambda example: example.check if incident.is_about_checks else None)
     typical = [
         max(examples, key=lambda example: (incident.reasons.get(example.reason, 0), bool(example.body)))
         for examples in list(by_check.values())[:RESPONSES_MAX]

@@ -8,7 +8,8 @@ from aiohttp import web
 
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, NotFound, Unavailable
 from dashboards.console.rendering import Renderer, View, error_view, root_of, segment
-from fivenines_core.wire.api_reports import Report, Reports
+from fivenines_core.model.grouping import group_by
+from fivenines_core.wire.api_reports import Reports
 
 DOWNLOAD_SECONDS = 300.0
 WEEKS = {"this-week": "This week so far", "last-week": "Last week"}
@@ -38,9 +39,7 @@ class ReportPages:
 
     async def _list(self, _request: web.Request) -> View:
         found = await self._listed()
-        by_period: dict[str, list[Report]] = {}
-        for report in found.reports:
-            by_period.setdefault(report.period, []).append(report)
+        by_period = group_by(found.reports, lambda report: report.period)
         return View("reports.html", {"found": found, "periods": list(by_period.values())})
 
     async def _week(self, week: str, request: web.Request) -> web.Response:

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
+from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_status import Availability, Window
 
 WINDOWS = ("5m", "30m", "1h", "6h", "1d", "7d", "30d")
@@ -70,9 +71,7 @@ class ScopeGroup:
 
 def build_groups(rows: Sequence[Availability]) -> tuple[ScopeGroup, ...]:
     """Return the table's groups in the order of :data:`KINDS`, followed by other kinds alphabetically."""
-    by_kind: dict[str, list[Availability]] = {}
-    for row in rows:
-        by_kind.setdefault(kind_of(row.scope), []).append(row)
+    by_kind = group_by(rows, lambda row: kind_of(row.scope))
     names = dict(KINDS)
     order = [kind for kind, _ in KINDS if kind in by_kind] + sorted(set(by_kind) - set(names))
     return tuple(_build_group(kind, names.get(kind, kind.capitalize()), by_kind[kind]) for kind in order)

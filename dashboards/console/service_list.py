@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_services import TROUBLED_STATES, Service, ServiceGroup, Services
 
 DETAILED_CARDS_MAX = 3
@@ -60,7 +61,4 @@ def _section(group: ServiceGroup | None, services: Sequence[Service]) -> Section
 
 
 def _by_group(services: Sequence[Service]) -> dict[str, list[Service]]:
-    members: dict[str, list[Service]] = {}
-    for service in services:
-        members.setdefault(service.group or "", []).append(service)
-    return members
+    return group_by(services, lambda service: service.group or "")

@@ -18,6 +18,7 @@ from fivenines.discovery.known_programs import PROGRAMS
 from fivenines.discovery.program import Metrics, Program, Samples, requests_in
 from fivenines.discovery.renamed_labels import with_renamed_labels
 from fivenines.discovery.unknown_programs import UNKNOWN, program_of
+from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.traffic import TrafficSource
 
 _JOB_LABELS = tuple(
@@ -161,9 +162,7 @@ def _likeliest(candidates: Sequence[Candidate], side: TrafficSource) -> list[Can
 
 def _joined(candidates: Iterable[Candidate]) -> Iterator[Candidate]:
     """Join the candidates of several jobs that have one selector."""
-    by_selector = defaultdict(list)
-    for candidate in candidates:
-        by_selector[candidate.selector].append(candidate)
+    by_selector = group_by(candidates, lambda candidate: candidate.selector)
     for same in by_selector.values():
         yield replace(same[0], samples=[sample for each in same for sample in each.samples])
 

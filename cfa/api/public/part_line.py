@@ -4,7 +4,6 @@ All tenants share their service's incidents. So the state, the times and the fig
 timeline, and an incident only groups its outages.
 """
 
-from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from math import ceil, inf
@@ -34,6 +33,7 @@ from cfa.incidents.maintenance import MaintenanceWindow
 from cfa.services.part_state import part_state, uncounted_outages
 from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import Uptime
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import page_after
 from fivenines_core.model.spans import Span, insert, subtract, union
@@ -126,9 +126,7 @@ class PartLineBuilder:
 
     def _impacts(self) -> dict[str, Impact]:
         """Return the effects of the incidents in which this part has had an outage of its own."""
-        by_incident: dict[str | None, list[DowntimeRow]] = defaultdict(list)
-        for outage in self._outages:
-            by_incident[outage.incident].append(outage)
+        by_incident = group_by(self._outages, lambda outage: outage.incident)
         incidents = [each for each in self._situation.incidents_of[self._service] if each.id in by_incident]
         return {each.id: self._impact(each, by_incident[each.id]) for each in incidents if affects_customers(each)}
 

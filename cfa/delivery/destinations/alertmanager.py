@@ -19,6 +19,7 @@ from cfa.incidents.notification import Notification, PagerEntry
 from cfa.messages.labels import CAUSE_LABEL
 from cfa.messages.message import MessageContext
 from cfa.messages.narrowing import narrowed
+from fivenines_core.model.grouping import group_by
 
 ALERTS = "/api/v2/alerts"
 RESEND_SECONDS = 60.0
@@ -63,9 +64,7 @@ class AlertmanagerDestination:
         self, notification: Notification, entries: Iterable[PagerEntry], ends_at: float
     ) -> list[dict[str, Any]]:
         """Return one alert for each set of labels. The services of a ticket, for example, share theirs."""
-        entries_by_labels: dict[str, list[PagerEntry]] = {}
-        for entry in entries:
-            entries_by_labels.setdefault(fingerprint(entry.labels), []).append(entry)
+        entries_by_labels = group_by(entries, lambda entry: fingerprint(entry.labels))
         return [build_alert(_about(notification, own), self._context, ends_at) for own in entries_by_labels.values()]
 
     async def close(self) -> None:

@@ -21,6 +21,7 @@ from math import inf
 
 from cfa.delivery.sending.catching_up import condensed
 from cfa.incidents.notification import Notification, PendingNotification
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.time_units import MINUTE_SECONDS
 
 MAX_POLL_SECONDS = 5.0
@@ -231,10 +232,7 @@ def _has_open_page(backlog: Backlog) -> bool:
 
 
 def _by_incident(waiting: Iterable[PendingNotification]) -> dict[str, list[PendingNotification]]:
-    by_incident: dict[str, list[PendingNotification]] = {}
-    for pending in waiting:
-        by_incident.setdefault(pending.notification.incident.id, []).append(pending)
-    return by_incident
+    return group_by(waiting, lambda pending: pending.notification.incident.id)
 
 
 def _first_of(backlog: Backlog) -> Batch:

@@ -1,6 +1,5 @@
 """Compute the reports of many customers, reading each period's counts only once (shell)."""
 
-from collections import defaultdict
 from collections.abc import AsyncIterator, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from math import ceil
@@ -25,6 +24,7 @@ from cfa.uptime.earlier_record import record_until
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
+from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.part import ServiceOrPart, parts_among
 
@@ -105,9 +105,7 @@ class CustomerFigures:
         self, ledger: LedgerSource, contracts: Iterable[ContractPeriod]
     ) -> AsyncIterator[tuple[ContractPeriod, Lines]]:
         """Yield each contract with the services and parts of its period."""
-        by_period = defaultdict(list)
-        for contract in contracts:
-            by_period[contract.period_to_read].append(contract)
+        by_period = group_by(contracts, lambda contract: contract.period_to_read)
         exclusions = await ledger.excluded_times()
         record = without_expired(self.record, self.now)
         for period, of_period in by_period.items():

@@ -11,6 +11,7 @@ from cfa.reports.model.sources import SourceHistory
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.part_lines import hit_hardest
 from fivenines_core.model import uptime_wording
+from fivenines_core.model.grouping import group_by
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,9 +60,7 @@ def build_accounts(report: Report) -> list[Account]:
         if row.downtime_seconds:
             rows[row.service].append(row)
     others = _incidents_without_downtime(report, incidents)
-    sources = defaultdict(list)
-    for source in report.sources:
-        sources[source.service].append(source)
+    sources = group_by(report.sources, lambda source: source.service)
     accounts = []
     for line in report.uptime:
         outage_rows = [row for row in rows[line.service] if not is_scattered(row)]
@@ -79,7 +78,7 @@ def build_accounts(report: Report) -> list[Account]:
                 blips=[seconds for row, seconds in rounded if row.kind == "blip"],
                 scattered_seconds=scattered_seconds,
                 others=others[line.service],
-                sources=sources[line.service],
+                sources=sources.get(line.service, []),
                 hit_hardest=hit_hardest(report, line.service),
             )
         )

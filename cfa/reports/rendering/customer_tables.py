@@ -18,6 +18,7 @@ from fivenines_core.model import uptime_wording
 from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.gap_wording import named_gaps, time_range
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.spans import intersect, union
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
 from fivenines_core.wire.part import Part
@@ -62,10 +63,7 @@ def missed_customer_lines(report: Report) -> Iterator[tuple[str, str]]:
 
 def _by_period(entries: Iterable[CustomerEntry]) -> dict[str, list[CustomerEntry]]:
     """Divide the entries by their contracts' periods, since a week may lie in two months."""
-    by_period = defaultdict(list)
-    for entry in sorted(entries, key=lambda entry: entry.customer.end):
-        by_period[entry.period].append(entry)
-    return by_period
+    return group_by(sorted(entries, key=lambda entry: entry.customer.end), lambda entry: entry.period)
 
 
 def credit_lines(report: Report) -> Iterator[tuple[str, str]]:

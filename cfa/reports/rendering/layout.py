@@ -29,6 +29,7 @@ from cfa.reports.rendering.gaps import gaps_outcome
 from cfa.reports.rendering.heartbeats import jobs_outcome
 from cfa.reports.rendering.tenants import tenants_outcome
 from fivenines_core.model.formatting import join_names
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.resources import STORE, WHOLE_STORE, service_of
 
 SOURCES = tuple(wording.SOURCES)
@@ -122,9 +123,7 @@ def build_headlines(report: Report) -> list[Headline]:
     for figure in report.figures:
         if figure.scope_kind in SUMMARISED_KINDS and _is_default_view(figure):
             by_scope[figure.scope_kind, figure.scope][figure.source] = figure
-    days = defaultdict(list)
-    for day in report.days:
-        days[day.scope_kind, day.scope, day.source].append(day)
+    days = group_by(report.days, lambda day: (day.scope_kind, day.scope, day.source))
     region_title = (
         f"{report.region}, everything together" if any(kind == "service" for kind, _ in by_scope) else report.region
     )
@@ -144,7 +143,7 @@ def build_headlines(report: Report) -> list[Headline]:
                 name=name or region_title,
                 title=title or region_title,
                 figure=first,
-                days=tuple(days[kind, scope, first.source]),
+                days=tuple(days.get((kind, scope, first.source), ())),
                 others=tuple(others),
                 summary=summaries.get((kind, scope)),
                 latency=next((line for line in report.latency if line.scope == scope and line.n), None),

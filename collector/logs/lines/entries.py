@@ -13,6 +13,7 @@ from typing import Any, Protocol
 import msgspec
 
 from collector.logs.lines.log_format import DURATION, HOST, METHOD, PATH, STATUS, TIME, Conventions, Found, Parsed
+from fivenines_core.model.grouping import group_by
 
 Entry = dict[str, Any]
 KeyPath = tuple[str, ...]
@@ -201,10 +202,7 @@ def _plain(key: str) -> str:
 
 @lru_cache(maxsize=4)
 def _by_plain_spelling(names: frozenset[str]) -> dict[str, list[str]]:
-    spellings: dict[str, list[str]] = {}
-    for name in sorted(names):
-        spellings.setdefault(_plain(name), []).append(name)
-    return spellings
+    return group_by(sorted(names), _plain)
 
 
 def _as_keys(field: str) -> list[str]:

@@ -11,6 +11,7 @@ from typing import Any
 
 from fivenines.practice.checkers.history import WRITES, Operation, OperationKind, OperationOutcome
 from fivenines.practice.checkers.linearizable import check_linearizable
+from fivenines_core.model.grouping import group_by
 
 SORT_KEY = "item"
 """The sort key of every item that the drill writes."""
@@ -102,9 +103,7 @@ def _describe_lost_write(lost: LostWrite) -> str:
 
 def group_by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
     """Group operations by partition key, each group sorted by call time."""
-    keys: dict[str, list[Operation]] = {}
-    for operation in history:
-        keys.setdefault(operation.pk, []).append(operation)
+    keys = group_by(history, lambda operation: operation.pk)
     return {key: sorted(keys[key], key=lambda operation: operation.called_at) for key in sorted(keys)}
 
 
