@@ -18,6 +18,7 @@ from canary.joining.permissions import Permissions
 from canary.joining.settings import AppliedAssignment, apply_assignment
 from canary.reporting.metrics import Metrics
 from canary.schedule.plan import Host
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire.assignment import Assignment
 
 FIRST_CONTACT_SECONDS = 3.0
@@ -81,9 +82,7 @@ class JoinedCanary:
             raise JoinError(message)
 
     async def _wait_for_change(self, seconds: float) -> None:
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._centre.changed.wait()
+        await wait_at_most(seconds, self._centre.changed.wait())
         self._centre.changed.clear()
 
     def _serving_health(self) -> contextlib.AbstractAsyncContextManager[None]:

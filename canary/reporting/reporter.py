@@ -13,6 +13,7 @@ from canary.client.clock import Clock
 from canary.reporting.counts import ResultCounts
 from canary.reporting.spool import FAILOVER_SECONDS, Spool
 from canary.reporting.transport import SendResult, Transport
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire.series import Health
 
 MIN_FLUSH_GAP_SECONDS = 0.05
@@ -118,11 +119,7 @@ class Reporter:
     async def _wait(self, stream: int) -> None:
         """Wait for new results, or until a preferred stream has taken too long to respond."""
         timeout = None if self._spool.idle or stream == 0 else FAILOVER_SECONDS
-        try:
-            async with asyncio.timeout(timeout):
-                await self._wakeups[stream].wait()
-        except TimeoutError:
-            pass
+        await wait_at_most(timeout, self._wakeups[stream].wait())
 
     async def _probe(self, transport: Transport) -> SendResult | None:
         return None if await transport.probe() else SendResult.NOT_TAKEN

@@ -1,7 +1,6 @@
 """Start a host's extra probes when its retry policies want them, also after a reload or a restart (shell)."""
 
 import asyncio
-import contextlib
 import math
 from collections.abc import Callable, Container, Mapping
 from pathlib import Path
@@ -16,6 +15,7 @@ from canary.schedule.known_checks import record_checks
 from canary.schedule.retry_journal import RetryJournal
 from canary.schedule.retry_policy import Trigger
 from canary.web.retry_after import pause_seconds
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire.categories import Level
 
 TIMER_MARGIN_SECONDS = 0.001
@@ -80,9 +80,7 @@ class RetrySender:
                 self._send(confirmation)
             self._wakeup_at = at = self.policies.next_due()
             self._wakeup.clear()
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(None if at == math.inf else at - monotonic() + TIMER_MARGIN_SECONDS):
-                    await self._wakeup.wait()
+            await wait_at_most(None if at == math.inf else at - monotonic() + TIMER_MARGIN_SECONDS, self._wakeup.wait())
 
     def confirm(self, name: str, address: str | None) -> None:
         """Repeat a check that failed at another location, if the check's own rate limit allows."""

@@ -26,6 +26,7 @@ from canary.config.names import is_address
 from canary.self_check.host_health import EchoResult, HostHealth, SelfCheckResult
 from canary.self_check.stalls import LAG_TICK_SECONDS, LONG_SECONDS, NOTICED_SECONDS, StallLog
 from fivenines_core.io.open_files import file_limit
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire.series import Health
 
 logger = logging.getLogger("canary")
@@ -232,9 +233,7 @@ class SelfCheckRunner:
         """Wait for the next self-check: a second, or only ``RECHECK_SECONDS`` after a first failure or on request."""
         earliest = monotonic() + RECHECK_SECONDS
         if not self._host_health.suspicious:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(CHECK_SECONDS):
-                    await self._check_requested.wait()
+            await wait_at_most(CHECK_SECONDS, self._check_requested.wait())
         if (seconds := earliest - monotonic()) > 0:
             await asyncio.sleep(seconds)
 

@@ -26,6 +26,7 @@ from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
 from cfa.uptime.unread import ProgressByService
 from fivenines_core.io.handover import outlive_reloads
+from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.progress import Unstored
 
@@ -149,9 +150,7 @@ class Drafts:
     async def close(self) -> None:
         """Cancel the computations that are in progress."""
         tasks = [computation.task for computation in self._computations.values()]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_and_wait(*tasks)
 
 
 async def _add_drafts(

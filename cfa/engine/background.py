@@ -17,6 +17,7 @@ from cfa.delivery.committing.commit import Committer
 from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS, TaskStatus, evaluate
 from cfa.statistics.metric_families import counter, gauge
 from fivenines_core.io.handover import carry_over
+from fivenines_core.io.tasks import first_cause
 from fivenines_core.wire.api_monitoring import FailedTask
 
 logger = logging.getLogger("cfa.upkeep")
@@ -75,6 +76,5 @@ class BackgroundTasks(Collector):
 
 def _describe_error(error: BaseException) -> str:
     """Return the error's type and message. Uses a group's first error, because the group's own text is generic."""
-    while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
-    return f"{type(error).__name__}: {error}"[:300]
+    cause = first_cause(error)
+    return f"{type(cause).__name__}: {cause}"[:300]

@@ -5,13 +5,13 @@ This module does the polling and retries. :mod:`cfa.feeds.merging` decides the o
 """
 
 import asyncio
-import contextlib
 import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
 
 from cfa.feeds.merging import FeedMerger
 from cfa.feeds.port import Feed, FeedGap, FeedRun, FeedUnavailable
+from fivenines_core.io.tasks import cancel_and_wait, wait_at_most
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_monitoring import FeedState
 from fivenines_core.wire.series import FeedEntry
@@ -72,9 +72,7 @@ class MergedFeed:
 
     async def close(self) -> None:
         """Stop reading."""
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel_and_wait(*self._tasks)
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
         """Return the next merged entries; raise :class:`FeedUnavailable` if no collector responds."""
@@ -96,9 +94,7 @@ class MergedFeed:
             await self._wait(min(deadline, self._merger.ready_at() or deadline) - now)
 
     async def _wait(self, seconds: float) -> None:
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(max(0.001, seconds)):
-                await self._feed_changed.wait()
+        await wait_at_most(max(0.001, seconds), self._feed_changed.wait())
 
     async def _poll_feed(self, name: str, feed: Feed) -> None:
         """Poll one feed until cancelled, backing off after errors."""

@@ -5,7 +5,6 @@ open pages are asked about afresh.
 """
 
 import asyncio
-import contextlib
 from collections import defaultdict
 from collections.abc import Callable
 
@@ -30,6 +29,7 @@ from cfa.pagerduty.rules import (
 )
 from cfa.pagerduty.schedule import QuestionSchedule
 from cfa.state.database import EngineDatabase
+from fivenines_core.io.tasks import wait_at_most
 
 POLL_SECONDS = 1.0
 _KINDS_THAT_REACH_PAGERDUTY = ("pagerduty", "apprise")
@@ -78,9 +78,7 @@ class AcknowledgementReader:
             while True:
                 self._wake.clear()
                 self.start_due(questions)
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(POLL_SECONDS):
-                        await self._wake.wait()
+                await wait_at_most(POLL_SECONDS, self._wake.wait())
 
     def start_due(self, questions: asyncio.TaskGroup) -> None:
         """Start the questions that are due."""

@@ -36,6 +36,7 @@ from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_monitoring import EnginePair
 from fivenines_core.wire.internal_problems import InternalProblemKind
@@ -124,9 +125,7 @@ class PairMember(Collector):
                     while not await self._may_lead(follower):
                         await asyncio.sleep(self._lease.pause_seconds)
                 finally:
-                    for task in tasks:
-                        task.cancel()
-                    await asyncio.gather(*tasks, return_exceptions=True)
+                    await cancel_and_wait(*tasks)
         finally:
             await follower.close()
             if heartbeat is not None:
@@ -168,8 +167,7 @@ class PairMember(Collector):
         finally:
             self._is_leader = False
             self.is_healthy = lambda: True
-            task.cancel()
-            await asyncio.gather(task, return_exceptions=True)
+            await cancel_and_wait(task)
 
     # --- HTTP endpoints, status and metrics ---
 

@@ -17,6 +17,7 @@ from collector.api.confirmation_requests import ConfirmationBoard
 from collector.api.parameters import QueryError
 from collector.ingest.submission import Submission
 from fivenines_core.io.responses import json_response
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, ConfirmationRequest, ConfirmationRequests
 
@@ -75,11 +76,7 @@ class ConfirmationApi(Collector):
             self._request_board.last if after is None else int(after), self._clock()
         )
         if after is not None and not pending.asks and wait:
-            try:
-                async with asyncio.timeout(wait):
-                    await self._new_requests.wait()
-            except TimeoutError:
-                pass
+            await wait_at_most(wait, self._new_requests.wait())
             pending = self._request_board.list_after(int(after), self._clock())
         return json_response(pending)
 

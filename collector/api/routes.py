@@ -38,6 +38,7 @@ from fivenines_core.io.access import AccessPolicy
 from fivenines_core.io.file_shortage import FileShortages
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_BODY_BYTES, Batch
 from fivenines_core.wire.internal_problems import INTERNAL_PROBLEMS_PATH, InternalProblemKind
@@ -289,11 +290,7 @@ class CollectorApi:
             detail = "the cursor is beyond the end of this feed, so it belongs to another ledger"
             return self._gone_response(oldest, detail)
         if params.wait:
-            try:
-                async with asyncio.timeout(params.wait):
-                    await self._writer.wait_for_entry(params.after)
-            except TimeoutError:
-                pass
+            await wait_at_most(params.wait, self._writer.wait_for_entry(params.after))
         oldest, entries = await self._reader.feed.read(params.after, params.limit)
         if oldest is not None and params.after < oldest - 1:
             return self._gone_response(oldest, "older entries are not kept any more")

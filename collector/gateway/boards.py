@@ -4,7 +4,6 @@ A *confirmation request* asks canaries to repeat a probe that has just failed el
 """
 
 import asyncio
-import contextlib
 import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -13,6 +12,7 @@ from itertools import islice
 
 from collector.api.confirmation_requests import CELLS_MAX, OLD_SECONDS, PAGE_SIZE
 from collector.gateway.grants import Grant, Grants
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire.assignment import AssignedProbe, Assignment
 from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
 
@@ -30,9 +30,7 @@ class Signal:
 
     async def wait(self, seconds: float) -> None:
         """Wait for the signal, or for ``seconds``."""
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
-                await self._event.wait()
+        await wait_at_most(seconds, self._event.wait())
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,6 +20,7 @@ import msgspec
 from dashboards.console.wording import capital
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
+from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_monitoring import EnginePair, Monitoring
 from fivenines_core.wire.api_reading import read
@@ -189,9 +190,7 @@ class AlarmEngineClient:
     async def close(self) -> None:
         """Cancel the requests in progress."""
         tasks = [task for _, task in self._cache.values()]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_and_wait(*tasks)
 
     def _read_headers(self) -> dict[str, str]:
         try:

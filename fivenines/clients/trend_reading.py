@@ -24,6 +24,7 @@ from cfa.services.reading import add_totals, read_intervals, read_surroundings
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from collector.config import CollectorConfig
 from fivenines.clients.records import Records
+from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
@@ -59,8 +60,7 @@ async def fill_counts(
         await _add_span(records, sums, calculator, (middle, sums.until), progress)
         earlier_sums, earlier_shares = pickle.loads(await child)  # noqa: S301 -- a pipe from our own child
     finally:
-        child.cancel()
-        await asyncio.gather(child, return_exceptions=True)
+        await cancel_and_wait(child)
     sums.merge(earlier_sums)
     calculator.shares.merge(earlier_shares)
     return calculator

@@ -15,6 +15,7 @@ from fivenines.embedded.component_specs import ComponentSpec
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.handover import Handover
 from fivenines_core.io.restarts import keep_running
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.model.listening import ListenAddress
 
 if TYPE_CHECKING:
@@ -95,9 +96,7 @@ class ComponentTasks(ComponentRunner):
         run_once = partial(self._handovers[component.name].run, work)
         task = self._tasks[component.name] = asyncio.create_task(keep_running(component.name, run_once, may_restart))
         task.add_done_callback(lambda _: ready.set())  # a failure ends the wait too
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(READY_TIMEOUT_SECONDS):
-                await ready.wait()
+        await wait_at_most(READY_TIMEOUT_SECONDS, ready.wait())
         if task.done():
             self._tasks.pop(component.name).result()  # raises the component's error
         has_started = True

@@ -13,6 +13,8 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextvars import ContextVar
 from typing import Any, NamedTuple, TypeVar
 
+from fivenines_core.io.tasks import cancel_and_wait
+
 KEPT_SECONDS = 30.0
 """What no successor has taken by then is out of date, as for an alarm engine that has been the standby meanwhile."""
 LULL_POLL_SECONDS = 0.05
@@ -55,9 +57,7 @@ class Handover:
     async def close(self) -> None:
         """Cancel the work that has outlived the last run."""
         tasks = [job.task for job in self.jobs.values()]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_and_wait(*tasks)
 
 
 _CURRENT: ContextVar[Handover] = ContextVar("handover")

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from time import monotonic
 
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.io.tasks import first_cause
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
@@ -54,6 +55,5 @@ def is_stopping(error: BaseException) -> bool:
 
 
 def _describe(error: BaseException) -> str:
-    while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
-    return without_secrets(f"{type(error).__name__}: {error}")
+    cause = first_cause(error)
+    return without_secrets(f"{type(cause).__name__}: {cause}")

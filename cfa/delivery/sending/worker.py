@@ -6,7 +6,6 @@ pair, deliveries stop when this engine's lease ends. So only one engine sends.
 """
 
 import asyncio
-import contextlib
 import logging
 import math
 import sqlite3
@@ -21,6 +20,7 @@ from cfa.delivery.sending.outbox_state import OutboxState, WaitingTimes
 from cfa.delivery.sending.pacing import MAX_POLL_SECONDS, Batch, Pacer, retry_at
 from cfa.incidents.notification import LOG, UNANSWERED_SECONDS, Notification, PendingNotification
 from fivenines_core.io.handover import delaying_reloads
+from fivenines_core.io.tasks import cancel_and_wait, wait_at_most
 from fivenines_core.model.faults import start_before_page
 
 logger = logging.getLogger("cfa.delivery.outbox")
@@ -85,9 +85,7 @@ class DestinationWorker:
         except sqlite3.Error:
             logger.exception("cannot read the outbox")
             wait = MAX_POLL_SECONDS
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(max(0.005, wait)):
-                await self._wake.wait()
+        await wait_at_most(max(0.005, wait), self._wake.wait())
 
     async def start_due(self, deliveries: asyncio.TaskGroup) -> float:
         """Start the deliveries that are due, and return the seconds until the next check."""
@@ -166,8 +164,7 @@ class DestinationWorker:
             logger.exception("destination %s is broken", self._destination.name)
             raise DeliveryFailed(f"{type(error).__name__}: {error}") from error
         finally:
-            attempt.cancel()
-            await asyncio.gather(attempt, return_exceptions=True)
+            await cancel_and_wait(attempt)
 
     async def _wait(self, attempt: asyncio.Future[str | None], incidents: set[str], numbers: Sequence[int]) -> None:
         """Wait for the attempt until it finishes, times out or this engine's lease ends.

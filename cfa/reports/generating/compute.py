@@ -49,6 +49,7 @@ from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import add_totals, read_surroundings
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.terms import TermsHistory
+from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.counts import OUTCOMES
@@ -228,6 +229,4 @@ async def read_days(
                 reads.append(asyncio.create_task(ledger.totals(kind, *days.popleft(), parts)))
             yield await reads.popleft()
     finally:
-        for read in reads:
-            read.cancel()
-        await asyncio.gather(*reads, return_exceptions=True)
+        await cancel_and_wait(*reads)

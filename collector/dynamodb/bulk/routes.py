@@ -33,6 +33,7 @@ from collector.dynamodb.bulk.writer import CounterSettings, CounterWriter
 from collector.ingest.batch import RejectedError
 from collector.ingest.body import BodyReader, reject_compressed
 from fivenines_core.io.responses import json_response
+from fivenines_core.io.tasks import wait_at_most
 
 ARRIVING_BYTES_MAX = 128 * 1024 * 1024
 FEED_BYTES = 16 * 1024 * 1024
@@ -150,11 +151,7 @@ class CountersApi:
                 writer, "the cursor is beyond the end of this feed, so it belongs to another log"
             )
         if wait:
-            try:
-                async with asyncio.timeout(wait):
-                    await writer.wait_for_entry(after)
-            except TimeoutError:
-                pass
+            await wait_at_most(wait, writer.wait_for_entry(after))
         newest = writer.status.newest
         try:
             body = await self._run_in(self._feed_thread, lambda: writer.storage.log.read(after, FEED_BYTES))

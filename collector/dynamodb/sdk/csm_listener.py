@@ -22,6 +22,7 @@ from collector.dynamodb.sdk.csm import IgnoredError, SdkEvent
 from collector.ingest.batch import RejectedError
 from collector.ingest.downtime import DowntimeReporter, LastActivity
 from collector.ledger.writer import BusyError, StorageUnavailableError
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire.categories import Connection, Level, OperationClass, Source
 from fivenines_core.wire.series import Reading, Series, Unobserved
 
@@ -95,9 +96,7 @@ class CsmListener:
         finally:
             loop.remove_reader(sock.fileno())
             self._receive(sock)
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(2.0):
-                    await self.flush(sock)
+            await wait_at_most(2.0, self.flush(sock))
             sock.close()
             self._metrics.listening.set(0)
 

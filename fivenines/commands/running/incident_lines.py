@@ -10,6 +10,7 @@ from fivenines.config import Config
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.wiring import with_read_token
+from fivenines_core.io.tasks import wait_at_most
 
 POLL_SECONDS = 1.0
 POLLS_AFTER_CHANGE = 5
@@ -45,9 +46,7 @@ async def print_incident_changes(
             if not is_at_rest or silent_rounds % (POLLS_SKIPPED_AT_REST + 1) == 0:
                 await _poll(reloader.config, since, printed, say)
             silent_rounds += 1
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(POLL_SECONDS):
-                    await stop.wait()
+            await wait_at_most(POLL_SECONDS, stop.wait())
     finally:
         _ENGINE_LOG.removeFilter(note_change)
 

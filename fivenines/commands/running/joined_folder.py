@@ -16,11 +16,12 @@ from prometheus_client import disable_created_metrics
 from canary.joining.announcements import count_checks, describe_clock, describe_unusable
 from canary.joining.folder import JoinedFolder, JoinError, Membership, Status
 from canary.joining.process import WRONG_CLOCK_SECONDS, JoinedCanary
-from fivenines.commands.shared.output import FINDING, JsonOption, fail, first_cause, print_json
+from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
 from fivenines.embedded.supervision import Supervision
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.optional_output import make_output_optional
+from fivenines_core.io.tasks import first_cause
 from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.plain_text import one_line
 

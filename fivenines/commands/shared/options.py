@@ -9,7 +9,7 @@ import typer
 from collector.config.gateway import GatewayConfig
 from fivenines.clients.running import Running, find_running, running_in
 from fivenines.commands.shared.config_options import REGION, ConfigOption, RegionOption
-from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, fail, first_cause, print_json, print_warnings
+from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.shared.unapplied_edit import warn_of_unapplied_edit
 from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import NO_COMPONENT, Purpose
@@ -26,7 +26,6 @@ __all__ = [
     "JsonOption",
     "RegionOption",
     "fail",
-    "first_cause",
     "print_json",
     "print_warnings",
 ]

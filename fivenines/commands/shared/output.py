@@ -26,13 +26,6 @@ def print_warnings(warnings: Iterable[str]) -> None:
         typer.echo(f"warning: {warning}", err=True)
 
 
-def first_cause(error: BaseException) -> BaseException:
-    """Return the first error inside nested exception groups, which is the one to report."""
-    while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
-    return error
-
-
 def print_json(value: Any) -> None:
     """Print ``value`` as JSON on standard output."""
     sys.stdout.write(json.dumps(value, indent=2, default=str) + "\n")

@@ -8,7 +8,7 @@ import typer
 from cluster.config.loopback import load_topology
 from fivenines.commands.running.foreground import make_reloader, print_progress, run_in_foreground
 from fivenines.commands.shared.config_options import StateDirOption
-from fivenines.commands.shared.options import ConfigOption, QuietOption, fail, first_cause
+from fivenines.commands.shared.options import ConfigOption, QuietOption, fail
 from fivenines.config import Config
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader
@@ -17,6 +17,7 @@ from fivenines.practice.demo.sample_settings import plan_sample
 from fivenines.practice.demo.stack import Stack, StackFailed, check_demo_folder
 from fivenines.practice.demo.stack_reload import reloadable_stack
 from fivenines.practice.demo.wiring import resolve
+from fivenines_core.io.tasks import first_cause
 
 SERVICES_CONFIGURED_MESSAGE = (
     "fivenines.yaml names services of your own, and their figures are kept here. "

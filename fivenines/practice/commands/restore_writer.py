@@ -21,8 +21,8 @@ from cluster.contract.store import Index, Item, Table
 from cluster.model import index_definitions, key_schemas
 from cluster.model.attributes import index_key_problem, key_attributes
 from cluster.model.capacity import write_units
-from fivenines.commands.shared.output import first_cause
 from fivenines_core.io.http_client import http_session
+from fivenines_core.io.tasks import first_cause
 
 BATCH_ITEMS = 25
 BATCH_BYTES = 4 * 1024 * 1024

@@ -21,6 +21,7 @@ from fivenines.practice.demo.fault_routing import FaultPlan, FaultRefused, plan_
 from fivenines.practice.demo.shop.faults import ShopFault
 from fivenines.practice.demo.supervisor import Supervisor
 from fivenines_core.io.http_client import http_session
+from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.model.listening import listener_url
 
 logger = logging.getLogger("fivenines")
@@ -167,6 +168,4 @@ class FaultControl:
 
     async def close(self) -> None:
         """Cancel the expiry timers; the faults themselves end with the stack."""
-        for timer in self._timers.values():
-            timer.cancel()
-        await asyncio.gather(*self._timers.values(), return_exceptions=True)
+        await cancel_and_wait(*self._timers.values())

@@ -23,6 +23,7 @@ from fivenines.practice.demo import store_component
 from fivenines.practice.demo.log_errors import last_errors
 from fivenines_core.io.child_process import module_command
 from fivenines_core.io.http_client import http_session
+from fivenines_core.io.tasks import cancel_and_wait
 
 logger = logging.getLogger("fivenines")
 MAX_LOG_BYTES = 20 * 1024 * 1024
@@ -222,9 +223,7 @@ class Supervisor:
         """Terminate all processes and wait until they have exited."""
         self._stopping = True
         await asyncio.gather(*(self._terminate(child) for child in self.children.values()))
-        for task in list(self._tasks):
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await cancel_and_wait(*self._tasks)
         for end in (self._pipe_read, self._pipe_write):
             with contextlib.suppress(OSError):
                 os.close(end)

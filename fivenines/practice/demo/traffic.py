@@ -31,6 +31,7 @@ from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.listener import listening
 from fivenines_core.io.responses import RequestRejected
+from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.model.listening import listener_url
 from fivenines_core.wire.categories import Outcome
 
@@ -227,9 +228,7 @@ class _TrafficAdminApi:
         return web.json_response({"removed": task is not None})
 
     async def close(self) -> None:
-        for task in self._loads.values():
-            task.cancel()
-        await asyncio.gather(*self._loads.values(), return_exceptions=True)
+        await cancel_and_wait(*self._loads.values())
 
 
 async def run(config: TrafficConfig, console_url: str | None = None) -> None:

@@ -15,6 +15,7 @@ from cfa.incidents.notification import Notification
 from cfa.process import AlarmEngine, Ports, build
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.private_files import IN_MEMORY
+from fivenines_core.io.tasks import cancel_and_wait
 
 DELIVERY_SECONDS = 0.02
 
@@ -67,8 +68,7 @@ class SimulatedAlarmEngine:
 
     async def stop(self) -> None:
         """Stop the engine and close its state store."""
-        self._running.cancel()
-        await asyncio.gather(self._running, return_exceptions=True)
+        await cancel_and_wait(self._running)
         await self._stack.aclose()
 
     # --- queries ----------------------------------------------------------------------------------------------------

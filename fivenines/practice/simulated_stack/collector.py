@@ -9,7 +9,7 @@ import asyncio
 import random
 import time
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from pathlib import Path
 
 from canary.reporting.backlog import BoundBatch
@@ -22,6 +22,7 @@ from collector.dynamodb.sdk.csm_listener import FLUSH_SECONDS
 from collector.dynamodb_wiring import build_sdk_listener
 from collector.ingest.batch import RejectedError
 from fivenines.practice.simulated_stack.fake_http import new_session
+from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire.codec import decode_feed
 from fivenines_core.wire.confirmation import ConfirmationRequests
 from fivenines_core.wire.series import FeedEntry
@@ -142,9 +143,7 @@ async def _ignore_disk(_folder: Path, _component: str) -> None:
 
 async def _read_feed(collector: process.Collector, after: int, limit: int, wait_seconds: float) -> list[FeedEntry]:
     """Long-poll the feed as ``GET /v1/feed`` does."""
-    with suppress(TimeoutError):
-        async with asyncio.timeout(wait_seconds):
-            await collector.writer.wait_for_entry(after)
+    await wait_at_most(wait_seconds, collector.writer.wait_for_entry(after))
     _, entries = await collector.reader.feed.read(after, limit)
     return decode_feed(b"[" + b",".join(map(collector.writer.tallies.added_to, entries)) + b"]")
 

@@ -47,6 +47,7 @@ from fivenines.practice.simulated_stack.fake_http import new_session, serve_http
 from fivenines.practice.simulated_stack.region import NetworkedRegion
 from fivenines.practice.simulated_store.network import SimulatedNetwork
 from fivenines.practice.simulated_store.runner import RunRecorder
+from fivenines_core.io.tasks import cancel_and_wait
 
 POLL_SECONDS = 2.0
 """Longer than on a real stack: a poll costs 0.1 s of CPU, and verdicts use the alarm engine's own timestamps."""
@@ -109,9 +110,7 @@ class SimulatedStack:
 
     async def stop(self) -> None:
         """Stop all components."""
-        for task in self._running.values():
-            task.cancel()
-        await asyncio.gather(*self._running.values(), return_exceptions=True)
+        await cancel_and_wait(*self._running.values())
         await self.alarm_engine.stop()
         await self.collector.stop()
         self.region.close()
