@@ -80,7 +80,8 @@ class RetrySender:
                 self._send(confirmation)
             self._wakeup_at = at = self.policies.next_due()
             self._wakeup.clear()
-            await wait_at_most(None if at == math.inf else at - monotonic() + TIMER_MARGIN_SECONDS, self._wakeup.wait())
+            seconds = None if at == math.inf else at - monotonic() + TIMER_MARGIN_SECONDS
+            await wait_at_most(seconds, self._wakeup.wait())
 
     def confirm(self, name: str, address: str | None) -> None:
         """Repeat a check that failed at another location, if the check's own rate limit allows."""

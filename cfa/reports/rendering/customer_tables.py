@@ -63,7 +63,8 @@ def missed_customer_lines(report: Report) -> Iterator[tuple[str, str]]:
 
 def _by_period(entries: Iterable[CustomerEntry]) -> dict[str, list[CustomerEntry]]:
     """Divide the entries by their contracts' periods, since a week may lie in two months."""
-    return group_by(sorted(entries, key=lambda entry: entry.customer.end), lambda entry: entry.period)
+    earliest_first = sorted(entries, key=lambda entry: entry.customer.end)
+    return group_by(earliest_first, lambda entry: entry.period)
 
 
 def credit_lines(report: Report) -> Iterator[tuple[str, str]]:
