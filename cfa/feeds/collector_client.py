@@ -13,7 +13,7 @@ import aiohttp
 import msgspec
 
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from fivenines_core.io.http_client import http_session
+from fivenines_core.io.http_client import http_session, read_within
 from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.wire.codec import BY_PART_HEADER, IntervalRow, UnobservedRow, WireError, decode_feed
@@ -111,7 +111,9 @@ class CollectorClient:
             headers = bearer_header(self._token_file) | {BY_PART_HEADER: "1", COMPACT_HEADER: "1"}
             timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=self._connect_seconds)
             async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as response:
-                body = await _read_limited(response)
+                body = await read_within(response, MAX_RESPONSE_BYTES)
+                if body is None:
+                    raise FeedUnavailable(f"the answer is larger than {MAX_RESPONSE_BYTES} bytes")
         except TimeoutError as error:
             raise FeedUnavailable(f"no answer within {deadline_seconds:g} s") from error
         except (aiohttp.ClientError, OSError) as error:
@@ -122,15 +124,6 @@ class CollectorClient:
             excerpt = body[:200].decode(errors="replace")
             raise FeedUnavailable(f"HTTP {response.status}: {excerpt}", status=response.status)
         return body
-
-
-async def _read_limited(response: aiohttp.ClientResponse) -> bytes:
-    body = bytearray()
-    async for chunk in response.content.iter_any():
-        body += chunk
-        if len(body) > MAX_RESPONSE_BYTES:
-            raise FeedUnavailable(f"the answer is larger than {MAX_RESPONSE_BYTES} bytes")
-    return bytes(body)
 
 
 def _decode_body(path: str, decode: Callable[[bytes], T], body: bytes) -> T:

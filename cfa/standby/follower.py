@@ -17,7 +17,7 @@ from cfa.config.destinations import Pair
 from cfa.state.database import EngineDatabase
 from cfa.state.replica_rows import Changes, ReplicaPosition, Row
 from fivenines_core.io.client_tls import client_tls
-from fivenines_core.io.http_client import http_session
+from fivenines_core.io.http_client import http_session, read_within
 from fivenines_core.io.secret_file import bearer_header
 
 logger = logging.getLogger("cfa.pair.follower")
@@ -127,7 +127,9 @@ class ReplicationClient:
         async with self._session.get(
             url, params=query, headers=headers, timeout=timeout, allow_redirects=False
         ) as response:
-            body = await _read_body(response)
+            body = await read_within(response, MAX_RESPONSE_BYTES)
+            if body is None:
+                raise ValueError("the other alarm engine's answer is too large")
             if response.status != 200:
                 raise ValueError(f"HTTP {response.status} {body[:100].decode(errors='replace')}")
             return msgspec.msgpack.decode(body, type=Changes)
@@ -141,12 +143,3 @@ def _last_number(rows: list[Row]) -> int:
     """Return the sequence number of the last of these changes."""
     number, *_ = rows[-1]
     return number
-
-
-async def _read_body(response: aiohttp.ClientResponse) -> bytes:
-    body = bytearray()
-    async for chunk in response.content.iter_any():
-        body += chunk
-        if len(body) > MAX_RESPONSE_BYTES:
-            raise ValueError("the other alarm engine's answer is too large")
-    return bytes(body)

@@ -30,6 +30,7 @@ from collector.gateway.grants import Grant
 from collector.gateway.quiet_log import QuietLog
 from collector.gateway.registry import Registry
 from collector.ingest.body import BodyReader
+from fivenines_core.io.http_client import read_within
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.wire.assignment import GatewayAddress
@@ -112,12 +113,10 @@ class Pair:
             if response.status != 200:
                 causes = {401: _KEYS_DIFFER, 404: "set gateway.peer on that machine too"}
                 raise ValueError(causes.get(response.status, f"status {response.status}"))
-            sealed = bytearray()
-            async for chunk in response.content.iter_any():
-                sealed += chunk
-                if len(sealed) > MESSAGE_BYTES_MAX:
-                    raise ValueError("its response is too long")
-        state = self._open(bytes(sealed), message[:_NONCE_BYTES])
+            sealed = await read_within(response, MESSAGE_BYTES_MAX)
+            if sealed is None:
+                raise ValueError("its response is too long")
+        state = self._open(sealed, message[:_NONCE_BYTES])
         if state.run == self._run:
             raise ValueError("that is this gateway itself; set gateway.peer to the other machine")
         await self._merge(state)

@@ -14,6 +14,7 @@ from collector.config.scrape_access import ScrapeAccess
 from collector.scrape.prometheus_query import NO_CACHE
 from collector.scrape.reader import PAGE_LIMITS, FetchLimits, ScrapeReader
 from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.http_client import read_within
 from fivenines_core.io.secret_file import read_secret, read_token
 
 REDIRECTS_MAX = 10
@@ -93,7 +94,9 @@ async def _follow_redirects(
                 url = _redirect_target(url, response.headers["Location"])
                 is_own = is_own and is_same_server(first, url)
                 continue
-            body = await _read_body(response, limits.bytes_max)
+            body = await read_within(response, limits.bytes_max)
+            if body is None:
+                raise ScrapeError("not_metrics", f"more than {limits.bytes_max} bytes")
             # A compressed response may be twice the limit once it is decompressed.
             text = inflate(body, response.headers.get("Content-Encoding", "identity"), 2 * limits.bytes_max)
             if response.status == 200:
@@ -141,15 +144,6 @@ def _credentials(access: ScrapeAccess, url: URL) -> tuple[dict[str, str], ssl.SS
         return headers, client_tls(*files) if url.scheme == "https" and any(files) else True
     except (OSError, ValueError) as error:
         raise ScrapeError("unusable_file", str(error)) from error
-
-
-async def _read_body(response: aiohttp.ClientResponse, bytes_max: int) -> bytes:
-    body = bytearray()
-    async for chunk in response.content.iter_any():
-        body += chunk
-        if len(body) > bytes_max:
-            raise ScrapeError("not_metrics", f"more than {bytes_max} bytes")
-    return bytes(body)
 
 
 def _prometheus_error(body: bytes) -> str:

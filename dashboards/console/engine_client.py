@@ -18,6 +18,7 @@ import aiohttp
 import msgspec
 
 from dashboards.console.wording import capital
+from fivenines_core.io.http_client import read_within
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.io.tasks import cancel_and_wait
@@ -210,12 +211,10 @@ class AlarmEngineClient:
         """Fetch a path once, without retrying, and return any failure as a response with ``problem`` set."""
         try:
             async with self.stream(path, timeout_seconds) as response:
-                body = bytearray()
-                async for chunk in response.content.iter_any():
-                    body += chunk
-                    if len(body) > BODY_BYTES_MAX:
-                        return EngineResponse(0, b"", "The alarm engine's response is too large")
-                return EngineResponse(response.status, bytes(body))
+                body = await read_within(response, BODY_BYTES_MAX)
+                if body is None:
+                    return EngineResponse(0, b"", "The alarm engine's response is too large")
+                return EngineResponse(response.status, body)
         except Unavailable as problem:
             return EngineResponse(0, b"", str(problem))
 

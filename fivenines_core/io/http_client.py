@@ -97,3 +97,13 @@ async def read_start(response: aiohttp.ClientResponse, bytes_max: int) -> bytes:
             if len(body) >= bytes_max:
                 break
     return bytes(body[:bytes_max])
+
+
+async def read_within(response: aiohttp.ClientResponse, bytes_max: int) -> bytes | None:
+    """Return the whole body, or None as soon as it is longer than ``bytes_max``."""
+    body = bytearray()
+    async for chunk in response.content.iter_any():
+        body += chunk
+        if len(body) > bytes_max:
+            return None
+    return bytes(body)
