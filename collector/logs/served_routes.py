@@ -17,8 +17,8 @@ from collector.logs.labels import VALUE_LENGTH_MAX, as_label
 from collector.logs.lines.columns import Column, ParsedLines
 from collector.logs.lines.log_format import HOST, PATH, Routing
 from collector.logs.verdicts import Verdict
+from fivenines_core.model.time_units import DAY_SECONDS
 
-DAY_SECONDS = 86_400
 """A place without a route fails for this long after its last success. Then it is taken to have been removed."""
 REMEMBERED_SECONDS = 8 * DAY_SECONDS
 """A running log points a removed place out for a further week."""

@@ -14,6 +14,7 @@ from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.variables import REFERENCE
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_values import values_of
+from fivenines_core.model.nested_values import map_texts
 
 
 def with_check_names(values: dict[str, Any], written: Node) -> dict[str, Any]:
@@ -67,8 +68,4 @@ def _default_name(service: str, target: dict[str, Any]) -> str:
 
 def _with_names_of_variables(value: Any) -> Any:
     """Replace each ``${NAME}`` by ``NAME``, and the escape ``$${`` by ``${``."""
-    if isinstance(value, dict):
-        return {key: _with_names_of_variables(child) for key, child in value.items()}
-    if isinstance(value, list):
-        return [_with_names_of_variables(child) for child in value]
-    return REFERENCE.sub(lambda match: match["name"] or "${", value) if isinstance(value, str) else value
+    return map_texts(value, lambda text: REFERENCE.sub(lambda match: match["name"] or "${", text))

@@ -13,7 +13,8 @@ from fivenines.config.notify import NOBODY
 from fivenines.importing.model import Entry, Findings, Secret, Settings
 from fivenines.importing.plan_pages import Validate, plan_pages
 from fivenines.importing.requests import METHOD_KEYS
-from fivenines.importing.texts import map_values, one_or_list, scalars
+from fivenines.importing.texts import one_or_list, scalars
+from fivenines_core.model.nested_values import map_values
 from fivenines_core.model.plain_text import one_line, shorten
 
 MAX_TITLE_CHARS = 60

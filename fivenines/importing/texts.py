@@ -4,7 +4,7 @@ import hashlib
 import json
 import re
 import unicodedata
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from itertools import groupby
 from typing import Any
 
@@ -112,12 +112,3 @@ def scalars(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
             yield from scalars(child, key)
     else:
         yield key, value
-
-
-def map_values(value: Any, convert: Callable[[Any], Any]) -> Any:
-    """Return a copy of nested mappings and lists with each scalar converted."""
-    if isinstance(value, dict):
-        return {name: map_values(child, convert) for name, child in value.items()}
-    if isinstance(value, list):
-        return [map_values(child, convert) for child in value]
-    return convert(value)

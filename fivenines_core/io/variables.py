@@ -11,6 +11,7 @@ from urllib.parse import quote
 
 from fivenines_core.io.schema_shape import SchemaShape
 from fivenines_core.io.yaml_node import KeyPath, Node
+from fivenines_core.model.nested_values import map_texts
 from fivenines_core.model.settings import Holds, Unset
 
 REFERENCE = re.compile(r"\$\$\{|\$\{(?P<name>[A-Za-z_]\w*)(?::-(?P<default>[^{}]*))?\}|\$\{", re.ASCII)
@@ -141,8 +142,4 @@ def _warnings(written: str, shape: SchemaShape, environ: Mapping[str, str]) -> l
 
 def escape_variables(value: Any) -> Any:
     """Return JSON values in which nothing will be taken for a variable when they are loaded."""
-    if isinstance(value, dict):
-        return {key: escape_variables(child) for key, child in value.items()}
-    if isinstance(value, list):
-        return [escape_variables(child) for child in value]
-    return value.replace("${", "$${") if isinstance(value, str) else value
+    return map_texts(value, lambda text: text.replace("${", "$${"))

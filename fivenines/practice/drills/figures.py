@@ -11,8 +11,9 @@ from dataclasses import dataclass
 from typing import Annotated, Literal, NamedTuple, Self
 
 from prometheus_client import Metric
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
+from collector.config.scrape import Selector
 from collector.config.selector import match_all, parse_selector
 from fivenines_core.io.quantities import parse_duration
 
@@ -20,12 +21,6 @@ MetricsByServer = Mapping[str, Sequence[Metric]]
 """The scraped metric families of each server that responded."""
 
 
-def _validate_selector(text: str) -> str:
-    parse_selector(text)
-    return text
-
-
-Selector = Annotated[str, AfterValidator(_validate_selector)]
 Duration = Annotated[float, BeforeValidator(parse_duration)]
 
 
