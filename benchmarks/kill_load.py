@@ -18,7 +18,6 @@ from canary.client.clock import Clock
 from canary.config import CanaryConfig
 from canary.config.transport import JetStreamConfig, SpoolConfig
 from canary.reporting.backlog import BoundBatch
-from canary.reporting.counts import ResultCounts
 from canary.reporting.reporter import Reporter
 from canary.reporting.transport import SendResult, Transport
 from canary.reporting.transport_setup import ResultTransport, build_result_transport
@@ -27,6 +26,7 @@ from fivenines_core.wire.categories import Connection, OperationClass, Outcome, 
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Health, Series
+from tests.canary.reporting.spool_samples import CountsBySeries
 
 STEP_SECONDS = 0.02
 FAILURE_SHARE = 0.004
@@ -116,7 +116,7 @@ class SyntheticHost:
         self._series = [series_of(host.name, o, f"p-{p}") for o in OPERATIONS for p in range(3)]
         self._dice = random.Random(f"{order.seed}/{host.name}")
         self._rate = order.rate
-        self.tally = ResultCounts()
+        self.tally = CountsBySeries()
         self.spool = way.spool
         self.seen: Counter[tuple[Series, int, Outcome]] = Counter()
         ways: Sequence[Transport] = [Watched(transport, account) for transport in way.transports]

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 from canary.schedule.plan import Cell
-from fivenines_core.wire.categories import Connection, OperationClass, Outcome, bucket_of
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Reading, Series, Unobserved
@@ -86,7 +86,6 @@ class ResultCounts:
     def __init__(self) -> None:
         self._active_counters: list[SeriesCounter] = []
         """The counters to flush. Each is listed once per second that it holds, which is once per reading."""
-        self._counter_by_series: dict[Series, SeriesCounter] = {}
         self._unobserved: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
 
     def new_counter(self, series: Series) -> SeriesCounter:
@@ -95,19 +94,6 @@ class ResultCounts:
 
     def _mark_active(self, counter: SeriesCounter) -> None:
         self._active_counters.append(counter)
-
-    def success(self, series: Series, at: float, total_ms: float) -> None:
-        """Count a success for a caller that keeps no counter. ``total_ms`` is measured from the intended start."""
-        self._counter_for(series).success(at, bucket_of(total_ms))
-
-    def failure(self, series: Series, observation: Observation) -> None:
-        """Count a bad or excluded attempt for a caller that keeps no counter."""
-        self._counter_for(series).failure(observation)
-
-    def _counter_for(self, series: Series) -> SeriesCounter:
-        return self._counter_by_series.get(series) or self._counter_by_series.setdefault(
-            series, self.new_counter(series)
-        )
 
     @property
     def is_full(self) -> bool:
@@ -121,7 +107,7 @@ class ResultCounts:
 
     def flush(self) -> BatchContent:
         """Return and reset everything counted since the last flush."""
-        opened, self._active_counters, self._counter_by_series = self._active_counters, [], {}
+        opened, self._active_counters = self._active_counters, []
         unobserved, self._unobserved = self._unobserved, {}
         return BatchContent(
             tuple(reading for counter in opened for reading in counter.drain()), as_unobserved(unobserved)

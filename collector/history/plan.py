@@ -84,11 +84,6 @@ class ManifestCatalog:
         days = self._versions.get(ledger, {})
         return sorted(s for day in days if first - DAY_SECONDS < day < end for s in days[day] if first <= s < end)
 
-    @property
-    def end(self) -> int:
-        """The end of the newest span of any ledger; 0 if there is none."""
-        return max((m.start + m.seconds for m in self.manifests.values()), default=0)
-
     def plan_hours(self, ledger: str, wanted: Wanted) -> list[PlannedRead]:
         """Return the reads of hourly files that cover ``wanted``."""
         by_serial: dict[int, PlannedRead] = {}

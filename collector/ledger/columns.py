@@ -38,11 +38,6 @@ LARGE_ROWS = 50_000
 """From this many rows on, a table is compressed lightly, so that the writer is not blocked for seconds."""
 
 
-def pack(rows: Mapping[RowKey, CountVector]) -> bytes:
-    """Return ``rows``, sorted by key, as compressed columns. Equal rows give equal bytes."""
-    return pack_table(rows_to_table(rows))
-
-
 def rows_to_table(rows: Mapping[RowKey, CountVector]) -> Table:
     """Return ``rows``, sorted by key, as a table."""
     ordered = sorted(rows)
@@ -125,11 +120,6 @@ def sum_tables(tables: Iterable[Table]) -> Table:
         return in_order
     sums = np.add.reduceat(in_order[COUNTS], firsts, axis=1)
     return np.concatenate([in_order[:FIRST_COUNT].take(firsts, axis=1), sums])
-
-
-def unpack(body: bytes) -> dict[RowKey, CountVector]:
-    """Decompress a packed table into rows by key; raises ValueError if ``body`` is damaged."""
-    return table_to_rows(unpack_table(body))
 
 
 def table_to_rows(table: Table) -> dict[RowKey, CountVector]:

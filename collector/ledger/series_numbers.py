@@ -48,10 +48,6 @@ class SeriesRegistry:
                 ids[part] = self.intern(service.of_part(part))
         return [ids[part] for part in parts]
 
-    def all(self) -> Iterator[tuple[int, Series]]:
-        """Return every series with its id."""
-        return enumerate(self._series, start=1)
-
     def get(self, number: int) -> Series:
         """Return the series with this id."""
         return self._series[number - 1]

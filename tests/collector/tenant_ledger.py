@@ -3,12 +3,12 @@
 import contextlib
 from pathlib import Path
 
-from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.counts import count_vector_of
 from fivenines_core.wire.series import Reading, Series
+from tests.collector.ledger import packed_rows
 
 HOUR = 1_764_158_400
 TENANTS = 210
@@ -33,8 +33,8 @@ def write_tenants(folder: Path, hour: int = HOUR, of_t7: Outcome = Outcome.SERVE
             return (registry.intern(series), 0), count_vector_of(reading)
 
         healthy = dict(row(table, zone, Outcome.SUCCESS) for table in REQUESTS_PER_ZONE for zone in ("az1", "az2"))
-        bodies = [columns.pack(healthy)] * 13
-        bodies[2] = columns.pack(healthy | dict([row("shop/t7", "az1", of_t7)]))
+        bodies = [packed_rows.pack(healthy)] * 13
+        bodies[2] = packed_rows.pack(healthy | dict([row("shop/t7", "az1", of_t7)]))
         for number, body in enumerate(bodies):
             start = hour + 300 * number
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (start, start + 900, body, body))

@@ -5,9 +5,8 @@ linearizable.
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from itertools import pairwise
-from typing import Any
 
 from fivenines.practice.checkers.history import WRITES, Operation, OperationKind, OperationOutcome
 from fivenines.practice.checkers.linearizable import check_linearizable
@@ -58,10 +57,6 @@ class Durability:
     longest_gap_seconds: dict[str, float] = field(default_factory=dict)
     groups_not_whole: dict[str, str] = field(default_factory=dict)
     whole_after_seconds: float | None = None
-
-    def to_json(self) -> dict[str, Any]:
-        """Return the findings as the JSON object that is embedded in the verdict."""
-        return asdict(self)
 
     def problems(self, *, durable: bool, whole: bool) -> list[str]:
         """Return a message for each failed check; ``durable`` and ``whole`` select the checks to apply."""

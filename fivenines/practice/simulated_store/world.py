@@ -107,7 +107,6 @@ class World:
         config: ClusterConfig | None = None,
         inter_region_network: SimulatedNetwork | None = None,
     ) -> None:
-        self.options = size
         self.archive = MemoryStore() if size.archived else None
         self._seed, self._recorder = seed, recorder
         self.trace, self.verdict = recorder.trace, recorder.verdict

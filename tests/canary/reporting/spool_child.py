@@ -9,11 +9,10 @@ from pathlib import Path
 from canary.client.clock import Clock
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.transport import SpoolConfig
-from canary.reporting.counts import ResultCounts
 from canary.reporting.reporter import Reporter
 from canary.reporting.transport_setup import build_result_transport
 from canary.schedule.plan import hosts
-from tests.canary.reporting.spool_samples import series
+from tests.canary.reporting.spool_samples import CountsBySeries, series
 
 
 def config_of(folder: Path, url: str) -> CanaryConfig:
@@ -33,7 +32,7 @@ async def main(folder: Path, url: str) -> None:
     config = config_of(folder, url)
     (host,) = hosts(config)
     way = build_result_transport(config, host, f"{time.time_ns():x}", lambda: None)
-    tally = ResultCounts()
+    tally = CountsBySeries()
     reporter = Reporter(tally, way.spool, way.transports, Clock(), lambda: None)
     record = os.open(folder / "record", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
     began = time.time()

@@ -1,9 +1,25 @@
 """Sample results for a spool."""
 
+from functools import cache
+
 from canary.reporting.counts import BatchContent, ResultCounts
-from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
+from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source, bucket_of
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Series
+
+
+class CountsBySeries(ResultCounts):
+    """Counts for a caller that keeps no counters of its own."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._counter_for = cache(self.new_counter)
+
+    def success(self, series: Series, at: float, total_ms: float) -> None:
+        self._counter_for(series).success(at, bucket_of(total_ms))
+
+    def failure(self, series: Series, observation: Observation) -> None:
+        self._counter_for(series).failure(observation)
 
 
 def series(partition: str = "p1") -> Series:
@@ -34,7 +50,7 @@ def observation(at: float, outcome: Outcome = Outcome.TIMEOUT) -> Observation:
 
 
 def second(at: int, failures: int = 0) -> BatchContent:
-    tally = ResultCounts()
+    tally = CountsBySeries()
     tally.success(series(), at, 3.0)
     for _ in range(failures):
         tally.failure(series(), observation(at))

@@ -12,7 +12,6 @@ from canary.client.clock import Clock
 from canary.config import CanaryConfig
 from canary.config.transport import CollectorTlsConfig
 from canary.reporting.backlog import BoundBatch, SpoolStorage
-from canary.reporting.counts import ResultCounts
 from canary.reporting.http import HttpTransport
 from canary.reporting.reporter import Reporter
 from canary.reporting.spool import Spool
@@ -22,7 +21,7 @@ from canary.reporting.transport_setup import build_transports
 from collector.config import CollectorConfig
 from fivenines_core.wire.codec import encode
 from fivenines_core.wire.series import Health
-from tests.canary.reporting.spool_samples import observation, series
+from tests.canary.reporting.spool_samples import CountsBySeries, observation, series
 from tests.canary.world import collector_server
 from tests.collector.api.tls_support import Authority
 from tests.collector.samples import make_batch, running
@@ -32,8 +31,8 @@ from tests.ports import free_port
 @contextlib.asynccontextmanager
 async def reporting(
     *urls: str, token: str | None = None, storage: SpoolStorage | None = None
-) -> AsyncIterator[tuple[ResultCounts, Reporter]]:
-    tally = ResultCounts()
+) -> AsyncIterator[tuple[CountsBySeries, Reporter]]:
+    tally = CountsBySeries()
     collectors = [HttpTransport(url, lambda: token) for url in urls]
     health = lambda: Health(host="h", zone="z", at=0.0, untrusted=False)  # noqa: E731
     reporter = Reporter(tally, Spool("h", "z", "b", urls, storage=storage), collectors, Clock(), health)

@@ -7,13 +7,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canary.reporting.backlog import MAX_BATCH_COST, MemoryStorage, cost
-from canary.reporting.counts import FLUSH_THRESHOLD, BatchContent, ResultCounts
+from canary.reporting.counts import FLUSH_THRESHOLD, BatchContent
 from canary.reporting.spool import Spool
 from canary.schedule.plan import Cell
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS, Connection, OperationClass, Outcome
 from fivenines_core.wire.codec import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, encode
 from fivenines_core.wire.series import Health
-from tests.canary.reporting.spool_samples import observation, second, series
+from tests.canary.reporting.spool_samples import CountsBySeries, observation, second, series
 
 CELL = Cell(0, "standard", OperationClass.WRITE, Connection.FRESH)
 
@@ -31,7 +31,7 @@ def taken(queue: Spool, now: float = 0.0, stream: int = 0) -> Batch:
 
 def test_an_accounts_counts_are_reported_once() -> None:
     """Each flush reports what was added since the previous one, and many open seconds are reported early."""
-    tally = ResultCounts()
+    tally = CountsBySeries()
     account = tally.new_counter(series())
     account.success(7.2, 0)
     account.success(7.9, 1)
@@ -47,7 +47,7 @@ def test_an_accounts_counts_are_reported_once() -> None:
 
 def test_readings_add_up_and_keep_failures_whole() -> None:
     """A second's successes are counts and a histogram, its failures whole observations."""
-    tally = ResultCounts()
+    tally = CountsBySeries()
     for milliseconds in (0.5, 1.0, 3.0, 9999.0):
         tally.success(series(), 7.9, milliseconds)
     tally.failure(series(), observation(7.1))

@@ -9,11 +9,11 @@ import pytest
 
 from collector.audit.report import Audit, find_gaps, find_gaps_in_ranges
 from collector.history.storage import open_storage
-from collector.ledger import columns
 from collector.ledger.exclusion import Exclusion
 from collector.ledger.file import database_path
 from collector.verify import verify
 from tests.collector.history.history_samples import DAY
+from tests.collector.ledger import packed_rows
 from tests.collector.ledger.sealing_world import World, fill
 
 
@@ -143,7 +143,7 @@ def test_a_file_that_no_manifest_lists_is_found(folder: Path) -> None:
 ROWS: dict[str, tuple[Callable[[Path], None], str]] = {
     "a torn body": (lambda f: change(f, "UPDATE sealed SET body = x'00' WHERE rowid = 7"), "damaged_row"),
     "a changed summary": (
-        lambda f: change(f, "UPDATE sealed SET summary = ? WHERE rowid = 7", values=(columns.pack({}),)),
+        lambda f: change(f, "UPDATE sealed SET summary = ? WHERE rowid = 7", values=(packed_rows.pack({}),)),
         "sums_differ",
     ),
     "a version that is gone": (

@@ -6,13 +6,13 @@ import resource
 import sqlite3
 from collections import Counter
 
-from collector.ledger import columns
 from collector.ledger.availability import Availability, combine_partial_counts, sum_partial_counts
 from collector.ledger.file import database_path
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import counts_of
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.totals import Totals
+from tests.collector.ledger import packed_rows
 from tests.collector.samples import make_batch, make_health, make_series
 
 START = 1_800_000_000.0
@@ -55,5 +55,5 @@ def query(folder, sql):
 def stored_counts(folder):
     vectors = [row[3:] for row in query(folder, "SELECT * FROM running")]
     for body, _ in query(folder, "SELECT body, max(version) FROM sealed GROUP BY start"):
-        vectors += columns.unpack(body).values()
+        vectors += packed_rows.unpack(body).values()
     return sum((Counter(counts_of(vector)) for vector in vectors), Counter())

@@ -28,6 +28,7 @@ from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import WIDTH
 from fivenines_core.wire.series import Reading
 from fivenines_core.wire.stored_names import stored_value
+from tests.collector.ledger import packed_rows
 from tests.collector.samples import make_batch, make_series
 
 NOW = 1_764_000_000
@@ -258,18 +259,18 @@ def test_a_ledger_of_the_first_schema_is_upgraded(tmp_path: Path) -> None:
             database.execute(statement)
         known = [stored_value(make_series(), name) for name in schema.SERIES_COLUMNS if name != "level"]
         database.execute(f"INSERT INTO series VALUES (1, {', '.join('?' * len(known))})", known)
-        body = columns.pack({(1, 0): (5, *[0] * (WIDTH - 1))})
+        body = packed_rows.pack({(1, 0): (5, *[0] * (WIDTH - 1))})
         database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?)", (NOW, NOW + 900.0, body, body))
         database.execute("PRAGMA user_version = 1")
     database.close()
     ledger = Ledger(tmp_path)
     windows_of(ledger, 1, NOW)
     assert seal_all(ledger) == [(NOW, 2)]
-    assert dict(ledger.series_registry.all())[1] == make_series()
+    assert ledger.series_registry.get(1) == make_series()
     ledger.close()
     with sqlite3.connect(database_path(tmp_path)) as database:
         assert database.execute("PRAGMA user_version").fetchone() == (schema.VERSION,)
-        rows = columns.unpack(database.execute("SELECT body FROM sealed WHERE version = 2").fetchone()[0])
+        rows = packed_rows.unpack(database.execute("SELECT body FROM sealed WHERE version = 2").fetchone()[0])
         assert len(database.execute("SELECT name FROM identity").fetchone()[0]) == 12
     assert rows[1, 0][0] == 5
     assert rows[1, 0][3] == 3

@@ -13,7 +13,7 @@ from msgspec import structs
 from collector.config import CollectorConfig
 from collector.ingest.batch import Duplicate
 from collector.ingest.submission import ClientSubmission, LastPoint, ScrapeSubmission, Stored
-from collector.ledger import columns, journal
+from collector.ledger import journal
 from collector.ledger.file import LedgerError, database_path
 from collector.ledger.housekeeping import delete_expired
 from collector.ledger.ledger import Ledger
@@ -22,6 +22,7 @@ from fivenines_core.wire import codec
 from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.series import Reading, Unobserved
+from tests.collector.ledger import packed_rows
 from tests.collector.samples import make_batch, make_health, make_series
 
 NOW = 1_764_000_000.0
@@ -246,7 +247,7 @@ def test_a_five_minute_interval_of_ten_thousand_series_is_small(ledger: Ledger, 
     with ledger.transaction() as database:
         (body,) = database.execute("SELECT body FROM sealed").fetchone()
         assert database.execute("SELECT count(*) FROM running").fetchone() == (0,)
-    assert len(columns.unpack(body)) == 10_000
+    assert len(packed_rows.unpack(body)) == 10_000
     assert len(body) < 100_000
 
 

@@ -33,7 +33,7 @@ def test_versions_of_a_series_are_one_row_of_the_ledger(tmp_path: Path) -> None:
     assert [tally[0] for tally in rows.values()] == [7]
     ledger = Ledger(tmp_path)
     ledger.apply([make_batch(readings=(old, new))], at=1_764_000_001.0)
-    assert [series for _, series in ledger.series_registry.all()] == [make_series()]
+    assert ledger.series_registry._series == [make_series()]
     ledger.close()
 
 

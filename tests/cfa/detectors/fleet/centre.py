@@ -10,7 +10,6 @@ from cfa.api.public.impact import impact_of
 from cfa.reports.generating.stored_incidents import read_incidents
 from cfa.state.database import Commit, EngineDatabase
 from cfa.uptime.calculator import UptimeCalculator
-from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.codec import Batch, decode_feed
@@ -18,6 +17,7 @@ from fivenines_core.wire.counts import counts_of
 from fivenines_core.wire.series import Health
 from tests.cfa.detectors.fleet.story import FleetStory
 from tests.cfa.world import START, ZONES
+from tests.collector.ledger import packed_rows
 
 CUT, BACK = 120, 420
 
@@ -89,7 +89,7 @@ class Centre(FleetStory):
         """Seal the ledger, and return the timeouts that it counts."""
         self.ledger.seal(at=START + 9000, after_seconds=0, reopened=True, limit=99)
         bodies = self.query("SELECT body, max(version) FROM sealed GROUP BY start")
-        rows = [counts for body, _ in bodies for counts in columns.unpack(body).values()]
+        rows = [counts for body, _ in bodies for counts in packed_rows.unpack(body).values()]
         assert min(map(min, rows)) >= 0
         return sum(counts_of(counts).get(Outcome.TIMEOUT, 0) for counts in rows)
 
