@@ -25,9 +25,3 @@ class DriftingClock:
     def __call__(self) -> float:
         """Return the machine's current monotonic time in seconds."""
         return self.reading + self.rate * (self.true_time() - self.since)
-
-    def run_at(self, rate: float) -> None:
-        """Run faster or slower from now on, without a jump."""
-        assert abs(rate - 1.0) <= RATE_BOUND, rate
-        self.reading, self.since = self(), self.true_time()
-        self.rate = rate

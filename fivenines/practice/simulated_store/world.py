@@ -1,8 +1,7 @@
 """Simulate one region of the bundled store: its production code on a fake network, disks and clocks (shell).
 
 A region has three availability zones. Each zone is one process, which runs request routers and storage nodes.
-:class:`World` holds all of them. Workloads use it to send requests, and fault injectors use it to power zones and
-storage nodes off and on.
+:class:`World` holds all of them. Fault injectors use it to power zones and storage nodes off and on.
 
 Faults can overlap, so power-offs are counted: a zone or node that two faults took down starts again only when both have
 ended.
@@ -11,10 +10,10 @@ ended.
 import asyncio
 import contextlib
 import random
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from cluster import process
 from cluster.archive.memory import MemoryStore
@@ -23,7 +22,6 @@ from cluster.config.topology import build, gateways
 from cluster.contract.formats import NEWEST, OLDEST, Formats
 from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
-from cluster.routing.router import RouterBack
 from fivenines.practice.checkers.replica_checkers import ReplicaCheckers
 from fivenines.practice.simulated_store.clocks import RATE_BOUND, DriftingClock
 from fivenines.practice.simulated_store.disk import SimulatedDisk, SimulatedWorker
@@ -180,15 +178,6 @@ class World:
         async with self._zone_locks[zone.zone.name]:
             await zone.end(crash=True)
 
-    async def restart(self, name: str) -> None:
-        """Stop a zone gracefully and start it again."""
-        zone = self.zones[name]
-        await zone.components.close()
-        await self.zones.pop(name).end(crash=False)
-        for node in zone.zone.nodes:
-            self.checkers.closed(node.name)
-        await self._start_zone(name)
-
     async def zone_on(self, name: str) -> None:
         """Undo one :meth:`zones_off` for this zone, and start the zone if no other fault keeps it down."""
         self._down_counts[name] -= 1
@@ -239,15 +228,6 @@ class World:
 
     def _component_failed(self, error: BaseException) -> None:
         self.verdict.record_violation("components_live", self._loop.time(), f"a component has ended: {error!r}")
-
-    def router(self, zone: str) -> RouterBack | None:
-        """Return a router of the zone, or None if the zone is down."""
-        running = self.zones.get(zone)
-        return next(iter(running.process.stores.values()), None) if running else None
-
-    async def run_in_zone(self, zone: str, work: Coroutine[Any, Any, Any]) -> Any:
-        """Await ``work`` as part of the zone's process; raise ConnectionError if the zone goes down meanwhile."""
-        return await self.zones[zone].call(work)
 
     # --- nodes ----------------------------------------------------------------------------------------------------------
 

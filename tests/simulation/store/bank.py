@@ -13,8 +13,8 @@ from cluster.contract.store import Action, ErrorKind, Item, ItemKey, KeyAttribut
 from cluster.contract.transactions import TransactionCancelled
 from cluster.routing.router import RouterBack
 from cluster.transactions import intents
-from fivenines.practice.simulated_store.world import World
 from tests.simulation.checkers.bank import Account, BankModel
+from tests.simulation.store.driven_world import DrivenWorld
 
 T = TypeVar("T")
 TABLES = ("bank0", "bank1")
@@ -27,7 +27,7 @@ _FAILURES = (StoreError, ConnectionError, TimeoutError)
 class BankWorkload:
     """Transfers money between accounts, and checks every read against the model in ``checkers.bank``."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: DrivenWorld) -> None:
         self._world, self._rng, self._model = world, world.rng_for("bank"), BankModel()
         self._now = asyncio.get_running_loop().time
 

@@ -7,7 +7,8 @@ MemDS is thus the same with warm and cold caches, and losing the caches cannot o
 import asyncio
 
 from cluster.faults.fault import Fault, FaultKind
-from fivenines.practice.simulated_store.world import TABLE, World
+from fivenines.practice.simulated_store.world import TABLE
+from tests.simulation.store.driven_world import DrivenWorld
 
 REQUESTS = 100
 _FAULT = "cold caches"
@@ -16,7 +17,7 @@ _FAULT = "cold caches"
 class ColdCacheWorkload:
     """Checks that each request causes one lookup at MemDS, the metadata store, whether or not it hits the cache."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: DrivenWorld) -> None:
         self._world, self._rng = world, world.rng_for("cold caches")
 
     async def run(self, until: float) -> None:

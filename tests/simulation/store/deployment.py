@@ -9,9 +9,9 @@ import itertools
 
 from cluster.contract.formats import NEWEST
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
-from fivenines.practice.simulated_store.world import World
 from tests.simulation.store import gating
 from tests.simulation.store.clients import SLOTS, SimulatedClient
+from tests.simulation.store.driven_world import DrivenWorld
 
 DEPLOYMENT_PROBABILITY = 0.1
 """The fraction of runs that end with a deployment."""
@@ -21,7 +21,7 @@ READY_SECONDS = 30.0
 BAKE_SECONDS = 1.0
 
 
-async def maybe_deploy(world: World, client: SimulatedClient) -> None:
+async def maybe_deploy(world: DrivenWorld, client: SimulatedClient) -> None:
     """Test the deployment gate and then deploy under open-loop traffic, if the seed selects a deployment."""
     if world.verdict.broken or world.rng_for("has deployment").random() >= DEPLOYMENT_PROBABILITY:
         return
@@ -47,7 +47,7 @@ async def maybe_deploy(world: World, client: SimulatedClient) -> None:
         traffic.cancel()
 
 
-async def _wait_until_ready(world: World, zone: str) -> str | None:
+async def _wait_until_ready(world: DrivenWorld, zone: str) -> str | None:
     """Wait for the zone to be ready; return None once it is, or the reason why it is not on timeout."""
     for _ in range(round(READY_SECONDS / GAP_SECONDS)):
         connected = len(world.network.links_of(zone)) == len(world.zones) - 1
@@ -58,7 +58,9 @@ async def _wait_until_ready(world: World, zone: str) -> str | None:
     return reason
 
 
-async def _send_traffic(world: World, client: SimulatedClient, serving: list[str], tasks: asyncio.TaskGroup) -> None:
+async def _send_traffic(
+    world: DrivenWorld, client: SimulatedClient, serving: list[str], tasks: asyncio.TaskGroup
+) -> None:
     rng = world.rng_for("deployment")
 
     async def send_one() -> None:

@@ -11,8 +11,9 @@ from collections.abc import Awaitable, Callable
 from cluster.contract.store import KeyAttribute, StoreError, Table
 from cluster.faults.fault import Fault
 from cluster.storage.table import TableDamaged
-from fivenines.practice.simulated_store.clocks import RATE_BOUND
-from fivenines.practice.simulated_store.world import WALL_CLOCK_EPOCH, World
+from fivenines.practice.simulated_store.clocks import RATE_BOUND, DriftingClock
+from fivenines.practice.simulated_store.world import WALL_CLOCK_EPOCH
+from tests.simulation.store.driven_world import DrivenWorld
 from tests.simulation.store.nemesis import PlannedFault, PlannedFaultKind
 
 UndoFault = Callable[[], Awaitable[None]]
@@ -25,7 +26,7 @@ async def _no_undo() -> None:
 class FaultExecutor:
     """Applies planned faults to one region at their scheduled times."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: DrivenWorld) -> None:
         self._world = world
         self._numbers = itertools.count(1)
         self._tasks: list[asyncio.Task[None]] = []
@@ -151,7 +152,7 @@ class FaultExecutor:
 
     async def _change_clock_rate(self, fault: PlannedFault) -> UndoFault:
         (node,) = fault.targets
-        self._world.clocks[node].run_at(1.0 + RATE_BOUND * fault.amount)
+        _run_at(self._world.clocks[node], 1.0 + RATE_BOUND * fault.amount)
         return _no_undo
 
     async def _create_table(self, _fault: PlannedFault) -> UndoFault:
@@ -213,3 +214,10 @@ def to_cluster_fault(fault: PlannedFault) -> Fault:
 def _path_end(name: str) -> object:
     """Return one end of a network path: a component's name, or for a zone a selector of all its components."""
     return name if "-" in name else {"zone": name}
+
+
+def _run_at(clock: DriftingClock, rate: float) -> None:
+    """Let the clock run faster or slower from now on, without a jump."""
+    assert abs(rate - 1.0) <= RATE_BOUND, rate
+    clock.reading, clock.since = clock(), clock.true_time()
+    clock.rate = rate

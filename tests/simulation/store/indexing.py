@@ -35,8 +35,8 @@ from cluster.routing.router import RouterBack
 from cluster.scrub import indexes as upkeep
 from cluster.storage import index_rows
 from cluster.storage.table import PAGE_BYTES, CorruptItem, TableDamaged
-from fivenines.practice.simulated_store.world import World
 from tests.simulation.checkers.indexes import index_difference
+from tests.simulation.store.driven_world import DrivenWorld
 
 NAME = "indexed"
 TIMEOUT_SECONDS = 30.0
@@ -62,7 +62,7 @@ _FULL_RANGE = IndexRange(lower=b"", upper=b"\xff")
 class IndexWorkload:
     """Writes to an indexed table, changes its indexes, and checks that each index matches the table's items."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: DrivenWorld) -> None:
         self._world, self._rng, self._loop = world, world.rng_for("indexes"), asyncio.get_running_loop()
 
     async def run(self, until: float) -> None:

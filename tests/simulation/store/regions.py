@@ -11,7 +11,8 @@ from cluster.config import TableConfig
 from fivenines.practice.simulated_stack.regions import INTER_REGION_DELAY
 from fivenines.practice.simulated_store.network import NetworkConditions
 from fivenines.practice.simulated_store.runner import RunRecorder
-from fivenines.practice.simulated_store.world import TABLE, RegionOptions, World, build_config, network_between
+from fivenines.practice.simulated_store.world import TABLE, RegionOptions, build_config, network_between
+from tests.simulation.store.driven_world import DrivenWorld
 
 NAMES = ("east", "west", "north")
 Mode = Literal["eventual", "strong"]
@@ -31,12 +32,12 @@ class SimulatedRegions:
         config = build_config(options).model_copy(update=update)
         self.network = network_between(config, random.Random(f"{seed} between"), recorder.trace)
         self.network.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
-        self.worlds: dict[str, World] = {}
+        self.worlds: dict[str, DrivenWorld] = {}
         for number, name in enumerate(names):
             table = TableConfig.model_validate({"name": TABLE, "partitions": 1 if number else 2, "global": mode})
             region_config = config.model_copy(update={"tables": (table,)}).in_region(name)
             # Each region of each run gets a different seed.
-            self.worlds[name] = World(len(NAMES) * seed + number, options, recorder, region_config, self.network)
+            self.worlds[name] = DrivenWorld(len(NAMES) * seed + number, options, recorder, region_config, self.network)
         self.zones = config.zones
         self.serving = [name for name in names if name != config.witness]
 

@@ -13,10 +13,11 @@ from fivenines.practice.checkers.verdict import RunVerdict
 from fivenines.practice.simulated_store.network import NetworkConditions
 from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
 from fivenines.practice.simulated_store.trace import Trace
-from fivenines.practice.simulated_store.world import TABLE, RegionOptions, World
+from fivenines.practice.simulated_store.world import TABLE, RegionOptions
 from tests.simulation.checkers.consistency import check_history
 from tests.simulation.store import convergence, deployment
 from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
+from tests.simulation.store.driven_world import DrivenWorld
 from tests.simulation.store.faults import FaultExecutor
 from tests.simulation.store.global_run import GlobalRun, mode_of
 from tests.simulation.store.nemesis import FaultTargets, PlannedFault, plan_faults
@@ -101,7 +102,7 @@ async def _run_single_region(seed: int, chosen: RunOptions, recorder: RunRecorde
     began = loop.time()
     faults_end_at = began + WARM_UP_SECONDS + FAULTY_SECONDS
     ends_at = began + RUN_SECONDS
-    world = World(seed, chosen.region, recorder)
+    world = DrivenWorld(seed, chosen.region, recorder)
     world.network.conditions = chosen.network
     await world.start()
     workloads = choose_workloads(world)
@@ -148,7 +149,7 @@ def _fill_report(report: RunReport, recorder: RunRecorder, history: History, beg
     report.digest, report.lines = recorder.trace.digest, list(recorder.trace.lines)
 
 
-def _create_clients(world: World, profile: TrafficProfile, history: History) -> list[SimulatedClient]:
+def _create_clients(world: DrivenWorld, profile: TrafficProfile, history: History) -> list[SimulatedClient]:
     """Create the clients. A client prefers the first zone of its list, so the list is rotated to spread them out."""
     return [
         SimulatedClient(

@@ -15,7 +15,7 @@ from cluster.contract.store import Partition, StoreError, Table
 from cluster.control import balancing, catalogue, lineage
 from cluster.control.split_point import Cause
 from cluster.node import copying, splitter
-from fivenines.practice.simulated_store.world import World
+from tests.simulation.store.driven_world import DrivenWorld
 
 TIMEOUT_SECONDS = 30.0
 QUIET_SECONDS = 20.0
@@ -31,7 +31,7 @@ def tiles_ring(partitions: Sequence[Partition]) -> bool:
 class SplitWorkload:
     """Splits random partitions. The traffic comes from the region's clients and the other workloads."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: DrivenWorld) -> None:
         self._world, self._rng, self._now = world, world.rng_for("splits"), asyncio.get_running_loop().time
 
     async def run(self, until: float) -> None:

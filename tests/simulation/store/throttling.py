@@ -13,7 +13,7 @@ from cluster.contract.admission import Throttled
 from cluster.contract.store import ItemKey, KeyAttribute, StoreError, Table, TableOptions, WriteRequest
 from cluster.faults.fault import Fault, FaultKind
 from cluster.routing.router import RouterBack
-from fivenines.practice.simulated_store.world import World
+from tests.simulation.store.driven_world import DrivenWorld
 
 UNITS_PER_SECOND = 2
 CHECKED_SECONDS = 12.0
@@ -37,7 +37,7 @@ _PUT = WriteRequest(operation="PutItem", parameters={"Item": {"pk": {"S": "k"}}}
 class ThrottlingWorkload:
     """Checks that a reader above the limit is held to it, and that a writer below the limit is never throttled."""
 
-    def __init__(self, world: World) -> None:
+    def __init__(self, world: DrivenWorld) -> None:
         self._world, self._rng = world, world.rng_for("throttling")
         self._now = asyncio.get_running_loop().time
         self._read_times: list[float] = []

@@ -3,9 +3,9 @@
 from collections.abc import Callable
 from typing import Protocol
 
-from fivenines.practice.simulated_store.world import World
 from tests.simulation.store.bank import BankWorkload
 from tests.simulation.store.cold_caches import ColdCacheWorkload
+from tests.simulation.store.driven_world import DrivenWorld
 from tests.simulation.store.indexing import IndexWorkload
 from tests.simulation.store.moving import ReplicaMoveWorkload
 from tests.simulation.store.splitting import SplitWorkload
@@ -24,7 +24,7 @@ class Workload(Protocol):
         ...
 
 
-WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
+WORKLOADS: dict[str, tuple[float, Callable[[DrivenWorld], Workload]]] = {
     "splits": (0.25, SplitWorkload),  # first, because its check waits until all splits have finished
     "moves": (0.15, ReplicaMoveWorkload),
     "bank": (0.15, BankWorkload),
@@ -35,7 +35,7 @@ WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
 """For each workload: the fraction of runs that include it, and its constructor."""
 
 
-def choose_workloads(world: World) -> list[Workload]:
+def choose_workloads(world: DrivenWorld) -> list[Workload]:
     """Return the workloads that the run's seed selects."""
     return [
         make(world)
