@@ -17,6 +17,7 @@ from fivenines.commands.shared.options_operators import (
     CfaOption,
     escape_invalid_utf8,
     operator_name,
+    print_ended,
 )
 from fivenines.commands.shared.output import JsonOption, print_json
 from fivenines_core.model.formatting import local_time
@@ -95,7 +96,4 @@ def end(
     """
     with exit_on_error("notice end"):
         ended = operator_client(find_instance(config), cfa).expire("notices", name, operator_name(by))
-    if as_json:
-        print_json(ended)
-    else:
-        typer.echo(f"{name} has ended")
+    print_ended(name, ended, as_json=as_json)

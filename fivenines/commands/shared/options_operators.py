@@ -134,9 +134,9 @@ def print_mutes(
         typer.echo("\n".join(mute_text(mute, zone) for mute in mutes) or f"No {kind}.")
 
 
-def print_ended(name: str, mute: object, *, as_json: bool) -> None:
-    """Confirm that a silence or a maintenance window has ended."""
+def print_ended(name: str, ended: object, *, as_json: bool) -> None:
+    """Confirm that a silence, a maintenance window or a notice has ended."""
     if as_json:
-        print_json(mute)
+        print_json(ended)
     else:
         typer.echo(f"{name} has ended")
