@@ -16,9 +16,11 @@ class CountsBySeries(ResultCounts):
         self._counter_for = cache(self.new_counter)
 
     def success(self, series: Series, at: float, total_ms: float) -> None:
+        """Count a success."""
         self._counter_for(series).success(at, bucket_of(total_ms))
 
     def failure(self, series: Series, observation: Observation) -> None:
+        """Count a bad or excluded attempt."""
         self._counter_for(series).failure(observation)
 
 
