@@ -156,13 +156,11 @@ class _Vfs(apsw.VFS):
         raise apsw.CantOpenError(f"{name} is not a file of a simulated database")
 
 
-class _PageFile(PageLayer, apsw.VFSFile):
-    """The main database file, under the page checksum layer."""
+class _InMemory:
+    """The access to a file's bytes, which the main file and the WAL file share."""
 
-    def __init__(self, database: MemoryDatabase) -> None:
-        apsw.VFSFile.__init__(self, BASE, str(database.lock_file), [_LOCK_FLAGS, 0])
-        self._database, self._file, self.header = database, database.main, database.header
-        self.before_checkpoint = database.keep_mark
+    _database: MemoryDatabase
+    _file: MemoryFile
 
     def raw_read(self, amount: int, offset: int) -> bytes:
         return self._file.read(amount, offset)
@@ -178,6 +176,15 @@ class _PageFile(PageLayer, apsw.VFSFile):
         self._database.step()
         self._file.truncate(newsize)
 
+
+class _PageFile(_InMemory, PageLayer, apsw.VFSFile):
+    """The main database file, under the page checksum layer."""
+
+    def __init__(self, database: MemoryDatabase) -> None:
+        apsw.VFSFile.__init__(self, BASE, str(database.lock_file), [_LOCK_FLAGS, 0])
+        self._database, self._file, self.header = database, database.main, database.header
+        self.before_checkpoint = database.keep_mark
+
     def xSync(self, flags: int) -> None:  # noqa: N802, ARG002 (SQLite's name)
         self._database.step()
         self._file.sync()
@@ -188,19 +195,12 @@ class _PageFile(PageLayer, apsw.VFSFile):
         return op in (apsw.SQLITE_FCNTL_SIZE_HINT, apsw.SQLITE_FCNTL_CHUNK_SIZE) or super().xFileControl(op, ptr)
 
 
-class _LogFile(LogLayer):
+class _LogFile(_InMemory, LogLayer):
     """The database's WAL file, under the log checksum layer."""
 
     def __init__(self, database: MemoryDatabase) -> None:
         super().__init__()
         self._database, self.progress, self._file = database, database.progress, database.file("-wal")
-
-    def raw_read(self, amount: int, offset: int) -> bytes:
-        return self._file.read(amount, offset)
-
-    def raw_write(self, data: bytes, offset: int) -> None:
-        self._database.check_writable()
-        self._file.write(data, offset)
 
     def keep_mark(self, mark: bytes) -> None:
         try:
@@ -213,13 +213,6 @@ class _LogFile(LogLayer):
         self._file.sync()
         self._database.directory.sync()
         self.progress.synced(self.progress.salts, self.progress.frames)
-
-    def xTruncate(self, newsize: int) -> None:  # noqa: N802 (SQLite's name)
-        self._database.step()
-        self._file.truncate(newsize)
-
-    def xFileSize(self) -> int:  # noqa: N802 (SQLite's name)
-        return len(self._file.data)
 
     def xFileControl(self, op: int, ptr: int) -> bool:  # noqa: N802, ARG002 (SQLite's name)
         return False
