@@ -94,6 +94,13 @@ class OperatorApi:
         live = next((each for each in self._engine.evaluator.incidents() if each.id == incident_id), None)
         return live or await self._database.run(self._database.incident, incident_id)
 
+    async def known_incident(self, name: str) -> Incident:
+        """Return one incident in its current state. Raises ``RequestRejected`` if there is none of that name."""
+        incident = await self.find_incident(name)
+        if incident is None:
+            raise RequestRejected(404, "unknown_incident", f"no incident {name} is known; see: fivenines incidents")
+        return incident
+
     async def incident_json(self, incident_id: str) -> dict[str, Any] | None:
         """Return one incident in its current state, with its ``message``; None if there is no such incident."""
         incident = await self.find_incident(incident_id)

@@ -111,9 +111,7 @@ class PublishingApi:
 
     async def _addressees(self, name: str, typed: Sequence[str]) -> UpdateAddressees:
         """Return to whom an incident's update can go. Raises ``RequestRejected`` if a ``typed`` name is not among them."""
-        incident = await self._operators.find_incident(name)
-        if incident is None:
-            raise RequestRejected(404, "unknown_incident", f"no incident {name} is known; see: fivenines incidents")
+        incident = await self._operators.known_incident(name)
         services = self._services.catalogue.services_of(incident)
         addressees = UpdateAddressees(incident, services, self._engine.config, self._services.uptime.calculator())
         if unknown := addressees.unknown(typed):

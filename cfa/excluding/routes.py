@@ -11,7 +11,6 @@ from cfa.api.parameters import parse_time
 from cfa.engine.engine import Engine
 from cfa.excluding.computing import Computer
 from cfa.incidents.actions import OperatorAction
-from cfa.incidents.incident import Incident
 from cfa.incidents.public_updates import is_about_parts
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
@@ -91,7 +90,7 @@ class ExclusionsApi:
         """Serve ``GET /v1/incidents/ID/exclusions``. Here and below, the id may be that of an outage."""
         name = request.match_info["id"]
         if not parse_outage_id(name):
-            await self._incident(name)  # an unknown one is refused
+            await self._operators.known_incident(name)  # an unknown one is refused
         return json_response(IncidentExclusions(exclusions=await self._in_force(name)))
 
     async def exclude(self, request: web.Request) -> web.Response:
@@ -151,7 +150,7 @@ class ExclusionsApi:
             has_parts = is_divided and isinstance(outage.about, WholeService)
             return _Target(name, [outage], may_spare_parts=has_parts)
 
-        incident = await self._incident(name)
+        incident = await self._operators.known_incident(name)
         # The record has the incident's outages of checks, and the times in which its real requests failed.
         began_at = incident.earlier[0].first_failure_at if incident.earlier else incident.first_failure_at
         record = await self._uptime.record(began_at - MAX_UNREAD_SECONDS)
@@ -166,12 +165,6 @@ class ExclusionsApi:
         return _Target(
             name, times, may_spare_parts=names_parts or is_about_parts(incident), is_open=incident.state == "open"
         )
-
-    async def _incident(self, name: str) -> Incident:
-        incident = await self._operators.find_incident(name)
-        if incident is None:
-            raise RequestRejected(404, "unknown_incident", f"no incident {name} is known; see: fivenines incidents")
-        return incident
 
     async def _in_force(self, name: str) -> tuple[IncidentExclusion, ...]:
         return tuple(each for each in await self._uptime.incident_exclusions() if each.incident == name)
