@@ -19,6 +19,7 @@ from collector.logs.lines.log_format import HOST, PATH, Routing
 from collector.logs.verdicts import Verdict
 from fivenines_core.model.time_units import DAY_SECONDS
 
+LOST_SECONDS = DAY_SECONDS
 """A place without a route fails for this long after its last success. Then it is taken to have been removed."""
 REMEMBERED_SECONDS = 8 * DAY_SECONDS
 """A running log points a removed place out for a further week."""
@@ -105,7 +106,7 @@ class ServedRoutes:
         lasts = [last for first, last in days.values() if first <= at]
         if not lasts:
             return Verdict.NO_ROUTE
-        return Verdict.LOST_ROUTE if at - max(lasts) <= DAY_SECONDS else Verdict.FORMER_ROUTE
+        return Verdict.LOST_ROUTE if at - max(lasts) <= LOST_SECONDS else Verdict.FORMER_ROUTE
 
 
 def _places_of(lines: ParsedLines, routing: Routing) -> NDArray[np.int64]:
