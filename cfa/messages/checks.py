@@ -27,6 +27,7 @@ from cfa.messages.traffic import (
 from cfa.phrases.failures import example_of, failure_and_request
 from cfa.phrases.names import some_of
 from fivenines_core.model.formatting import duration, failed_percent, join_names
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.reasons import phrase_of, step_of
 from fivenines_core.model.requests import short_request
@@ -291,12 +292,11 @@ def _rows(
             text += f" at {situation.time(affected.until)}"
         yield ServiceRow(situation.names([affected.service]), text)
 
-    titles_by_outcome: dict[str, list[str]] = {}
-    for affected in affected_services[MAX_ROWS:]:
-        titles_by_outcome.setdefault(_outcome(affected), []).append(situation.inventory.title_of(affected.service))
-    failing_first = sorted(titles_by_outcome, key=lambda outcome: (outcome != "failing", outcome))
+    by_outcome = group_by(affected_services[MAX_ROWS:], _outcome)
+    failing_first = sorted(by_outcome, key=lambda outcome: (outcome != "failing", outcome))
     for outcome in failing_first:
-        yield ServiceRow(f"Also {outcome}", some_of(titles_by_outcome[outcome], limit=100))
+        titles = [situation.inventory.title_of(affected.service) for affected in by_outcome[outcome]]
+        yield ServiceRow(f"Also {outcome}", some_of(titles, limit=100))
 
 
 def _how_it_fails(situation: Situation, affected: AffectedService, began: float | None, *, with_origin: bool) -> str:

@@ -12,7 +12,6 @@ set if an incident is excluded, which gives a mask for each part that failed in 
     Mask(start, end, (("host", "web1"),), part="acme")   acme, but only as web1 counts it
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -25,6 +24,7 @@ from cfa.uptime.requests.end_to_end import DowntimeInputs, downtimes_of
 from cfa.uptime.requests.masking import without_places, without_times
 from cfa.uptime.requests.rules import NOTHING_SHARED, Shared
 from cfa.uptime.requests.runs import failed_slots, open_run
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.spans import Span, length, subtract, union
 from fivenines_core.wire.categories import OperationClass
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -148,11 +148,9 @@ class SourceRequests:
         No failure may be taken off twice. So a part leaves out the times in which the whole line is masked
         (``of_line``), and a part at one host leaves out those of its whole part.
         """
-        by_part = defaultdict(list)
-        for mask in masks:
-            by_part[mask.part].append(mask)
+        by_part = group_by(masks, lambda mask: mask.part)
         for place, requests in self.places.items():
-            applicable = [*by_part[None], *by_part[place.part]]
+            applicable = by_part.get(None, []) + by_part.get(place.part, [])
             scopes = [Scope(resource=str(Part(name, place.part))) for name in self.service_names]
             of_part = self._times(applicable, scopes)
             if place.host is None:

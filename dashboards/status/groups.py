@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from dashboards.status.wording import shown_state
+from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.public_status import STATES_WORST_FIRST, Service, worst_state
 
 MAX_SERVICES_OF_A_SHORT_PAGE = 6
@@ -24,13 +25,8 @@ def shown_groups(services: Sequence[Service]) -> list[ShownGroup]:
 
     The list is empty if no service has a group.
     """
-    members: dict[str, list[Service]] = {}
-    others = []
-    for service in services:
-        if isinstance(service.group, str):
-            members.setdefault(service.group, []).append(service)
-        else:
-            others.append(service)
+    members = group_by(services, lambda service: service.group or "")
+    others = members.pop("", [])
     is_long = len(services) > MAX_SERVICES_OF_A_SHORT_PAGE
     groups = [_shown_group(title, each, is_long=is_long) for title, each in members.items()]
     if groups and others:

@@ -8,6 +8,7 @@ from cfa.detectors.fleet.location import Location
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED, FleetReason
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.phrases.locations import clock_phrase, faults_phrase, unusable_phrase, unwatched_phrase
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.placement import wanted_locations
 from fivenines_core.wire.marks import Timestamp
@@ -44,9 +45,7 @@ class FleetAssessment:
             check: tuple(name for name in inventory.locations if not wanted or name in wanted)
             for check, wanted in self._wanted.items()
         }
-        self._checks_by_locations: dict[tuple[str, ...], list[str]] = {}
-        for check, names in self._assigned.items():
-            self._checks_by_locations.setdefault(names, []).append(check)
+        self._checks_by_locations = group_by(self._assigned, lambda check: self._assigned[check])
 
     def problems(self, at: float) -> Iterator[Problem]:
         """Yield the locations' problems at ``at``, however new they are."""
