@@ -1,11 +1,11 @@
 """Lint rules for the Grafana dashboards, modelled on the relevant rules of grafana/dashboard-linter (pure)."""
 
 import re
-from typing import Any, get_args
+from typing import get_args
 
+from dashboards.boards.board import Json
 from dashboards.boards.panels import GRAY, Unit
 
-Json = dict[str, Any]
 COUNTER_READERS = ("rate(", "increase(", "irate(")
 AGGREGATION = re.compile(r"\b(sum|max|min|count|avg)( by )?\(")
 COUNTER_RANGE = re.compile(r"(?:_total|_bucket)(?:\{[^}]*\})?\[([^\]]+)\]")

@@ -12,8 +12,7 @@ import time
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-import msgspec
-
+from cfa.api.ledger_points import LEDGER_TIMEOUT_SECONDS, decode_points
 from cfa.api.public.days import Calendar, CountsByDay
 from cfa.config import CfaConfig
 from cfa.feeds.collector_client import CollectorClient
@@ -25,8 +24,6 @@ logger = logging.getLogger("cfa.api")
 
 REFRESH_SECONDS = 10.0
 WAIT_SECONDS = 1.0
-LEDGER_TIMEOUT_SECONDS = 30.0
-_DECODE = msgspec.json.Decoder(list[Point]).decode
 
 
 class DailyCounts:
@@ -74,7 +71,7 @@ class DailyCounts:
         try:
             for days in calendar.ranges():
                 query |= {"start": days.start, "end": days.stop, "step": days.step}
-                points += await client.fetch("/v1/points", query, LEDGER_TIMEOUT_SECONDS, _DECODE)
+                points += await client.fetch("/v1/points", query, LEDGER_TIMEOUT_SECONDS, decode_points)
         except FeedUnavailable as error:
             logger.info("cannot read the status page's history: %s", error)
             return None

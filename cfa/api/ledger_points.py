@@ -14,7 +14,7 @@ from cfa.services.history import ledger_starts
 from fivenines_core.wire.service_points import Point
 
 LEDGER_TIMEOUT_SECONDS = 30.0
-_DECODE = msgspec.json.Decoder(list[Point]).decode
+decode_points = msgspec.json.Decoder(list[Point]).decode
 
 
 async def read_points(
@@ -39,7 +39,7 @@ async def read_points(
     async def read(url: str) -> list[Point]:
         client = CollectorClient(url, config.collector_token_file, tls)
         try:
-            return await client.fetch("/v1/points", query, LEDGER_TIMEOUT_SECONDS, _DECODE)
+            return await client.fetch("/v1/points", query, LEDGER_TIMEOUT_SECONDS, decode_points)
         except FeedUnavailable as error:
             missing[url] = str(error)
             return []

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from dashboards.console import overview, wording
 from dashboards.console.incident import card, duration_of, failure_ratio, is_acute
 from dashboards.console.incident_traffic import (
+    SERVICES_MAX,
     WorstPart,
     parts_heading,
     recordable_stops,
@@ -28,7 +29,6 @@ from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.incident import MAX_FAULTS, UNCONFIRMED_ENDS, AffectedService, FailureExample, TimelineEntry
 
-SERVICES_MAX = 50
 GRAPHS_MAX = 3
 RESPONSES_MAX = 3
 RECENT_SECONDS = 3_400

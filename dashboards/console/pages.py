@@ -16,7 +16,7 @@ from dashboards.console.histories import HistoryCache, HistoryQuery
 from dashboards.console.incident_buttons import narrowed
 from dashboards.console.incident_charts import charts
 from dashboards.console.incident_leads import leads_by_service
-from dashboards.console.incident_traffic import worst_parts
+from dashboards.console.incident_traffic import SERVICES_MAX, worst_parts
 from dashboards.console.rendering import Renderer, View, segment
 from fivenines_core.wire.api_exclusions import IncidentExclusions
 from fivenines_core.wire.api_history import Series
@@ -234,7 +234,7 @@ class OperatorPages:
             "charts": charts(incident, graphed_services, series, requests),
             "page": incident_page.build(incident, services, simultaneous, now, narrowed=team_incident),
             "evidence": evidence.build(incident),
-            "all_leads": list(leads_by_service(team_incident or incident, now))[: incident_page.SERVICES_MAX],
+            "all_leads": list(leads_by_service(team_incident or incident, now))[:SERVICES_MAX],
             "own": team_incident,
             "exclusions": excluded.exclusions if excluded else (),
         }
@@ -261,7 +261,7 @@ class OperatorPages:
     async def _named(self, names: Sequence[str]) -> dict[str, Service]:
         if not names:
             return {}
-        query = urlencode({"service": names[: incident_page.SERVICES_MAX]}, doseq=True)
+        query = urlencode({"service": names[:SERVICES_MAX]}, doseq=True)
         return {row.name: row for row in (await self._read(f"/v1/services?{query}", Services)).services}
 
     async def _simultaneous(self, incident: Incident) -> list[Incident]:
