@@ -8,8 +8,9 @@ owner can open, and it speaks HTTP: ``GET /state``, ``GET|POST /faults``, ``DELE
 
 import hashlib
 import tempfile
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -58,14 +59,14 @@ async def serve_control_socket(
     application = web.Application(client_max_size=MAX_BODY_BYTES)
     application.add_routes(
         [
-            web.get("/state", _state_handler(state)),
-            web.get("/faults", _list_handler(faults)),
-            web.post("/faults", _add_handler(faults)),
-            web.delete("/faults/{id}", _remove_handler(faults)),
-            *(web.post(fault.path, _break_shop_handler(faults, fault)) for fault in ShopFault),
-            *(web.delete(fault.path, _repair_shop_handler(faults, fault)) for fault in ShopFault),
-            web.get("/mitigations", _mitigations_handler(mitigations)),
-            web.post("/mitigations", _mitigate_handler(mitigations)),
+            web.get("/state", partial(_get_state, state)),
+            web.get("/faults", partial(_list_faults, faults)),
+            web.post("/faults", partial(_add_fault, faults)),
+            web.delete("/faults/{id}", partial(_remove_fault, faults)),
+            *(web.post(fault.path, partial(_break_shop, faults, fault)) for fault in ShopFault),
+            *(web.delete(fault.path, partial(_repair_shop, faults, fault)) for fault in ShopFault),
+            web.get("/mitigations", partial(_list_mitigations, mitigations)),
+            web.post("/mitigations", partial(_mitigate, mitigations)),
         ]
     )
     runner = web.AppRunner(application, access_log=None)
@@ -79,87 +80,60 @@ async def serve_control_socket(
         path.unlink(missing_ok=True)
 
 
-Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
+async def _get_state(state: Callable[[], dict[str, Any]], _request: web.Request) -> web.StreamResponse:
+    return web.json_response(state())
 
 
-def _state_handler(state: Callable[[], dict[str, Any]]) -> Handler:
-    async def handle(_request: web.Request) -> web.StreamResponse:
-        return web.json_response(state())
-
-    return handle
+async def _list_faults(faults: FaultControl, _request: web.Request) -> web.StreamResponse:
+    return web.json_response({"faults": [fault.to_json() for fault in faults.active()]})
 
 
-def _list_handler(faults: FaultControl) -> Handler:
-    async def handle(_request: web.Request) -> web.StreamResponse:
-        return web.json_response({"faults": [fault.to_json() for fault in faults.active()]})
-
-    return handle
-
-
-def _add_handler(faults: FaultControl) -> Handler:
-    async def handle(request: web.Request) -> web.StreamResponse:
-        try:
-            body = await request.json()
-            fault = Fault.model_validate(body["fault"])
-            active = await faults.add(fault, body.get("lasts"))
-        except (ValidationError, FaultRefused, ValueError, KeyError, TypeError) as error:
-            return web.json_response({"error": describe_error(error)}, status=422)
-        return web.json_response(active.to_json())
-
-    return handle
+async def _add_fault(faults: FaultControl, request: web.Request) -> web.StreamResponse:
+    try:
+        body = await request.json()
+        fault = Fault.model_validate(body["fault"])
+        active = await faults.add(fault, body.get("lasts"))
+    except (ValidationError, FaultRefused, ValueError, KeyError, TypeError) as error:
+        return web.json_response({"error": describe_error(error)}, status=422)
+    return web.json_response(active.to_json())
 
 
-def _remove_handler(faults: FaultControl) -> Handler:
-    async def handle(request: web.Request) -> web.StreamResponse:
-        fault_id = request.match_info["id"]
-        try:
-            removed_at = await faults.remove(fault_id)
-        except KeyError:
-            return web.json_response({"error": f"no fault '{fault_id}' is in force"}, status=404)
-        return web.json_response({"id": fault_id, "removed_at": removed_at})
-
-    return handle
+async def _remove_fault(faults: FaultControl, request: web.Request) -> web.StreamResponse:
+    fault_id = request.match_info["id"]
+    try:
+        removed_at = await faults.remove(fault_id)
+    except KeyError:
+        return web.json_response({"error": f"no fault '{fault_id}' is in force"}, status=404)
+    return web.json_response({"id": fault_id, "removed_at": removed_at})
 
 
-def _break_shop_handler(faults: FaultControl, fault: ShopFault) -> Handler:
-    async def handle(request: web.Request) -> web.StreamResponse:
-        try:
-            await faults.break_shop(fault, float((await request.json())["lasts"]))
-        except (FaultRefused, ValueError, KeyError, TypeError) as error:
-            return web.json_response({"error": describe_error(error)}, status=422)
-        return web.json_response({})
-
-    return handle
+async def _break_shop(faults: FaultControl, fault: ShopFault, request: web.Request) -> web.StreamResponse:
+    try:
+        await faults.break_shop(fault, float((await request.json())["lasts"]))
+    except (FaultRefused, ValueError, KeyError, TypeError) as error:
+        return web.json_response({"error": describe_error(error)}, status=422)
+    return web.json_response({})
 
 
-def _repair_shop_handler(faults: FaultControl, fault: ShopFault) -> Handler:
-    async def handle(_request: web.Request) -> web.StreamResponse:
-        try:
-            await faults.repair_shop(fault)
-        except FaultRefused as error:
-            return web.json_response({"error": describe_error(error)}, status=422)
-        return web.json_response({})
-
-    return handle
+async def _repair_shop(faults: FaultControl, fault: ShopFault, _request: web.Request) -> web.StreamResponse:
+    try:
+        await faults.repair_shop(fault)
+    except FaultRefused as error:
+        return web.json_response({"error": describe_error(error)}, status=422)
+    return web.json_response({})
 
 
-def _mitigations_handler(mitigations: Mitigations) -> Handler:
-    async def handle(_request: web.Request) -> web.StreamResponse:
-        return web.json_response({"withdrawn": mitigations.view()})
-
-    return handle
+async def _list_mitigations(mitigations: Mitigations, _request: web.Request) -> web.StreamResponse:
+    return web.json_response({"withdrawn": mitigations.view()})
 
 
-def _mitigate_handler(mitigations: Mitigations) -> Handler:
-    async def handle(request: web.Request) -> web.StreamResponse:
-        try:
-            order = Order.model_validate_json(await request.read())
-            done = await mitigations.carry_out(order)
-        except (ValidationError, MitigationRefused) as error:
-            return web.json_response({"error": describe_error(error)}, status=422)
-        return web.json_response({"done": done}, status=200 if done else 409)
-
-    return handle
+async def _mitigate(mitigations: Mitigations, request: web.Request) -> web.StreamResponse:
+    try:
+        order = Order.model_validate_json(await request.read())
+        done = await mitigations.carry_out(order)
+    except (ValidationError, MitigationRefused) as error:
+        return web.json_response({"error": describe_error(error)}, status=422)
+    return web.json_response({"done": done}, status=200 if done else 409)
 
 
 def describe_error(error: Exception) -> str:
