@@ -4,7 +4,6 @@ Alarm engines ask every collector for its internal problems, so a failed backup 
 machine.
 """
 
-import asyncio
 import contextlib
 from collections.abc import AsyncIterator
 from functools import partial
@@ -12,6 +11,7 @@ from functools import partial
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.restarts import keep_running
+from fivenines_core.io.tasks import in_background
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
 
@@ -27,9 +27,5 @@ async def taking_backups(reloader: Reloader, *, run_by_up: bool) -> AsyncIterato
 
         await BackupSchedule(lambda: reloader.config, partial(run_job, run_by_up=run_by_up)).run()
 
-    task = asyncio.create_task(keep_running("backup", follow_schedule), name="backup")
-    try:
+    async with in_background(keep_running("backup", follow_schedule), name="backup"):
         yield
-    finally:
-        task.cancel()
-        await asyncio.wait([task])

@@ -1,6 +1,5 @@
 """Connect discovery to ``up``, and import it only once the configuration has ``discover`` (shell)."""
 
-import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import cached_property
@@ -10,6 +9,7 @@ from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.restarts import keep_running
+from fivenines_core.io.tasks import in_background
 
 if TYPE_CHECKING:
     from fivenines.kubernetes.polling import Discovery
@@ -44,9 +44,5 @@ class Discovering:
 
                 await self._discovery.run(RunningUp(lambda: self._reloader.config, engine, reload))
 
-        task = asyncio.create_task(keep_running("discovery", poll), name="discovery")
-        try:
+        async with in_background(keep_running("discovery", poll), name="discovery"):
             yield
-        finally:
-            task.cancel()
-            await asyncio.wait([task])

@@ -10,6 +10,7 @@ from collections.abc import AsyncIterator
 from fivenines.embedded.config_files import destination_problems
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.io.tasks import in_background
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
 COMPONENT = "destinations"
@@ -22,12 +23,8 @@ async def announcing_unusable_destinations(reloader: Reloader) -> AsyncIterator[
     reloader.known_problems = problems = destination_problems(reloader.config)
     for problem in problems:
         reloader.announce(f"warning: a destination cannot be used: {problem}", failed=False)
-    task = asyncio.create_task(_report_until_repaired(reloader, problems), name=COMPONENT)
-    try:
+    async with in_background(_report_until_repaired(reloader, problems), name=COMPONENT):
         yield
-    finally:
-        task.cancel()
-        await asyncio.wait([task])
 
 
 async def _report_until_repaired(reloader: Reloader, problems: list[str]) -> None:
