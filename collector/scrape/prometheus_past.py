@@ -18,6 +18,7 @@ from collector.scrape.history_samples import BASELINE_SECONDS, SampleWindow
 from collector.scrape.network import Network
 from collector.scrape.prometheus_history import HistoryCounter
 from collector.scrape.reader import ScrapeResult
+from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.progress import ReadProgress
@@ -172,8 +173,7 @@ class PrometheusHistory:
 
     async def _drop_window(self) -> None:
         if self._reading_ahead:
-            self._reading_ahead.cancel()
-            await asyncio.gather(self._reading_ahead, return_exceptions=True)
+            await cancel_and_wait(self._reading_ahead)
         self._reading_ahead = None
         self._window = None
 

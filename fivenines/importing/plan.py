@@ -14,6 +14,7 @@ from fivenines.importing.model import Entry, Findings, Secret, Settings
 from fivenines.importing.plan_pages import Validate, plan_pages
 from fivenines.importing.requests import METHOD_KEYS
 from fivenines.importing.texts import one_or_list, scalars
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.nested_values import map_values
 from fivenines_core.model.plain_text import one_line, shorten
 
@@ -120,9 +121,7 @@ def _new_services(definitions: Mapping[Entry, Settings], existing: Settings) -> 
     """
     services = existing.get("services") or {}
     defaults = _BUILT_IN_DEFAULTS | (existing.get("defaults") or {})
-    by_targets: dict[frozenset[str], list[str]] = {}
-    for name, service in services.items():
-        by_targets.setdefault(_targets(service), []).append(name)
+    by_targets = group_by(services, lambda name: _targets(services[name]))
     imported_names = {entry.service for entry in definitions}
     claimed: set[str] = set()  # the names that earlier entries have got
     for entry, service in definitions.items():

@@ -18,6 +18,7 @@ from fivenines.embedded.dynamodb_wiring import RENDER_DEMO_REGIONS
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.wiring import with_read_token
 from fivenines_core.io.optional_output import DescriptorWriter, is_behind, text_stream
+from fivenines_core.io.tasks import wait_at_most
 
 
 async def show_live_status(reloader: Reloader, stop: asyncio.Event) -> None:
@@ -35,8 +36,7 @@ async def show_live_status(reloader: Reloader, stop: asyncio.Event) -> None:
                 view, _ = await asyncio.to_thread(build_screen, live.console.width)
                 # While the terminal takes no output, redrawn tables would queue up, and all be shown when it resumes.
                 live.update(view, refresh=not is_behind(live.console.file))
-            with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(stop.wait(), 1.0)
+            await wait_at_most(1.0, stop.wait())
 
 
 @contextlib.contextmanager

@@ -29,6 +29,7 @@ from fivenines.practice.drills.scenario import Scenario, ScheduledFault
 from fivenines.practice.drills.store_client import DrillStoreClient, create_session
 from fivenines.practice.drills.verdict import DrillObservations, Verdict, evaluate_drill, match_incidents
 from fivenines.practice.drills.watch import AlarmWatcher, Progress, holds_up_drills, wait_until_steady
+from fivenines_core.io.tasks import wait_at_most
 
 SETTLE_SECONDS = 20.0
 """A drill that expects no page keeps watching for this long after the last fault is removed."""
@@ -147,8 +148,7 @@ class _FaultScheduler:
 
     async def _run_fault(self, scheduled: ScheduledFault) -> None:
         # Sleep until the fault is due, but wake up if the drill finishes first.
-        with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(self._finished.wait(), scheduled.at)
+        await wait_at_most(scheduled.at, self._finished.wait())
         if self._finished.is_set():
             return
         added = await self._control.add(scheduled.fault)
@@ -156,12 +156,11 @@ class _FaultScheduler:
         at = float(added["in_force_at"])
         self.in_force_at = min(at, self.in_force_at or at)
         self._progress(f"in force: {scheduled.fault.model_dump(mode='json', by_alias=True, exclude_defaults=True)}")
-        with contextlib.suppress(TimeoutError):
-            # A version fault simulates a deployment. It ends early if the deployment gate decides to roll it back.
-            if (version := scheduled.fault.version) and version in self._scenario.expect.gate:
-                await asyncio.wait_for(self._pipeline.wait_for_rollback(version, at, self._finished), scheduled.lasts)
-            else:
-                await asyncio.wait_for(self._finished.wait(), scheduled.lasts)
+        # A version fault simulates a deployment. It ends early if the deployment gate decides to roll it back.
+        if (version := scheduled.fault.version) and version in self._scenario.expect.gate:
+            await wait_at_most(scheduled.lasts, self._pipeline.wait_for_rollback(version, at, self._finished))
+        else:
+            await wait_at_most(scheduled.lasts, self._finished.wait())
         await self._remove(added["id"])
         self._progress(f"taken away: {scheduled.fault.kind}")
 
