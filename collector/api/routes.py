@@ -37,7 +37,7 @@ from collector.queries.ledger import LedgerReader, encode_rows
 from fivenines_core.io.access import AccessPolicy
 from fivenines_core.io.file_shortage import FileShortages
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
-from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.io.responses import RequestRejected, closing_if_unread, json_response
 from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_BODY_BYTES, Batch
@@ -217,9 +217,7 @@ class CollectorApi:
         if request.path == "/v1/batches":
             self._metrics.count_rejection(rejection.reason)
         response = _error_response(STATUS.get(rejection.reason, 422), rejection.reason.value, rejection.detail)
-        if not request.content.at_eof():
-            response.force_close()  # its body was not read, and will not be
-        return response
+        return closing_if_unread(request, response)
 
     # --- ingestion ----------------------------------------------------------------------------------------------------
 

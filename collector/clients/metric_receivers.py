@@ -34,6 +34,7 @@ from collector.ingest.body import BodyReader
 from collector.ingest.shape import COUNT_MAX
 from collector.ingest.submission import LastPoint
 from collector.ledger.writer import BusyError, StorageUnavailableError
+from fivenines_core.io.responses import closing_if_unread
 from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.codec import MAX_BODY_BYTES
@@ -294,9 +295,7 @@ class MetricReceivers:
         headers = {"Retry-After": "1"} if error.status == 503 else None
         body = json.dumps({"error": error.reason, "detail": error.detail})
         response = web.Response(text=body, status=error.status, headers=headers, content_type=JSON)
-        if not request.content.at_eof():
-            response.force_close()  # its body was not read to the end
-        return response
+        return closing_if_unread(request, response)
 
     async def _read_body(self, request: web.Request) -> bytes:
         """Read the complete body. A timeout gives 503, not 408, because metric senders discard their data on a 408.

@@ -12,6 +12,7 @@ from collector.ingest.batch import RejectedError, RejectionReason
 from collector.ingest.body import BodyReader
 from collector.logs.files import LogFileError
 from collector.logs.pushed_log import PushedLog, TooManyBatchesError
+from fivenines_core.io.responses import closing_if_unread
 from fivenines_core.model.renames import Renames
 
 PATH = "/v1/logs/{service}"
@@ -97,6 +98,4 @@ def _refusal(request: web.Request, status: int, code: str, detail: str) -> web.R
     response = web.json_response({"error": code, "detail": detail}, status=status)
     if status in (HTTPStatus.TOO_MANY_REQUESTS, HTTPStatus.SERVICE_UNAVAILABLE):
         response.headers["Retry-After"] = "1"
-    if not request.content.at_eof():
-        response.force_close()  # its body was not read, and will not be
-    return response
+    return closing_if_unread(request, response)

@@ -23,6 +23,13 @@ def json_response(value: object, status: int = 200) -> web.Response:
     )
 
 
+def closing_if_unread(request: web.Request, response: web.Response) -> web.Response:
+    """Return a refusal, which closes the connection if the request's body was not read to its end."""
+    if not request.content.at_eof():
+        response.force_close()
+    return response
+
+
 class RequestRejected(Exception):
     """A rejected request: the HTTP status, an error code for programs and a message for people."""
 

@@ -32,7 +32,7 @@ from collector.dynamodb.bulk.rejections import MAX_BODY_BYTES, STATUS, BulkRejec
 from collector.dynamodb.bulk.writer import CounterSettings, CounterWriter
 from collector.ingest.batch import RejectedError
 from collector.ingest.body import BodyReader, reject_compressed
-from fivenines_core.io.responses import json_response
+from fivenines_core.io.responses import closing_if_unread, json_response
 from fivenines_core.io.tasks import wait_at_most
 
 ARRIVING_BYTES_MAX = 128 * 1024 * 1024
@@ -121,9 +121,7 @@ class CountersApi:
             extra = rejection.more if isinstance(rejection, BulkRejectedError) else {}
             body = {"error": reason.value, "detail": rejection.detail, **extra}
             response = json_response(body, STATUS.get(reason, 422))
-            if not request.content.at_eof():
-                response.force_close()  # its body was not read, and will not be
-            return response
+            return closing_if_unread(request, response)
 
     async def _ingest(self, request: web.Request) -> web.StreamResponse:
         reject_compressed(request)
