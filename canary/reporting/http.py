@@ -1,6 +1,5 @@
 """Send batches of results to one collector over a persistent HTTP connection (shell)."""
 
-import json
 import logging
 import ssl
 from collections.abc import Callable
@@ -13,6 +12,7 @@ from canary.reporting.older_collectors import NEWER_FIELDS, refused_field, witho
 from canary.reporting.transport import SendResult
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.codec import encode_batch
+from fivenines_core.wire.error_body import error_in
 
 logger = logging.getLogger("canary")
 
@@ -92,12 +92,4 @@ class HttpTransport:
             logger.warning("collector %s answered %d: %.200s", self.name, response.status, text)
         if response.status in REJECTION_STATUSES:
             return SendResult.REFUSED
-        return SendResult.NOT_TAKEN if _error_code(text) in NOT_STORED_ERRORS else SendResult.IN_DOUBT
-
-
-def _error_code(text: str) -> str:
-    try:
-        document = json.loads(text)
-    except ValueError:
-        return ""
-    return str(document.get("error", "")) if isinstance(document, dict) else ""
+        return SendResult.NOT_TAKEN if error_in(text) in NOT_STORED_ERRORS else SendResult.IN_DOUBT

@@ -1,7 +1,6 @@
 """Fetch a scrape target's response over HTTP, and classify failures by a short code (shell)."""
 
 import errno
-import json
 import ssl
 from base64 import b64encode
 from collections.abc import Mapping
@@ -16,6 +15,7 @@ from collector.scrape.reader import PAGE_LIMITS, FetchLimits, ScrapeReader
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import read_within
 from fivenines_core.io.secret_file import read_secret, read_token
+from fivenines_core.wire.error_body import error_in
 
 REDIRECTS_MAX = 10
 _REDIRECTS = (301, 302, 303, 307, 308)
@@ -105,7 +105,7 @@ async def _follow_redirects(
             if response.status == 400 and NO_CACHE in url.query and NO_CACHE.encode() in text:
                 url = url.without_query_params(NO_CACHE)
                 continue
-            detail = _prometheus_error(text)
+            detail = error_in(text)[:200]
             if response.status in (401, 403) and not detail:
                 detail = _LOGIN_HINT if is_own else f"redirected to {url.origin()}, which gets no login; use that URL"
             raise ScrapeError(f"http_{response.status}", detail)
@@ -144,12 +144,3 @@ def _credentials(access: ScrapeAccess, url: URL) -> tuple[dict[str, str], ssl.SS
         return headers, client_tls(*files) if url.scheme == "https" and any(files) else True
     except (OSError, ValueError) as error:
         raise ScrapeError("unusable_file", str(error)) from error
-
-
-def _prometheus_error(body: bytes) -> str:
-    """Return the message of a Prometheus error body (``{"status": "error", "error": …}``), or "" for other bodies."""
-    try:
-        parsed = json.loads(body)
-    except ValueError:
-        return ""
-    return str(parsed.get("error", ""))[:200] if isinstance(parsed, dict) else ""
