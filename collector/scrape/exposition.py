@@ -14,11 +14,11 @@ from fivenines_core.wire.versions import version_text
 
 ROUTER_FAMILY = "store_requests_total"
 NODE_FAMILY = "store_replica_requests_total"
+START_TIME_METRIC = "process_start_time_seconds"
 SAMPLES_MAX = 20_000
 """The maximum number of samples on one page. More indicates a label with unbounded values."""
 
 _BUILD = "store_build_info{"
-_START = "process_start_time_seconds"
 _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_.]*)="((?:[^"\\]|\\.)*)"')
 _ESCAPES = {"\\\\": "\\", '\\"': '"', "\\n": "\n"}
 _ESCAPE = re.compile(r'\\[\\"n]')
@@ -51,7 +51,7 @@ class ScrapedPage:
     @property
     def starts(self) -> tuple[str, ...]:
         """The page's process start-time lines, if any. If they are unchanged, there was certainly no restart."""
-        return tuple(line for line in self.identity_lines if line.startswith(_START))
+        return tuple(line for line in self.identity_lines if line.startswith(START_TIME_METRIC))
 
     @property
     def version(self) -> str | None:
@@ -70,7 +70,7 @@ def read(text: str, family: str) -> ScrapedPage:
         if line.startswith(prefix):
             end = line.rfind("}")
             counters[line[: end + 1]] = _parse_value(line[end + 1 :])
-        elif line.startswith((_BUILD, _START)):
+        elif line.startswith((_BUILD, START_TIME_METRIC)):
             identity_lines.append(line)
         elif line.startswith(DURABILITY_GAUGES):
             # The name ends at a brace or a blank. Of a gauge's several samples, the highest value is kept.

@@ -8,7 +8,6 @@ It only reads, so a collector may be running. An incomplete record at the very e
 can leave one, and its data was never acknowledged.
 """
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
@@ -22,11 +21,9 @@ from collector.audit.report import Audit, find_gaps
 from collector.dynamodb.bulk import checkpoint
 from collector.dynamodb.bulk.admission import Admission, AdmissionLimits
 from collector.dynamodb.bulk.log import RECORD, is_damage, read_record_length
-from collector.dynamodb.bulk.sealed import COLUMN_OF
+from collector.dynamodb.bulk.sealed import COLUMN_OF, SEALED_NAME
 from fivenines_core.wire.column_batch import FrameError, decode
 
-_NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
-"""A sealed file's name: the interval's start, the version, and the number of the last log entry included."""
 TRIES = 3
 """The number of attempts to read the checkpoint, which a running collector may replace at any moment."""
 
@@ -98,7 +95,7 @@ def _check_sealed_files(folder: Path, audit: Audit) -> None:
     """Check that every version is readable and sorted, that none is missing, and that counts never shrink."""
     versions: dict[int, list[tuple[int, int, Path]]] = defaultdict(list)
     for path in sorted(folder.glob("*.parquet")):
-        if match := _NAME.fullmatch(path.name):
+        if match := SEALED_NAME.fullmatch(path.name):
             versions[int(match[1])].append((int(match[2]), int(match[3]), path))
         else:
             audit.add_finding("unknown_file", str(path), "not a sealed interval's name")

@@ -39,7 +39,8 @@ COLUMN_OF = dict(
     )
 )
 """The Parquet column name of each outcome and latency bucket, the same as in the ledger's history."""
-_NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
+SEALED_NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
+"""A sealed file's name: the interval's start, the version, and the number of the last log entry included."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +64,7 @@ class SealedIntervals:
         for path in sorted(folder.glob("*.draft")):
             path.unlink()
         for path in folder.glob("*.parquet"):
-            if match := _NAME.fullmatch(path.name):
+            if match := SEALED_NAME.fullmatch(path.name):
                 self._add(SealedFile(int(match[1]), int(match[2]), int(match[3]), path))
 
     def _add(self, sealed: SealedFile) -> None:
@@ -134,7 +135,7 @@ class SealedIntervals:
         """Delete the intervals that began before this time; return the number of files deleted."""
         deleted = 0
         for path in self._folder.glob("*.parquet"):
-            match = _NAME.fullmatch(path.name)
+            match = SEALED_NAME.fullmatch(path.name)
             if match and int(match[1]) < before:
                 path.unlink(missing_ok=True)
                 self.newest.pop(int(match[1]), None)

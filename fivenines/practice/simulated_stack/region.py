@@ -24,7 +24,7 @@ from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
 from cluster.process import Ports
 from cluster.routing.router import RouterBack
-from collector.scrape.exposition import NODE_FAMILY
+from collector.scrape.exposition import NODE_FAMILY, START_TIME_METRIC
 from fivenines.practice.simulated_stack.fake_http import serve_http
 from fivenines.practice.simulated_store.network import SimulatedNetwork
 from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
@@ -37,7 +37,6 @@ PAUSED_POLL_SECONDS = 0.1
 _DOWN = frozenset({FaultKind.CRASH, FaultKind.POWER_OFF, FaultKind.RESTART})
 
 
-START_TIME_METRIC = "process_start_time_seconds"
 SCRAPED_METRICS = ("store_requests", NODE_FAMILY, "store_build_info", START_TIME_METRIC, *DURABILITY_GAUGES)
 """The metric families that the collector reads. Rendering the others would cost more than all the probes."""
 
