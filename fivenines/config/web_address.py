@@ -1,10 +1,10 @@
 """Complete an HTTP address that may lack a scheme, or contain capitals or non-ASCII letters (pure)."""
 
-import ipaddress
 import re
 
 from yarl import URL
 
+from canary.config.names import is_address
 from canary.web.conditions import TYPOGRAPHIC_QUOTES
 from fivenines_core.model.http_urls import validate_url
 
@@ -38,8 +38,4 @@ def web_urls(text: str) -> tuple[str, ...]:
 
 
 def _is_localhost_or_ip(host: str) -> bool:
-    try:
-        ipaddress.ip_address(host)
-    except ValueError:
-        return host == "localhost" or host.endswith(".localhost")
-    return True
+    return is_address(host) or host == "localhost" or host.endswith(".localhost")
