@@ -41,7 +41,7 @@ def remedy_for(doubt: Doubt) -> list[str]:
 def _objection(doubt: Doubt) -> str:
     """Return why the kind should not be left out, or "" if nothing speaks against that."""
     if doubt.may_hide_outage:
-        return "But little else succeeded at those times, so this may be a real outage."
+        return "But successes were missing at some of those times, so this may be a real outage."
     if may_be_left_out(doubt.suspect):
         return ""
     return f"But such requests {'have also' if doubt.is_tried else 'may also have'} succeeded, so this may be a real outage."

@@ -43,7 +43,10 @@ _ALL, _GAVE_UP, _FELL_IDLE, _NO_TENANT, _FIRST_VALUE = range(5)
 _NO_KIND = -1
 """It stands in place of the number of a value that is empty, too long, or one too many."""
 _ROUTE, _FAMILY = "route", "family"
-"""These are counted like fields. A path's *family* is its route with its file name's extension, as in ``/*.php``."""
+"""These are counted like fields. A path's *family* is its route's first segment with its file name's extension.
+
+So ``/shell1.php`` is of the family ``/*.php``, and the pages under ``/wiki`` have one family, however rarely each is read.
+"""
 
 Weigh = Callable[[Ints], NDArray[np.float64]]
 """A function that returns the weight of one failure in each of the intervals with these starts."""
@@ -58,6 +61,13 @@ class Suspect(NamedTuple):
     all_failures: int
     may_have_worked: bool
     """False if it is certain that no such request has succeeded in the whole log."""
+    numbers: Sequence[int]
+    """The tally's numbers for it. Each of several paths has its own."""
+
+    @property
+    def is_dead(self) -> bool:
+        """True if its requests are for something that has never worked."""
+        return self.kind.can_succeed and not self.may_have_worked
 
 
 class KindTally:
@@ -115,8 +125,14 @@ class KindTally:
         for kind, numbers, may_have_worked in self._candidates(part, shares, least_share):
             share, own = float(shares[numbers].sum()), int(failures[numbers].sum())
             if kind and share > least_share and own >= kind.least_failures:
-                suspects.append(Suspect(kind, share, own, int(failures[_ALL]), may_have_worked))
+                suspects.append(Suspect(kind, share, own, int(failures[_ALL]), may_have_worked, numbers))
         return suspects
+
+    def failures_of(self, suspect: Suspect) -> tuple[Ints, Ints, Ints]:
+        """Return a suspect's failures in all parts as three columns: the start of an interval, the part and the count."""
+        starts, parts, kinds, counts = np.concatenate(self._failures).T
+        is_own = np.isin(kinds, suspect.numbers)
+        return starts[is_own], parts[is_own], counts[is_own]
 
     def _candidates(
         self, part: int, shares: NDArray[np.float64], least_share: float
@@ -232,4 +248,5 @@ class KindTally:
 
 
 def _families_of(paths: Sequence[str]) -> list[str]:
-    return [route + PurePosixPath(path).suffix for path, route in zip(paths, routes_of(paths), strict=True)]
+    segments = (route.removeprefix("/").partition("/")[0] for route in routes_of(paths))
+    return [f"/{segment}{PurePosixPath(path).suffix}" for path, segment in zip(paths, segments, strict=True)]

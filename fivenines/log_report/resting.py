@@ -13,7 +13,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedDowntime
 from cfa.uptime.timeline import Uptime
 from fivenines.log_report.counted_log import CountedLog
-from fivenines.log_report.failure_costs import FailureCosts
+from fivenines.log_report.intervals import Intervals, Slump
 from fivenines.log_report.kind_tally import WHOLE_SERVICE, KindTally, Suspect
 from fivenines_core.model.spans import length
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -34,6 +34,12 @@ class JudgedLog(NamedTuple):
 
     log: CountedLog
     reports: Sequence[Report]
+
+    def slumps(self) -> Iterator[Slump]:
+        """Yield the slumps in the time that the reports cover."""
+        start = min(report.span.start for report in self.reports)
+        end = max(report.span.end for report in self.reports)
+        return Intervals(self.log.sums.between(start, end)).slumps()
 
 
 JudgeWithout = Callable[[str], JudgedLog | None]
@@ -77,9 +83,11 @@ def find_doubts(judged: JudgedLog, tally: KindTally, judge_without: JudgeWithout
             continue
         tried += 1
         doubt = _try(unexplained, judged, judge_without) if judge_without else _untried(unexplained)
-        if doubt:
-            explained.update(doubt.names)
-            yield doubt
+        if doubt is None:
+            continue
+        explained.update(doubt.names)
+        may_hide = doubt.may_hide_outage or _makes_a_slump(doubt.suspect, tally, judged)
+        yield doubt._replace(may_hide_outage=may_hide)
 
 
 def _untried(suspects: Mapping[str, Suspect]) -> Doubt:
@@ -98,8 +106,19 @@ def _try(suspects: Mapping[str, Suspect], judged: JudgedLog, judge_without: Judg
         return None
     first = suspects[names[0]]
     remaining = after[names[0]].figures if names[0] in after else None
-    is_dead = first.kind.can_succeed and not first.may_have_worked
-    return Doubt(first, names, remaining, may_hide_outage(judged, without, is_dead=is_dead), is_tried=True)
+    return Doubt(first, names, remaining, may_hide_outage(judged, without, is_dead=first.is_dead), is_tried=True)
+
+
+def _makes_a_slump(suspect: Suspect, tally: KindTally, judged: JudgedLog) -> bool:
+    """Return whether a suspect has at least half of the failures in a slump of the service or of any tenant."""
+    if suspect.is_dead:  # it had no successes to lose, and only seems to replace those of the day if it calls at night
+        return False
+    starts, parts, counts = tally.failures_of(suspect)
+    for slump in judged.slumps():
+        is_of_part = (parts == slump.part) | (slump.part == WHOLE_SERVICE)
+        if 2 * counts[is_of_part & (slump.start <= starts) & (starts < slump.end)].sum() >= slump.failed:
+            return True
+    return False
 
 
 def _results(reports: Sequence[Report]) -> dict[str, _Result]:
@@ -121,7 +140,7 @@ def _suspects(
     """Return the suspects by their matcher and the name of a missed result, in the order in which to try them."""
     part_numbers = {name: number for number, name in enumerate(log.parts) if name != OTHER}
     part_numbers[THE_SERVICE] = WHOLE_SERVICE
-    costs_in = cache(lambda period: FailureCosts(log.sums.between(period.start, period.end)))
+    intervals_in = cache(lambda period: Intervals(log.sums.between(period.start, period.end)))
     by_matcher: dict[str, dict[str, Suspect]] = {}
     for name in sorted(results, key=lambda name: (name != THE_SERVICE, -results[name].seconds)):
         result = results[name]
@@ -129,16 +148,21 @@ def _suspects(
         is_given = 2 * length(log.downtime_in(result.period, [result.about])) > result.seconds
         if not result.is_missed or is_given or name not in part_numbers:
             continue
-        weigh = partial(costs_in(result.period).seconds, part_numbers[name])
+        weigh = partial(intervals_in(result.period).failure_costs, part_numbers[name])
         suspects = tally.suspects(part_numbers[name], least_share, weigh)
         for suspect in sorted(suspects, key=_likeliest_first):
             by_matcher.setdefault(suspect.kind.matcher, {})[name] = suspect
     return by_matcher
 
 
-def _likeliest_first(suspect: Suspect) -> tuple[bool, float, bool]:
-    """Return a sort key. If a dead host and one of its routes have the same failures, the host is the cause."""
-    return not may_be_left_out(suspect), -round(suspect.share, 2), suspect.may_have_worked
+def _likeliest_first(suspect: Suspect) -> tuple[bool, bool, float, bool]:
+    """Return a sort key. A dead host is the cause, even if the route that is called there has as many failures or more."""
+    return (
+        not may_be_left_out(suspect),
+        suspect.may_have_worked,
+        -round(suspect.share, 2),
+        not suspect.kind.must_be_dead,
+    )
 
 
 def may_be_left_out(suspect: Suspect) -> bool:

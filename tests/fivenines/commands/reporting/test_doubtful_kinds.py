@@ -165,8 +165,57 @@ def test_no_option_would_leave_out_a_night_in_which_nothing_worked(outage):
     worked = requests([0], path="/poll")
     from_the_proxy = requests([11 * HOUR + 1_000], path="/robots.txt")
     _, messages = report(OFFICE + worked + from_the_proxy + outage)
-    assert "little else succeeded at those times, so this may be a real outage." in messages
+    assert "successes were missing at some of those times, so this may be a real outage." in messages
     assert "excluded" not in messages
+
+
+def steady(outage, status, **values):
+    """A request every ten seconds for four hours. Those in the ``outage`` fail."""
+    seconds = range(0, 4 * HOUR, 10)
+    healthy = requests([second for second in seconds if second not in outage], **values)
+    return healthy + requests([second for second in seconds if second in outage], status=status, **values)
+
+
+SECOND_HOUR = range(HOUR, 2 * HOUR)
+BUSY_NEIGHBOUR = requests(range(0, 4 * HOUR, 2), host="birch")
+REAL_OUTAGES = {
+    "a hang that fills no interval": steady(range(HOUR + 60, HOUR + 420), 499),
+    "a hang that spares a static file": steady(SECOND_HOUR, 499) + requests(range(0, 4 * HOUR, 30), path="/logo.png"),
+    "one tenant's hang": steady(SECOND_HOUR, 499) + BUSY_NEIGHBOUR,
+    "one tenant's only route": steady(SECOND_HOUR, 502, path="/graphql") + BUSY_NEIGHBOUR,
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_large", [False, True], ids=["read again", "read once"])
+@pytest.mark.parametrize("options", [DAY, ("--sla", "gold", *DAY)], ids=["objective", "SLA"])
+@pytest.mark.parametrize("outage", REAL_OUTAGES)
+def test_no_option_would_leave_out_failures_that_took_the_place_of_successes(outage, options, is_large, monkeypatch):
+    if is_large:
+        monkeypatch.setattr(file_texts, "SMALL_BYTES", 0)
+    Path("fivenines.yaml").write_text(SLA)
+    _, messages = report(REAL_OUTAGES[outage], *options)
+    assert "missed" in messages
+    assert "excluded" not in messages
+
+
+@pytest.mark.slow
+def test_rarely_read_pages_beside_others_that_work_are_no_scanners():
+    by_day = requests(OFFICE_HOURS[::9], path="/wiki/Start")
+    names = ("Ash", "Elm", "Fir", "Oak", "Yew", "Box")
+    at_night = [
+        requests([at], status=500, path=f"/wiki/{name}") for at, name in zip(NIGHTS_TOO[5:11], names, strict=True)
+    ]
+    _, messages = report(OFFICE + by_day + [each for (each,) in at_night])
+    assert "missed its objective" in messages
+    assert "--excluded" not in messages
+
+
+@pytest.mark.slow
+def test_a_dead_host_is_named_although_the_route_that_is_called_there_has_more_failures():
+    hook = requests(OFFICE_HOURS[::9], path="/hook") + requests(range(HOUR, HOUR + 900, 60), status=502, path="/hook")
+    _, messages = report(OFFICE + hook + requests(NIGHTS_TOO[5:11], status=502, host="old", path="/hook"))
+    assert "The result for the service and old rests on requests for the host old" in messages
 
 
 @pytest.mark.slow

@@ -1,0 +1,87 @@
+"""A log's requests for each interval, of one part or of the whole service, and two estimates from them (pure).
+
+The estimates only choose the kinds of request that are worth a closer look, and the advice. No figure comes from them.
+"""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from collector.ledger.grouping import firsts_of_runs
+from collector.logs.interval_sums import Sums
+from fivenines.log_report.kind_tally import WHOLE_SERVICE
+from fivenines_core.wire.arrays import Ints
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+
+LONE_FAILURE_SECONDS = 30.0
+"""About the most that a failure costs outside a run."""
+LEAST_LOST_SUCCESSES = 5
+LEAST_LOST_SHARE = 1 / 4
+"""Fewer successes may be missing by chance. In a total outage, health checks and static files may still succeed."""
+
+
+class Slump(NamedTuple):
+    """A time in which a part's requests ``failed`` in place of its usual successes.
+
+    That tells an outage from a robot, whose failures come on top of them.
+    """
+
+    part: int
+    start: int
+    end: int
+    failed: int
+
+
+class Intervals:
+    """The intervals of some ``sums``, which are in order of time."""
+
+    def __init__(self, sums: Sums) -> None:
+        self._sums = sums
+        # numpy sorts short integers fastest. A log has at most ``HIGHEST_PARTS_MAX`` parts, which they can hold.
+        self._by_part = sums.part.astype(np.uint16).argsort(kind="stable")
+        self._sorted_parts = sums.part[self._by_part]
+
+    def failure_costs(self, part: int, wanted_starts: Ints) -> NDArray[np.float64]:
+        """Return the seconds that one of a part's failures costs in each of these intervals, or 0 if it has no request.
+
+        A failure costs its share of its interval. In a run without any success, it also costs the silence that follows.
+        """
+        starts, good, failed = self._counts_of(part)
+        if not len(starts):
+            return np.zeros(len(wanted_starts))
+        requests = good + failed
+        seconds = np.minimum(INTERVAL_SECONDS / requests, LONE_FAILURE_SECONDS)
+        # These intervals have no success, and neither has the next one with a request.
+        in_run = np.flatnonzero((good[:-1] == 0) & (good[1:] == 0))
+        seconds[in_run] = np.diff(starts)[in_run] / requests[in_run]
+        nearest = starts.searchsorted(wanted_starts).clip(max=len(starts) - 1)
+        return np.where(starts[nearest] == wanted_starts, seconds[nearest], 0.0)
+
+    def slumps(self) -> Iterator[Slump]:
+        """Yield the slumps of the whole service and of each part.
+
+        In each of their intervals, at least a third of the requests have failed. The usual successes are those of as
+        many intervals before and after them.
+        """
+        for part in (WHOLE_SERVICE, *np.unique(self._sums.part[self._sums.failed > 0]).tolist()):
+            starts, good, failed = self._counts_of(part)
+            edges = np.flatnonzero(np.diff(2 * failed >= good, prepend=False, append=False))
+            for first, stop in edges.reshape(-1, 2).tolist():
+                count = stop - first
+                usual = (good[max(0, first - count) : first].sum() + good[stop : stop + count].sum()) / 2
+                if usual - good[first:stop].sum() >= max(LEAST_LOST_SUCCESSES, LEAST_LOST_SHARE * usual):
+                    yield Slump(part, starts[first], starts[stop - 1] + INTERVAL_SECONDS, failed[first:stop].sum())
+
+    def _counts_of(self, part: int) -> tuple[Ints, Ints, Ints]:
+        """Return the start, the successes and the failures of each interval in which a part has requests."""
+        own = self._sums_of(part)
+        firsts = firsts_of_runs(own.start)
+        return own.start[firsts], np.add.reduceat(own.good, firsts), np.add.reduceat(own.failed, firsts)
+
+    def _sums_of(self, part: int) -> Sums:
+        if part == WHOLE_SERVICE:
+            return self._sums
+        first, stop = self._sorted_parts.searchsorted([part, part + 1])
+        return Sums._make(column[self._by_part[first:stop]] for column in self._sums)
