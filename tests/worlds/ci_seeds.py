@@ -23,8 +23,9 @@ CI_TRAFFIC_SEEDS = (
 CI_WRITERS_SEEDS = (1, 2, 8, 16, 18, 27)
 """A late writer, timeouts, a partial repair, two stalls, and a second failure."""
 
-CI_MISSING_SEEDS = (0, 2, 5, 6, 8, 11, 18)
-"""A refusal, one after failures, a stop, a crash, a rollback, an outage that is learned of late, and our own network."""
+CI_MISSING_SEEDS = (0, 2, 5, 6, 8, 11, 18, 46)
+"""A refusal, one after failures, a stop, a crash, a rollback, an outage that is learned of late, our own network, and a
+refusal whose tenant is seen to recover after the service."""
 
 CI_ORDINARY_SEEDS = (0, 3, 7, 9, 10, 13, 15)
 """A dead host, a lock-out, a failure after a quota, a second host, an overload, a resolve, and a 403 after a quota."""

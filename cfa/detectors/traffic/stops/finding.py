@@ -141,7 +141,13 @@ class Stops(msgspec.Struct):
             return
         muted = {part for each in shortfalls.values() for part in each.source.tracked.muted}
         may_page = service.when_traffic_stops == "page" and now - self.callers_muted_at >= thresholds.STOP_SECONDS
-        self.lock_outs.announce(muted, now, may_page=may_page, may_open_ticket=self.report_for_ticket() is None)
+        # After the whole service's repair, a part may be seen to recover a little later, as when a writer is late.
+        is_just_repaired = self.stop is not None or any(
+            now - each.source.delay_seconds < each.flow.settled_until + 2 * thresholds.BACK_SECONDS
+            for each in shortfalls.values()
+        )
+        may_open_ticket = self.report_for_ticket() is None and not is_just_repaired
+        self.lock_outs.announce(muted, now, may_page=may_page, may_open_ticket=may_open_ticket)
 
     def _find(self, service: MonitoredService, shortfalls: Shortfalls, known: KnownOfService, now: float) -> None:
         """Keep the first serious candidate as ``stop``. Another becomes the ``ticket``, except during an outage."""
