@@ -14,6 +14,7 @@ def connect_to_bucket(url: str, endpoint_url: str | None = None, region: str | N
         region = region or os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION") or "us-east-1"
         # Some other stores refuse the checksums that AWS' SDK adds by default. pyarrow has no argument for this.
         os.environ.setdefault("AWS_REQUEST_CHECKSUM_CALCULATION", "when_required")
+        os.environ.setdefault("AWS_RESPONSE_CHECKSUM_VALIDATION", "when_required")
     elif not region:
         with contextlib.suppress(OSError):  # the environment's region may still work, as in a private network
             region = fs.resolve_s3_region(url.removeprefix("s3://").partition("/")[0])
