@@ -101,8 +101,8 @@ async def _follow_redirects(
             text = inflate(body, response.headers.get("Content-Encoding", "identity"), 2 * limits.bytes_max)
             if response.status == 200:
                 return text.decode("utf-8", "replace"), response.headers.get("Date", "")
-            # Google's managed Prometheus refuses any parameter that it does not know, and names it.
-            if response.status == 400 and NO_CACHE in url.query and NO_CACHE.encode() in text:
+            # Google's managed Prometheus refuses any parameter that it does not know, and not every such server names it.
+            if response.status == 400 and NO_CACHE in url.query:
                 url = url.without_query_params(NO_CACHE)
                 continue
             detail = error_in(text)[:200]
