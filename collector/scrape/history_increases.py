@@ -38,11 +38,13 @@ class Scrapes:
         self.first_interval = interval_of(ceil(self.times[0]) - 1)
         falls = [fall for counter in counters for fall in _falls(counter)]
         # A reset dates a restart only if the series was in the previous scrape. Otherwise it may have been earlier.
-        self.restarts = {
+        restarts = {
             fall.at
             for fall in falls
             if was_reset(fall.before, fall.after) and fall.since >= self.before(fall.at) - SAME_SCRAPE_SECONDS
         }
+        self.restarts = _estimated_starts(counters, self.times, restarts) if restarts else {}
+        """For the first scrape after each restart, about when the process began."""
         # Without a fall there are no workers, and the samples need not be copied.
         self._of_workers = times_of_workers([counter.pairs() for counter in counters]) if falls else []
 
@@ -66,6 +68,20 @@ class Scrapes:
             return counter
         places = own.searchsorted(missed)
         return SeriesSamples(counter.labels, np.insert(own, places, missed), np.insert(counter.values, places, 0.0))
+
+
+def _estimated_starts(counters: Sequence[SeriesSamples], times: Floats, scrapes: Iterable[float]) -> dict[float, float]:
+    """Return when a process must have begun, to reach the counts of each of these scrapes at its usual rate.
+
+    Without a usual rate, it is taken to have only just begun.
+    """
+    totals = np.zeros(len(times))
+    for counter in counters:
+        totals[times.searchsorted(counter.times)] += counter.values
+    rates = np.diff(totals) / np.diff(times)
+    # Idle scrapes are left out, or a few requests of a quiet process would seem to have taken hours.
+    usual_rate = np.median(rates[rates > 0]) if rates.max() > 0 else inf
+    return {at: float(at - totals[times.searchsorted(at)] / usual_rate) for at in scrapes}
 
 
 class _Fall(NamedTuple):

@@ -8,7 +8,8 @@ Each increase becomes a row with the columns ``START`` (of its interval), ``SERI
 slots.
 
 A series may have no sample for over five minutes because its process was not scraped. The time without scrapes is a
-*hole*. The requests that the next sample shows are spread evenly over it, and get no slots.
+*hole*. The requests that the next sample shows are spread evenly over it, and get no slots. If the process has
+restarted in the hole, they are spread over only the time since then, which is estimated.
 """
 
 from collections import defaultdict
@@ -243,7 +244,9 @@ class _Tally:
         ends_hole = np.zeros(len(increases), bool)
         for row in np.flatnonzero(increases[:, AT] - increases[:, SINCE] > INTERVAL_SECONDS):
             since, at, requests = increases[row].tolist()
-            if at in scrapes.restarts:  # the requests before a restart are lost, so nothing is spread over that time
+            # The requests before a restart are lost, and the process may have been dead. Nothing is spread over that.
+            since = max(since, scrapes.restarts.get(at, since))
+            if at - since <= INTERVAL_SECONDS:  # it has only just come back
                 continue
             # A series that is back had no requests while its process was scraped without it, as after a restart.
             since = max(since, scrapes.before(at))

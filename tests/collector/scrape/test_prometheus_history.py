@@ -111,6 +111,30 @@ def test_a_hole_that_ends_in_a_restart_is_unwatched():
     assert read(restarted, until=1200).watched == [(START + 900, START + 1200)]
 
 
+def restarted_in_a_hole(good, failed):
+    """Read a process that serves a request a second, and has these counts after a hole from 600 to 6,600."""
+    hole = [None] * 19
+    successes = series([90_000, 90_300, 90_600, *hole, good, good + 300])
+    return read(successes, series([0, 0, 0, *hole, failed, failed], "500"), until=6_900)
+
+
+def test_the_requests_after_a_restart_in_a_hole_are_spread_over_the_time_that_they_usually_take():
+    counts = restarted_in_a_hole(good=2_400, failed=600)
+    failing = {start - START: (good, failed) for start, _, good, failed in counts.rows.tolist() if failed}
+    assert failing == dict.fromkeys(range(3_600, 6_600, 300), (240, 60))
+    assert counts.watched == [(START, START + 660), (START + 3_600, START + 6_900)]
+
+
+def test_the_first_failures_of_a_process_that_was_dead_are_not_spread_over_that_time():
+    counts = restarted_in_a_hole(good=10, failed=40)
+    assert {start - START: failed for start, _, _, failed in counts.rows.tolist() if failed} == {6_300: 40}
+    assert counts.watched == [(START, START + 660), (START + 6_600, START + 6_900)]
+
+
+def test_nothing_is_spread_after_the_restart_of_a_process_without_a_usual_rate():
+    assert counted(series([9_000, 9_000, None, None, 900])) == {900: (900, 0)}
+
+
 STORIES = {
     "restart": [series([50, 60, 70, 2, 8, 9, 30], every=100), series([None, 4, 4, None, None, 5, 6], "500", every=100)],
     "replaced pod": [series([50, 60, 70], every=100), series([0, 5, 9, 20], first=250, every=100, instance="b")],
