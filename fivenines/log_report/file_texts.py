@@ -14,11 +14,28 @@ SMALL_BYTES = 200_000_000
 """About a million lines."""
 USUAL_COMPRESSION = 10
 _TAR_MARK_OFFSET = 257
+_LOST_SECTOR = bytes(512)
+"""What a crash or a bad disk leaves in place of lines. Fewer NUL bytes may be part of a line."""
 
 
-def read_text(path: Path) -> Iterator[tuple[str, int]]:
-    """Yield a file's whole lines, many at a time, with the position in the file."""
-    chunks = read_chunks(path)
+def noting_damage(path: Path, damaged: set[Path]) -> Iterator[tuple[bytes, int]]:
+    """Yield a file's chunks with their positions, and add it to ``damaged`` if it has lost lines."""
+    has_text = False
+    position = 0
+    for chunk, position in read_chunks(path):
+        # After logrotate's copytruncate, a sound file begins with NUL bytes.
+        content = chunk if has_text else chunk.lstrip(b"\0")
+        has_text = has_text or bool(content)
+        if _LOST_SECTOR in content:
+            damaged.add(path)
+        yield chunk, position
+    is_empty_archive = path.suffix in PACKED_SUFFIXES and not path.stat().st_size  # even one of nothing has a header
+    if not has_text and (position or is_empty_archive):
+        damaged.add(path)
+
+
+def read_text(path: Path, chunks: Iterator[tuple[bytes, int]]) -> Iterator[tuple[str, int]]:
+    """Yield the whole lines in a file's ``chunks``, many at a time, with the position in the file."""
     first, position = next(chunks, (b"", 0))
     if first.startswith(b"ustar", _TAR_MARK_OFFSET):
         raise LogFileError(f"{path} is a tar archive; unpack it with tar -xf, and name the logs in it")
@@ -67,6 +84,6 @@ class FileEnds:
 
 def _lines_of(path: Path, start: int = 0) -> Iterator[str]:
     """Yield a file's lines, from the character with the index ``start``."""
-    for text, _ in read_text(path):
+    for text, _ in read_text(path, read_chunks(path)):
         yield from text[start:].split("\n")[:-1]
         start = max(0, start - len(text))

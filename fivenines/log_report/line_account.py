@@ -13,7 +13,7 @@ from collector.logs.server_gaps import describe_gaps
 from collector.logs.verdicts import COUNTED, Verdict
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.wording import unreadable_lines
-from fivenines_core.model.formatting import duration, join_names
+from fivenines_core.model.formatting import duration, join_first_names, join_names
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 _LEFT_OUT = {
@@ -95,6 +95,11 @@ def caveats(reading: LogReading, period: Period) -> Iterator[str]:
     span = period.start, period.end
     for note in unreadable_lines(reading.unreadable.count_in(period)):
         yield f"{note} One is in {reading.unreadable.place_in(period)}."
+    if damaged := sorted(map(str, reading.damaged)):
+        yield (
+            f"Damaged files, with NUL bytes or nothing in place of lines: {join_first_names(damaged)}. "
+            "Any failures in the lost lines are not counted."
+        )
     yield from describe_gaps(reading.servers.gaps(), span, period.zone)
     for path, original, lines in reading.ends.repeated():
         if reading.servers.has_lines(path, span):

@@ -21,7 +21,7 @@ from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.tally import Tally
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict, have_verdict
 from collector.logs.whole_log import WholeLog
-from fivenines.log_report.file_texts import FileEnds, are_quickly_read_again, read_text
+from fivenines.log_report.file_texts import FileEnds, are_quickly_read_again, noting_damage, read_text
 from fivenines.log_report.kind_tally import KindTally
 from fivenines.log_report.parallel import parse_in_order
 from fivenines.log_report.possible_failures import PossibleFailures
@@ -71,6 +71,7 @@ class LogReading(WholeLog):
         """The beginnings of the latest blocks of lines. A pipe could not be read again for a sample."""
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
+        self.damaged: set[Path] = set()
         self.ends = FileEnds()
         self.compose_services = defaultdict[str, list[NDArray[np.float64]]](list)
         """The names with which ``docker compose logs`` has prefixed requests, each with the intervals of its blocks."""
@@ -119,7 +120,7 @@ class LogReading(WholeLog):
         done_bytes = 0
         for path, size in sizes.items():
             stream = Stream(self._parser.formats)
-            for text, position in read_text(path):
+            for text, position in read_text(path, noting_damage(path, self.damaged)):
                 self.ends.add(path, text)
                 for block in stream.blocks(text):
                     yield path, block

@@ -134,3 +134,25 @@ def test_the_account_of_lines_in_a_document_has_no_option():
     lines = [line(ms=5), line(ms=9_000), line(path="/a")]
     document, _ = report(lines, "--fails-after", "5s", "--excluded", 'path="/a"')
     assert "Failed: 1 (too slow: 1). Left out: 1 (excluded by a rule: 1)." in document["accounting"][0]
+
+
+EARLIER = "".join(requests(MARCH - timedelta(hours=1))).encode()
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "is_damaged"),
+    [
+        ("access.log.1", EARLIER[:5_000] + bytes(9_000) + EARLIER[14_000:], True),
+        ("access.log.1", EARLIER + bytes(4_096), True),
+        ("access.log.1", bytes(9_000), True),
+        ("access.log.1.gz", b"", True),
+        ("access.log.1", b"", False),
+        ("access.log.1.gz", gzip.compress(b""), False),
+        ("access.log.1", bytes(3_000_000) + EARLIER, False),
+        ("access.log.1", EARLIER.decode().encode("utf-16"), False),
+    ],
+    ids=["middle", "end", "all", "no archive", "empty", "archive of nothing", "copytruncate", "UTF-16"],
+)
+def test_a_file_that_has_lost_lines_is_named(name, content, is_damaged):
+    Path(name).write_bytes(content)
+    assert (f"in place of lines: {name}." in said(requests(MARCH), MARCH)) == is_damaged
