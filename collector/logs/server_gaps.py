@@ -48,11 +48,6 @@ class ServerLines:
         if changes.size:
             self._by_file[file].append(np.unique(changes))
 
-    def has_lines(self, file: PurePath, period: Span) -> bool:
-        """Return whether a file has lines in a period."""
-        first, stop = (at // INTERVAL_SECONDS for at in period)
-        return any(((first <= block) & (block < stop)).any() for block in self._by_file.get(file, []))
-
     def gaps(self) -> list[ServerGap]:
         """Return the gaps of all servers. One that was added or retired has none before its first line or after its last."""
         blocks_by_server: defaultdict[PurePath, list[Ints]] = defaultdict(list)

@@ -1,18 +1,24 @@
-"""Read the text of log files, and find those that repeat the end of another (shell)."""
+"""Read the text of log files, and find those that are damaged or repeat the lines of another (shell)."""
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
-from operator import eq
+from functools import lru_cache
 from pathlib import Path
 
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.reports.model.period import Period
 from collector.logs.blocks import Blocks
 from collector.logs.files import STANDARD_INPUT, LogFileError, read_chunks
 from collector.logs.positions import PACKED_SUFFIXES
-from collector.logs.twins import CONVINCING_BYTES
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 SMALL_BYTES = 200_000_000
 """About a million lines."""
 USUAL_COMPRESSION = 10
+CONVINCING_LINES = 100
+"""Two servers may log a few identical health checks."""
 _TAR_MARK_OFFSET = 257
 _LOST_SECTOR = bytes(512)
 """What a crash or a bad disk leaves in place of lines. Fewer NUL bytes may be part of a line."""
@@ -56,34 +62,48 @@ def _can_be_read_again(path: Path) -> bool:
     return path != STANDARD_INPUT and path.is_file()
 
 
-class FileEnds:
-    """The length of each file's text, and its last characters."""
+class Overlaps:
+    """Finds files that have the same lines for all the time that both cover.
+
+    Comparing the text of all files would be slow. So only those are read again whose numbers of lines agree.
+    """
 
     def __init__(self) -> None:
-        self._characters = Counter[Path]()
-        self._ends = defaultdict[Path, str](str)
+        self._lines: dict[Path, Counter[int]] = {}
+        """The number of each file's lines, by the start of their interval."""
 
-    def add(self, path: Path, text: str) -> None:
-        """Take in the next text of a file."""
-        self._characters[path] += len(text)
-        self._ends[path] = (self._ends[path] + text[-CONVINCING_BYTES:])[-CONVINCING_BYTES:]
+    def add(self, path: Path, ended_at: NDArray[np.float64]) -> None:
+        """Add the times of some lines, of which the unknown ones are NaN."""
+        intervals, counts = np.unique(np.floor(ended_at / INTERVAL_SECONDS), return_counts=True)
+        is_known = ~np.isnan(intervals)
+        starts = intervals[is_known].astype(np.int64) * INTERVAL_SECONDS
+        lines = dict(zip(starts.tolist(), counts[is_known].tolist(), strict=True))
+        self._lines.setdefault(path, Counter()).update(lines)
 
-    def repeated(self) -> Iterator[tuple[Path, Path, int]]:
-        """Yield each file that only repeats the end of another, as Plesk's ``.webstat`` does, that other, and its lines."""
-        longest_by_end: dict[str, Path] = {}
-        for path, characters in self._characters.most_common():
-            # A short file may hold nothing but health checks.
-            if not _can_be_read_again(path) or characters < CONVINCING_BYTES:
-                continue
-            longest = longest_by_end.setdefault(self._ends[path], path)
-            # Two servers' files may both end with a night of equal health checks, so all lines are compared.
-            end_of_longest = _lines_of(longest, start=self._characters[longest] - characters)
-            if path != longest and all(map(eq, _lines_of(path), end_of_longest)):
-                yield path, longest, sum(1 for _ in _lines_of(path))
+    def repeated(self, period: Period) -> Iterator[tuple[Path, Path, int]]:
+        """Yield each file that repeats lines of another in a period, that other, and the number of all such lines."""
+        hashes_of = lru_cache(maxsize=2)(_hashes_of_lines)  # one file may hold the lines of many
+        for path, original in self._candidates():
+            lines, others = self._lines[path], self._lines[original]
+            shared = lines & others
+            # A file may begin or end in the middle of an interval.
+            counts_agree = all(lines[start] == others[start] for start in sorted(shared)[1:-1])
+            is_in_period = any(period.start <= start < period.end for start in shared)
+            if counts_agree and is_in_period and _can_be_read_again(path) and _can_be_read_again(original):
+                equal_lines = np.isin(hashes_of(path), hashes_of(original)).sum()
+                if equal_lines >= max(shared.total(), CONVINCING_LINES):
+                    yield path, original, shared.total()
+
+    def _candidates(self) -> Iterator[tuple[Path, Path]]:
+        """Yield each file with any that begins no later, and has as many lines in the file's first whole interval."""
+        paths = (path for path, lines in self._lines.items() if len(lines) > 1)
+        later = defaultdict[tuple[int, int], list[Path]](list)
+        for original in sorted(paths, key=lambda path: (-min(self._lines[path]), self._lines[path].total())):
+            counts = sorted(self._lines[original].items())
+            yield from ((path, original) for count in counts for path in later.get(count, ()))
+            later[counts[1]].append(original)
 
 
-def _lines_of(path: Path, start: int = 0) -> Iterator[str]:
-    """Yield a file's lines, from the character with the index ``start``."""
-    for text, _ in read_text(path, read_chunks(path)):
-        yield from text[start:].split("\n")[:-1]
-        start = max(0, start - len(text))
+def _hashes_of_lines(path: Path) -> NDArray[np.int64]:
+    lines = (line for text, _ in read_text(path, read_chunks(path)) for line in text.split("\n")[:-1])
+    return np.fromiter(map(hash, lines), np.int64)

@@ -101,9 +101,8 @@ def caveats(reading: LogReading, period: Period) -> Iterator[str]:
             "Any failures in the lost lines are not counted."
         )
     yield from describe_gaps(reading.servers.gaps(), span, period.zone)
-    for path, original, lines in reading.ends.repeated():
-        if reading.servers.has_lines(path, span):
-            yield f"{path} repeats the last {lines:,} lines of {original}, so they count twice. Leave it out of --log."
+    for path, original, lines in reading.overlaps.repeated(period):
+        yield f"{path} repeats {lines:,} lines of {original}, so they count twice. Give --log each line only once."
     services = [name for name, times in reading.compose_services.items() if _count_in(period, times)]
     if len(services) > 1:
         yield (

@@ -21,7 +21,7 @@ from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.tally import Tally
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict, have_verdict
 from collector.logs.whole_log import WholeLog
-from fivenines.log_report.file_texts import FileEnds, are_quickly_read_again, noting_damage, read_text
+from fivenines.log_report.file_texts import Overlaps, are_quickly_read_again, noting_damage, read_text
 from fivenines.log_report.kind_tally import KindTally
 from fivenines.log_report.parallel import parse_in_order
 from fivenines.log_report.possible_failures import PossibleFailures
@@ -72,7 +72,7 @@ class LogReading(WholeLog):
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
         self.damaged: set[Path] = set()
-        self.ends = FileEnds()
+        self.overlaps = Overlaps()
         self.compose_services = defaultdict[str, list[NDArray[np.float64]]](list)
         """The names with which ``docker compose logs`` has prefixed requests, each with the intervals of its blocks."""
         self.former_route_times: list[NDArray[np.float64]] = []
@@ -121,7 +121,6 @@ class LogReading(WholeLog):
         for path, size in sizes.items():
             stream = Stream(self._parser.formats)
             for text, position in read_text(path, noting_damage(path, self.damaged)):
-                self.ends.add(path, text)
                 for block in stream.blocks(text):
                     yield path, block
                 if not has_pipe:
@@ -162,6 +161,8 @@ class LogReading(WholeLog):
                 self.samples.append(block._replace(text=beginning))
             judged = reader.judge(parsed, valid)
             self.add(judged, path)
+            times = np.concatenate([np.empty(0), *(requests.ended_at for _, requests in judged.requests)])
+            self.overlaps.add(path, times)
             for service in parsed.services - {""}:
                 self.compose_services[service] += [
                     np.unique(np.floor(requests.ended_at / INTERVAL_SECONDS)) * INTERVAL_SECONDS

@@ -46,9 +46,32 @@ def test_a_file_that_repeats_the_end_of_another_is_named():
     march = requests(MARCH, 9_000)
     Path("access.log.processed.1.gz").write_bytes(gzip.compress("".join(march).encode()))
     Path("access.log.webstat").write_text("".join(march[-1_253:]))
-    note = "access.log.webstat repeats the last 1,253 lines of access.log.processed.1.gz, so they count twice."
+    note = "access.log.webstat repeats 1,253 lines of access.log.processed.1.gz, so they count twice."
     assert note in said(requests(APRIL), MARCH)
     assert "twice" not in said(requests(APRIL), APRIL)
+
+
+@pytest.mark.parametrize(("first", "stop", "shared"), [(2_000, 4_000, "1,000"), (700, 2_222, "1,522")])
+def test_an_overlapping_export_or_a_middle_piece_is_named(first, stop, shared):
+    rows = [f"{MARCH + timedelta(seconds=number):%FT%TZ},200\n" for number in range(4_000)]
+    Path("access.log.b").write_text("".join(["time,status\n", *rows[first:stop]]))
+    assert f"access.log.b repeats {shared} lines of access.log," in said(["time,status\n", *rows[:3_000]], MARCH)
+
+
+def test_each_rotated_file_is_named_beside_one_that_joins_them():
+    days = [requests(MARCH + timedelta(days=day), 1_000) for day in range(4)]
+    for number, lines in enumerate(days):
+        Path(f"access.log.{number}").write_text("".join(lines))
+    notes = said([text for lines in reversed(days) for text in lines], MARCH)
+    assert "access.log.3 is not counted" in notes
+    assert notes.count("twice") == 3
+    for number in range(3):
+        assert f"access.log.{number} repeats 1,000 lines of access.log," in notes
+
+
+def test_two_servers_with_requests_at_the_same_times_repeat_nothing():
+    Path("access.log.web2").write_text("".join(requests(MARCH, 2_000, path="/a")))
+    assert "twice" not in said(requests(MARCH, 2_000, path="/b"), MARCH)
 
 
 @pytest.mark.parametrize("own_requests", [1, 50])
