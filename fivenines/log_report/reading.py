@@ -47,7 +47,7 @@ class LogReading(WholeLog):
 
     The base class keeps the ``tally`` of the lines' verdicts and the ``sums`` of the requests. This class adds the
     failures by route (``routes``) and by doubtful kind (``kinds``). ``log`` has the settings by which the lines count.
-    ``zone`` is the time zone of times without an offset. ``period`` limits ``routes``, and nothing else.
+    ``zone`` is the time zone of times without an offset. ``period`` limits only ``routes`` and ``samples``.
     """
 
     def __init__(self, log: LoggedRequests, zone: tzinfo, files: FoundFiles, period: Period | None = None) -> None:
@@ -59,6 +59,7 @@ class LogReading(WholeLog):
         self._fields = tuple(dict.fromkeys((*self.judge.fields, *ROUTE_FIELDS))) if self.is_small else self.judge.fields
         self._parser = LogParser(self.judge.fields, log.format)
         self.files = files
+        self.period = period
         self.routes = RouteTally(log, period)
         self.kinds = KindTally(log, self.judge.parts, sees_all_paths=self.is_small)
         self.unreadable = UnreadableTimes()
@@ -68,7 +69,7 @@ class LogReading(WholeLog):
         Any other part may be only a name that a scanner has tried, even if the setting ``good`` counts its 404s.
         """
         self.samples: deque[Block] = deque(maxlen=SAMPLES)
-        """The beginnings of the latest blocks of lines. A pipe could not be read again for a sample."""
+        """Some lines of each of the latest blocks. A pipe could not be read again for a sample."""
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
         self.damaged: set[Path] = set()
@@ -156,13 +157,11 @@ class LogReading(WholeLog):
         excerpt = Excerpt(str(path), valid, self._zone)
         lines_before = 0
         for _, block, parsed in results:
-            end_of_whole_lines = block.text.rfind("\n", 0, SAMPLE_CHARACTERS) + 1
-            if beginning := block.text[:end_of_whole_lines]:
-                self.samples.append(block._replace(text=beginning))
             judged = reader.judge(parsed, valid)
             self.add(judged, path)
             times = np.concatenate([np.empty(0), *(requests.ended_at for _, requests in judged.requests)])
             self.overlaps.add(path, times)
+            self._keep_sample(block, times)
             for service in parsed.services - {""}:
                 self.compose_services[service] += [
                     np.unique(np.floor(requests.ended_at / INTERVAL_SECONDS)) * INTERVAL_SECONDS
@@ -178,6 +177,18 @@ class LogReading(WholeLog):
         if tally.unreadable:
             self._excerpt = excerpt
         return tally, excerpt
+
+    def _keep_sample(self, block: Block, times: NDArray[np.float64]) -> None:
+        """Keep some lines from about where the period begins in a block, whose requests have these ``times``."""
+        start = 0
+        if self.period and times.size:
+            is_outside = (times < self.period.start) | (times >= self.period.end)
+            if is_outside.all():
+                return
+            start = block.text.rfind("\n", 0, len(block.text) * int(is_outside.argmin()) // times.size) + 1
+        end_of_whole_lines = block.text.rfind("\n", 0, start + SAMPLE_CHARACTERS) + 1
+        if lines := block.text[start:end_of_whole_lines]:
+            self.samples.append(block._replace(text=lines))
 
     def _refusal(self, tally: Tally, excerpt: Excerpt) -> str:
         elsewhere = "".join(block.text for block in self.samples)

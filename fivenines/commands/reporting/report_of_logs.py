@@ -255,8 +255,10 @@ def _with_routes(report: Report, reading: LogReading) -> Report:
 
 def _counted_health_checks(reading: LogReading, config: Config, now: float) -> Iterator[str]:
     sample = LogSample(config.collector.logs[0], NO_TIME_LIMIT)
+    period = reading.period
+    valid = ValidTimes(now, oldest=period.start, ahead_seconds=period.end - now) if period else ValidTimes(now)
     for block in reading.samples:
-        sample.add([block.text], Excerpt("a sample", ValidTimes(now), heading=block.header))
+        sample.add([block.text], Excerpt("a sample", valid, heading=block.header))
     for matcher in health_checks_in(sample):
         option = f"--excluded '{format_matchers((matcher,))}'"
         yield f"Health checks count as requests, and {HEALTH_CHECKS_HARM}. Leave them out with {option}."

@@ -179,3 +179,13 @@ EARLIER = "".join(requests(MARCH - timedelta(hours=1))).encode()
 def test_a_file_that_has_lost_lines_is_named(name, content, is_damaged):
     Path(name).write_bytes(content)
     assert (f"in place of lines: {name}." in said(requests(MARCH), MARCH)) == is_damaged
+
+
+@pytest.mark.parametrize("count", [20, 9_000])
+@pytest.mark.parametrize(("checked", "unchecked"), [(MARCH, APRIL), (APRIL, MARCH)])
+def test_health_checks_are_a_note_only_of_their_period(checked, unchecked, count, monkeypatch):
+    monkeypatch.setattr(reading, "SAMPLES", 1)
+    by_month = {checked: requests(checked, count, path="/healthz"), unchecked: requests(unchecked, count)}
+    lines = by_month[MARCH] + by_month[APRIL]
+    assert "Health checks" in said(lines, checked)
+    assert "Health checks" not in said(lines, unchecked)
