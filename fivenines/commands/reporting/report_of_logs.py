@@ -259,9 +259,9 @@ def _counted_health_checks(reading: LogReading, config: Config, now: float) -> I
     valid = ValidTimes(now, oldest=period.start, ahead_seconds=period.end - now) if period else ValidTimes(now)
     for block in reading.samples:
         sample.add([block.text], Excerpt("a sample", valid, heading=block.header))
-    for matcher in health_checks_in(sample):
-        option = f"--excluded '{format_matchers((matcher,))}'"
-        yield f"Health checks count as requests, and {HEALTH_CHECKS_HARM}. Leave them out with {option}."
+    options = [f"--excluded '{format_matchers((matcher,))}'" for matcher in health_checks_in(sample)]
+    if options:
+        yield f"Health checks count as requests, and {HEALTH_CHECKS_HARM}. Leave them out with {' '.join(options)}."
 
 
 def _as_config(options: LogOptions) -> Config:

@@ -1,6 +1,7 @@
 """The notes of ``fivenines report --log`` are true, and appear only in a report of their period."""
 
 import gzip
+import shlex
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -189,3 +190,13 @@ def test_health_checks_are_a_note_only_of_their_period(checked, unchecked, count
     lines = by_month[MARCH] + by_month[APRIL]
     assert "Health checks" in said(lines, checked)
     assert "Health checks" not in said(lines, unchecked)
+
+
+def test_health_checks_by_path_and_by_user_agent_have_one_note():
+    checks = requests(MARCH, path="/healthz") + requests(MARCH, agent="kube-probe/1.29")
+    lines = [*sorted(checks, key=lambda text: text.partition("[")[2]), *requests(MARCH)]
+    notes = said(lines, MARCH)
+    options = ["--excluded", 'path=~"/healthz"', "--excluded", 'user_agent=~"kube-probe.*"']
+    assert notes.count("Health checks") == 1
+    assert shlex.join(options) in notes
+    assert "excluded by a rule: 400" in said(lines, MARCH, *options)
