@@ -49,7 +49,7 @@ class Events(NamedTuple):
     @property
     def more(self) -> str:
         """The sentence with which the summary points to the smaller events."""
-        count = wording.counted(len(self.smaller) + len(self.left_out), "smaller outage")
+        count = wording.counted(len(self.smaller) + len(self.left_out), "other outage")
         if self.left_out:
             return f"Also {count}; the largest {len(self.smaller):,} are below."
         return f"Also {count}; see below."

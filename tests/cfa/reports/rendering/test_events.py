@@ -125,10 +125,10 @@ async def test_the_exports_have_the_groups_with_their_titles_as_text():
 @pytest.mark.slow
 async def test_the_summary_has_the_three_largest_events_and_the_others_follow():
     report = await report_of(*(down("wiki", at(day, 9), 60 * minutes) for day, minutes in enumerate((9, 1, 7, 2, 8))))
-    summary, _, below = render_mail_body(report, "")[0].partition("Smaller outages")
+    summary, _, below = render_mail_body(report, "")[0].partition("Other outages")
     for part, minutes in ((summary, "978"), (below, "12")):
         assert "".join(rest[0] for rest in part.split("was down for ")[1:]) == minutes
-    assert "Also 2 smaller outages; see below." in summary
+    assert "Also 2 other outages; see below." in summary
 
 
 @pytest.mark.slow
