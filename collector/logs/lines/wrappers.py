@@ -40,9 +40,9 @@ _PREFIXES = {
 ANY_PREFIX = "|".join(_PREFIXES.values())
 _PREFIX = re.compile(ANY_PREFIX, re.ASCII)
 _CLOUDWATCH_ROW = re.compile(
-    r'(?:\d{13}|\d{4}-[\d :-]{14}\.\d{3}),(?:"(?P<quoted>(?:[^"]++|"")*)"|(?P<bare>[^",]*+))(?:,[^, ]*+)?'
+    r'(?:\d{13}|\d{4}-[\d :-]{14}\.\d{3}),(?:"(?P<quoted>(?:[^"]++|"")*)"|(?P<bare>[^",]*+))(?:,[^, ]*+){0,2}'
 )
-"""An export of CloudWatch has the time, the line and perhaps the name of the stream."""
+"""An export of CloudWatch has the time, the line and perhaps the names of the stream and of its group."""
 _REPEATED = re.compile(r" ?message repeated (?P<times>\d{1,9}) times: \[ ?(?P<text>.*)\]")
 _COLOUR = re.compile(r"\x1b\[[\d;]*+m")
 _LINE_KEYS = ("log", "MESSAGE", "message", "textPayload")

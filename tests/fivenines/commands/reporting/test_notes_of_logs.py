@@ -200,3 +200,10 @@ def test_health_checks_by_path_and_by_user_agent_have_one_note():
     assert notes.count("Health checks") == 1
     assert shlex.join(options) in notes
     assert "excluded by a rule: 400" in said(lines, MARCH, *options)
+
+
+def test_an_export_of_cloudwatch_may_name_the_stream_and_the_group():
+    cells = (text.strip().replace('"', '""') for text in requests(MARCH, 10, status=503))
+    rows = [f'2024-03-04 10:00:00.000,"{cell}",ecs/web/1,123:/ecs/web\n' for cell in cells]
+    notes = " ".join(said(["@timestamp,@message,@logStream,@log\n", *rows], MARCH).split())
+    assert "failed 10 (5xx or no response: 10) left out 0 unreadable 0" in notes
