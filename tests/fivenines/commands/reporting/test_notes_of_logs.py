@@ -54,9 +54,9 @@ def test_a_file_that_repeats_the_end_of_another_is_named():
 
 @pytest.mark.parametrize(("first", "stop", "shared"), [(2_000, 4_000, "1,000"), (700, 2_222, "1,522")])
 def test_an_overlapping_export_or_a_middle_piece_is_named(first, stop, shared):
-    rows = [f"{MARCH + timedelta(seconds=number):%FT%TZ},200\n" for number in range(4_000)]
-    Path("access.log.b").write_text("".join(["time,status\n", *rows[first:stop]]))
-    assert f"access.log.b repeats {shared} lines of access.log," in said(["time,status\n", *rows[:3_000]], MARCH)
+    rows = [f"{MARCH + timedelta(seconds=number):%FT%TZ},a,200\n" for number in range(4_000)]
+    Path("access.log.b").write_text("".join(["time,host,status\n", *rows[first:stop]]))
+    assert f"access.log.b repeats {shared} lines of access.log," in said(["time,host,status\n", *rows[:3_000]], MARCH)
 
 
 def test_each_rotated_file_is_named_beside_one_that_joins_them():
