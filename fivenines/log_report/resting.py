@@ -12,7 +12,7 @@ from typing import NamedTuple
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedDowntime
 from cfa.uptime.timeline import Uptime
-from fivenines.log_report.counted_log import CountedLog
+from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog
 from fivenines.log_report.intervals import Intervals, Slump
 from fivenines.log_report.kind_tally import WHOLE_SERVICE, KindTally, Suspect
 from fivenines_core.model.spans import length
@@ -73,7 +73,7 @@ class _Result(NamedTuple):
 
 def find_doubts(judged: JudgedLog, tally: KindTally, judge_without: JudgeWithout | None) -> Iterator[Doubt]:
     """Yield what the results rest on, beginning with that of the service. Each result gets at most one kind."""
-    results = _results(judged.reports)
+    results = _results(judged)
     least_share = LEAST_SHARE_TO_TRY if judge_without else LEAST_SHARE_UNTRIED
     explained: set[str] = set()
     tried = 0
@@ -100,7 +100,7 @@ def _try(suspects: Mapping[str, Suspect], judged: JudgedLog, judge_without: Judg
     without = judge_without(next(iter(suspects.values())).kind.matcher)
     if without is None:
         return None
-    before, after = _results(judged.reports), _results(without.reports)
+    before, after = _results(judged), _results(without)
     names = [name for name in suspects if name not in after or 2 * after[name].seconds < before[name].seconds]
     if not names:
         return None
@@ -121,17 +121,18 @@ def _makes_a_slump(suspect: Suspect, tally: KindTally, judged: JudgedLog) -> boo
     return False
 
 
-def _results(reports: Sequence[Report]) -> dict[str, _Result]:
+def _results(judged: JudgedLog) -> dict[str, _Result]:
     """Return the figures of the service and of each tenant. Those of a contract replace fivenines' own."""
     results = []
-    for report in reports:
+    for report in judged.reports:
         for part in report.parts:
             is_missed = part.uptime_verdict == "missed"
             results.append(_Result(Part(part.service, part.part), report.span, part, is_missed))
         for line in report.uptime:
             is_missed = line.uptime_verdict == "missed" or bool(line.credit)
             results += [_Result(each.about, report.span, each, is_missed) for each in line.single_lines]
-    return {each.about.name if isinstance(each.about, Part) else THE_SERVICE: each for each in results}
+    has_tenants = judged.log.parts != [WHOLE_LOG]
+    return {each.about.name if has_tenants and isinstance(each.about, Part) else THE_SERVICE: each for each in results}
 
 
 def _suspects(

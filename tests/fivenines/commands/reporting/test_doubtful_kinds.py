@@ -121,6 +121,13 @@ def test_under_an_sla_a_tenant_that_has_never_worked_rests_on_its_host(path):
 
 
 @pytest.mark.slow
+def test_under_an_sla_a_log_without_tenants_is_called_the_service():
+    Path("fivenines.yaml").write_text(SLA)
+    ((names, _, _),) = notes_in(run(OFFICE + CRAWLER, "--sla", "gold").stderr)
+    assert names == "the service"
+
+
+@pytest.mark.slow
 def test_a_large_log_does_not_blame_a_dead_tenant_on_the_usual_route(monkeypatch):
     monkeypatch.setattr(file_texts, "SMALL_BYTES", 0)
     Path("fivenines.yaml").write_text(SLA)
