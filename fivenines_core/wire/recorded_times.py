@@ -1,12 +1,12 @@
 """The times that an operator has recorded as downtime, marked as idle or explained, and the requests for that (pure)."""
 
+from collections import defaultdict
 from collections.abc import Iterable
 from typing import Literal, Self
 from urllib.parse import urlencode
 
 import msgspec
 
-from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.marks import ServiceName, Timestamp
 from fivenines_core.wire.part import ServiceOrPart, parse_name
 
@@ -102,5 +102,7 @@ class RecordedTimes(msgspec.Struct, frozen=True, kw_only=True):
 
 def recorded_together(recorded: Iterable[RecordedTime]) -> list[list[RecordedTime]]:
     """Group the records by the action that made them, so that they are shown and undone as one."""
-    by_action = group_by(recorded, lambda each: each.action)
+    by_action = defaultdict(list)
+    for each in recorded:
+        by_action[each.action].append(each)
     return list(by_action.values())
