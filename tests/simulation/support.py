@@ -8,13 +8,13 @@ from fivenines.practice.checkers.history import History, OperationKind, Operatio
 from fivenines.practice.checkers.verdict import RunVerdict
 from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
 from fivenines.practice.simulated_store.trace import Trace
-from fivenines.practice.simulated_store.world import TABLE, RegionOptions
 from tests.simulation.checkers.consistency import check_history
 from tests.simulation.store import convergence
 from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
 from tests.simulation.store.driven_world import DrivenWorld
 from tests.simulation.store.faults import FaultExecutor
 from tests.simulation.store.nemesis import PlannedFault, PlannedFaultKind
+from tests.simulation.store.region_options import TABLE, RegionOptions, build_config
 
 LONGEST_SECONDS = 600.0
 ANSWERED = (OperationOutcome.OK, OperationOutcome.CONDITION_FALSE)
@@ -24,7 +24,8 @@ class Simulation:
     """A simulated region with one customer, and the steps that scenarios take."""
 
     def __init__(self, stage, **size):
-        self.world = DrivenWorld(0, RegionOptions(**size), stage)
+        options = RegionOptions(**size)
+        self.world = DrivenWorld(0, stage, build_config(options), archived=options.archived)
         self.history = History()
         self.striker = FaultExecutor(self.world)
         self._customer = self._new_customer("customer")

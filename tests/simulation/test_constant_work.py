@@ -6,7 +6,7 @@ import pytest
 
 from cluster.contract.store import ItemKey
 from cluster.faults.fault import Fault, FaultKind
-from fivenines.practice.simulated_store.world import TABLE
+from tests.simulation.store.region_options import TABLE
 from tests.simulation.support import simulated_test
 
 COLD = Fault(kind=FaultKind.COLD_CACHE, ms=0)

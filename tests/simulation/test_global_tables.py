@@ -15,7 +15,7 @@ from cluster.storage.system_rows import beside
 from fivenines.practice.checkers.verdict import RunVerdict
 from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
 from fivenines.practice.simulated_store.trace import Trace
-from fivenines.practice.simulated_store.world import TABLE
+from tests.simulation.store.region_options import TABLE
 from tests.simulation.store.regions import SimulatedRegions
 
 LAG, BACKLOG = "store_replication_lag_seconds", "store_replication_backlog_items"

@@ -23,7 +23,8 @@ from cluster.replica.cutover import Stage
 from cluster.storage import snapshot
 from cluster.transactions import intents
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
-from fivenines.practice.simulated_store.world import TABLE, InlineWorker
+from fivenines.practice.simulated_store.world import InlineWorker
+from tests.simulation.store.region_options import TABLE
 from tests.simulation.support import gap, simulated_test
 
 

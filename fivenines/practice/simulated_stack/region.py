@@ -30,7 +30,7 @@ from fivenines.practice.simulated_store.network import SimulatedNetwork
 from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
 from fivenines.practice.simulated_store.runner import RunRecorder
 from fivenines.practice.simulated_store.sockets import CertificateSource
-from fivenines.practice.simulated_store.world import RegionOptions, World
+from fivenines.practice.simulated_store.world import World
 from fivenines_core.wire.series import DURABILITY_GAUGES
 
 PAUSED_POLL_SECONDS = 0.1
@@ -83,7 +83,7 @@ class NetworkedRegion(World):
         config: ClusterConfig,
         inter_region_network: SimulatedNetwork | None = None,
     ) -> None:
-        super().__init__(seed, RegionOptions(archived=True), recorder, config, inter_region_network)
+        super().__init__(seed, recorder, config, inter_region_network, archived=True)
         loop = asyncio.get_running_loop()
         assert isinstance(loop, NetworkedLoop)
         self._registries: dict[str, CollectorRegistry] = {}

@@ -11,13 +11,11 @@ import asyncio
 import contextlib
 import random
 from collections.abc import Callable
-from dataclasses import dataclass
-from pathlib import Path
 from typing import TypeVar
 
 from cluster import process
 from cluster.archive.memory import MemoryStore
-from cluster.config import ArchiveConfig, ClusterConfig, ScrubConfig, TableConfig, TimingConfig
+from cluster.config import ClusterConfig
 from cluster.config.topology import build, gateways
 from cluster.contract.formats import NEWEST, OLDEST, Formats
 from cluster.faults.injection import FaultSet
@@ -32,45 +30,6 @@ from fivenines.practice.simulated_store.zone import SimulatedZone
 
 T = TypeVar("T")
 WALL_CLOCK_EPOCH = 1_800_000_000.0
-TABLE = "t"
-FAST_TIMING = TimingConfig(
-    heartbeat_seconds=0.25, lease_seconds=1.5, drift_bound_seconds=0.05, request_timeout_seconds=1.0
-)
-DEFAULT_TIMING = TimingConfig()
-
-
-@dataclass(frozen=True, slots=True)
-class RegionOptions:
-    """The size and settings of a simulated region.
-
-    ``partitions`` is the number of partitions of the test table. ``quick`` selects short heartbeats and leases.
-    ``archived`` adds an in-memory object store to which the logs are archived. ``scrub_seconds`` is the interval
-    between scrubs, the background checks that compare the replicas of each partition.
-    """
-
-    partitions: int = 1
-    nodes_per_zone: int = 2
-    quick: bool = False
-    archived: bool = False
-    scrub_seconds: float = 8.0
-
-
-def build_config(size: RegionOptions) -> ClusterConfig:
-    """Return the cluster configuration of a small region."""
-    return ClusterConfig(
-        routers_per_zone=1,
-        nodes_per_zone=size.nodes_per_zone,
-        endpoints=("standard",),
-        data_dir=Path("simulated"),
-        tables=(TableConfig(name=TABLE, partitions=size.partitions),),
-        default_partitions=1,
-        archive=ArchiveConfig(seal_seconds=4.0, seal_entries=40, snapshot_segments=3),
-        timing=FAST_TIMING if size.quick else DEFAULT_TIMING,
-        # Every second scrub also compares with the archive (the "reference"). The pages are those of SQLite's files.
-        scrub=ScrubConfig(
-            every_seconds=size.scrub_seconds, reference_every=2, pages_every_seconds=2 * size.scrub_seconds
-        ),
-    )
 
 
 def network_between(config: ClusterConfig, rng: random.Random, trace: Trace) -> SimulatedNetwork:
@@ -93,23 +52,24 @@ class World:
     """A simulated region: its zones, network, disks, clocks, active faults and invariant checkers.
 
     Create it while a virtual-time event loop is running. ``recorder`` collects the run's event trace and invariant
-    violations. ``config``, if given, replaces the cluster configuration that is otherwise built from ``size``.
+    violations. ``archived`` adds an in-memory object store to which the logs are archived.
     ``inter_region_network`` connects this region to others; without it, they are unreachable.
     """
 
     def __init__(
         self,
         seed: int,
-        size: RegionOptions,
         recorder: RunRecorder,
-        config: ClusterConfig | None = None,
+        config: ClusterConfig,
         inter_region_network: SimulatedNetwork | None = None,
+        *,
+        archived: bool,
     ) -> None:
-        self.archive = MemoryStore() if size.archived else None
+        self.archive = MemoryStore() if archived else None
         self._seed, self._recorder = seed, recorder
         self.trace, self.verdict = recorder.trace, recorder.verdict
         self._loop = asyncio.get_running_loop()
-        self.config = config or build_config(size)
+        self.config = config
         self.topology = build(self.config, single=False)
         self.zone_of = {node.name: node.zone for node in self.topology.nodes}
         self.checkers = ReplicaCheckers(self.verdict, self._loop.time, self.zone_of)

@@ -7,8 +7,8 @@ MemDS is thus the same with warm and cold caches, and losing the caches cannot o
 import asyncio
 
 from cluster.faults.fault import Fault, FaultKind
-from fivenines.practice.simulated_store.world import TABLE
 from tests.simulation.store.driven_world import DrivenWorld
+from tests.simulation.store.region_options import TABLE
 
 REQUESTS = 100
 _FAULT = "cold caches"

@@ -13,12 +13,13 @@ from cfa.deployments.gate.decision import Decision, GateInputs, GateQuery, GateR
 from cfa.statistics.versions import SLOT_SECONDS, VersionHistory
 from cluster.faults.fault import Fault
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
-from fivenines.practice.simulated_store.world import TABLE, World
+from fivenines.practice.simulated_store.world import World
 from fivenines_core.wire import categories
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.simulation.store.clients import SLOTS, SimulatedClient
+from tests.simulation.store.region_options import TABLE
 
 ZONE = "az1"
 GAP_SECONDS = 0.05

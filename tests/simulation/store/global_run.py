@@ -12,13 +12,13 @@ from fivenines.practice.checkers.history import History, OperationKind, Operatio
 from fivenines.practice.simulated_stack.regions import INTER_REGION_DELAY
 from fivenines.practice.simulated_store.network import NetworkConditions
 from fivenines.practice.simulated_store.runner import RunRecorder
-from fivenines.practice.simulated_store.world import TABLE
 from tests.simulation.checkers import consistency, last_writer
 from tests.simulation.checkers.consistency import operations_on
 from tests.simulation.store import convergence
 from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
 from tests.simulation.store.faults import FaultExecutor
 from tests.simulation.store.nemesis import DAMAGE, FaultTargets, PlannedFault, PlannedFaultKind, plan_faults
+from tests.simulation.store.region_options import TABLE
 from tests.simulation.store.regions import Mode, SimulatedRegions
 from tests.simulation.store.results import RunReport
 from tests.simulation.store.splitting import SplitWorkload

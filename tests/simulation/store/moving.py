@@ -20,9 +20,10 @@ from cluster.replica.group import HostedGroup
 from cluster.replication.membership import storage
 from cluster.storage import snapshot
 from fivenines.practice.checkers.history import History, OperationKind, OperationOutcome
-from fivenines.practice.simulated_store.world import TABLE, World
+from fivenines.practice.simulated_store.world import World
 from tests.simulation.checkers import consistency
 from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
+from tests.simulation.store.region_options import TABLE
 
 KEYS = 12
 GAP_SECONDS = 0.1

@@ -11,8 +11,9 @@ from cluster.config import TableConfig
 from fivenines.practice.simulated_stack.regions import INTER_REGION_DELAY
 from fivenines.practice.simulated_store.network import NetworkConditions
 from fivenines.practice.simulated_store.runner import RunRecorder
-from fivenines.practice.simulated_store.world import TABLE, RegionOptions, build_config, network_between
+from fivenines.practice.simulated_store.world import network_between
 from tests.simulation.store.driven_world import DrivenWorld
+from tests.simulation.store.region_options import TABLE, RegionOptions, build_config
 
 NAMES = ("east", "west", "north")
 Mode = Literal["eventual", "strong"]
@@ -37,7 +38,9 @@ class SimulatedRegions:
             table = TableConfig.model_validate({"name": TABLE, "partitions": 1 if number else 2, "global": mode})
             region_config = config.model_copy(update={"tables": (table,)}).in_region(name)
             # Each region of each run gets a different seed.
-            self.worlds[name] = DrivenWorld(len(NAMES) * seed + number, options, recorder, region_config, self.network)
+            self.worlds[name] = DrivenWorld(
+                len(NAMES) * seed + number, recorder, region_config, self.network, archived=options.archived
+            )
         self.zones = config.zones
         self.serving = [name for name in names if name != config.witness]
 

@@ -13,7 +13,6 @@ from fivenines.practice.checkers.verdict import RunVerdict
 from fivenines.practice.simulated_store.network import NetworkConditions
 from fivenines.practice.simulated_store.runner import RunRecorder, run_recorded
 from fivenines.practice.simulated_store.trace import Trace
-from fivenines.practice.simulated_store.world import TABLE, RegionOptions
 from tests.simulation.checkers.consistency import check_history
 from tests.simulation.store import convergence, deployment
 from tests.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
@@ -21,6 +20,7 @@ from tests.simulation.store.driven_world import DrivenWorld
 from tests.simulation.store.faults import FaultExecutor
 from tests.simulation.store.global_run import GlobalRun, mode_of
 from tests.simulation.store.nemesis import FaultTargets, PlannedFault, plan_faults
+from tests.simulation.store.region_options import TABLE, RegionOptions, build_config
 from tests.simulation.store.regions import Mode
 from tests.simulation.store.results import RunReport
 from tests.simulation.store.workloads import choose_workloads
@@ -102,7 +102,7 @@ async def _run_single_region(seed: int, chosen: RunOptions, recorder: RunRecorde
     began = loop.time()
     faults_end_at = began + WARM_UP_SECONDS + FAULTY_SECONDS
     ends_at = began + RUN_SECONDS
-    world = DrivenWorld(seed, chosen.region, recorder)
+    world = DrivenWorld(seed, recorder, build_config(chosen.region), archived=chosen.region.archived)
     world.network.conditions = chosen.network
     await world.start()
     workloads = choose_workloads(world)
