@@ -1,4 +1,4 @@
-"""A simulated in-memory disk and its I/O worker, with power loss, slow fsyncs, full disks and bit rot (shell)."""
+"""A simulated in-memory disk and its I/O worker, with power loss, slow fsyncs and full disks (shell)."""
 
 import asyncio
 import contextlib
@@ -64,24 +64,6 @@ class SimulatedDisk:
     def fail_after(self, steps: int | None) -> None:
         """Let ``steps`` more file changes succeed and fail all later ones; None removes the limit."""
         self._changes_until_failure = steps
-
-    def wipe(self) -> None:
-        """Replace the disk with an empty one."""
-        self._directory = MemoryDirectory()
-
-    def corrupt(self, name: str, offset: int, mask: int = 0xFF) -> None:
-        """Flip the bits of ``mask`` in one byte of a file."""
-        self._directory.files[name].data[offset] ^= mask
-
-    def flip_random_bit(self) -> tuple[str, int] | None:
-        """Flip a random bit in a file that is in use; return the file and offset, or None if there is no data."""
-        names = sorted(name for name, file in self._directory.files.items() if file.data and ".damaged" not in name)
-        if not names:
-            return None
-        name = self._rng.choice(names)
-        offset = self._rng.randrange(len(self._directory.files[name].data))
-        self.corrupt(name, offset, 1 << self._rng.randrange(8))
-        return name, offset
 
     def fsync_seconds(self) -> float:
         """Draw the duration of the next fsync."""

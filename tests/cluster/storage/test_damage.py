@@ -14,6 +14,7 @@ from cluster.storage.table import CorruptItem, ItemTable, TableDamaged
 from cluster.storage.wal import Wal
 from fivenines.practice.simulated_store.disk import SimulatedDisk
 from tests.cluster.storage.storage_world import BALLOT, got, opened, table
+from tests.simulation.store.disk_damage import corrupt
 
 GROUPS = ("t/0", "u/0")
 KEYS = tuple(b"key %d" % number for number in range(12))
@@ -167,7 +168,7 @@ def test_a_changed_byte_anywhere_is_noticed_or_harmless(monkeypatch, part, busy)
         stride = max(1, len(data) // 120)
         for offset in range(draw.randrange(stride), len(data), stride):
             copy = copy_of(files)
-            copy.corrupt(name, offset, 1 << draw.randrange(8))
+            corrupt(copy, name, offset, 1 << draw.randrange(8))
             seen |= {(name.split("/")[0], verdict) for verdict in reopened(copy, node).values()}
     assert ("wal", "lost") in seen
     # A busy node's log has what its items lose.

@@ -13,6 +13,7 @@ from cluster.faults.fault import Fault
 from cluster.storage.table import TableDamaged
 from fivenines.practice.simulated_store.clocks import RATE_BOUND, DriftingClock
 from fivenines.practice.simulated_store.world import WALL_CLOCK_EPOCH
+from tests.simulation.store.disk_damage import flip_random_bit, wipe
 from tests.simulation.store.driven_world import DrivenWorld
 from tests.simulation.store.nemesis import PlannedFault, PlannedFaultKind
 
@@ -104,9 +105,9 @@ class FaultExecutor:
         undo = await self._stop_node(fault, crash=True)
         self._world.expect_disk_damage(node)
         if fault.kind is PlannedFaultKind.WIPE:
-            self._world.disks[node].wipe()
+            wipe(self._world.disks[node])
         for _ in range(int(fault.amount)):
-            self._world.note("rot", f"{node}: {self._world.disks[node].flip_random_bit()}")
+            self._world.note("rot", f"{node}: {flip_random_bit(self._world.disks[node])}")
         return undo
 
     async def _corrupt_rows(self, fault: PlannedFault) -> UndoFault:
