@@ -1,7 +1,7 @@
 """Start and stop one zone's process, as built by ``cluster.process``, inside the simulation (shell)."""
 
 import asyncio
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from typing import Any
 
 from cluster.process import ZoneProcess
@@ -13,7 +13,8 @@ class SimulatedZone:
     def __init__(self, process: ZoneProcess) -> None:
         self.process, self.zone, self.components = process, process.zone, process.components
         self._tasks: list[asyncio.Task[Any]] = []
-        self._calls: dict[asyncio.Task[Any], None] = {}
+        self.calls: dict[asyncio.Task[Any], None] = {}
+        """Tasks that others run as part of this zone, and that end with it. A dict has the same order in every run."""
 
     async def start(self, on_failure: Callable[[BaseException], None]) -> None:
         """Start everything but the storage nodes. ``on_failure`` is called if a component exits, which none may do."""
@@ -28,25 +29,11 @@ class SimulatedZone:
 
     async def end(self, *, crash: bool) -> None:
         """Stop the zone, either gracefully or, with ``crash``, as a power-off would."""
-        for task in [*self._calls, *self._tasks]:
+        for task in [*self.calls, *self._tasks]:
             task.cancel()
         for name in self.zone.nodes_and_routers:
             await self.components.stop(name, crash=crash)
-        await asyncio.gather(*self._calls, *self._tasks, return_exceptions=True)
-
-    async def call(self, work: Coroutine[Any, Any, Any]) -> Any:
-        """Await ``work`` as a task of this zone; raise ConnectionError if the zone goes down meanwhile."""
-        task = asyncio.create_task(work)
-        self._calls[task] = None
-        try:
-            return await task
-        except asyncio.CancelledError:
-            caller = asyncio.current_task()
-            if caller is not None and caller.cancelling():
-                raise
-            raise ConnectionError(f"{self.zone.name} has fallen") from None
-        finally:
-            self._calls.pop(task, None)
+        await asyncio.gather(*self.calls, *self._tasks, return_exceptions=True)
 
 
 def _exit_reason(task: asyncio.Task[Any]) -> BaseException:

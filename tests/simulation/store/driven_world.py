@@ -1,5 +1,6 @@
 """A simulated region with the controls that only workloads and scenarios need."""
 
+import asyncio
 from collections.abc import Coroutine
 from typing import Any
 
@@ -26,4 +27,15 @@ class DrivenWorld(World):
 
     async def run_in_zone(self, zone: str, work: Coroutine[Any, Any, Any]) -> Any:
         """Await ``work`` as part of the zone's process; raise ConnectionError if the zone goes down meanwhile."""
-        return await self.zones[zone].call(work)
+        running = self.zones[zone]
+        task = asyncio.create_task(work)
+        running.calls[task] = None
+        try:
+            return await task
+        except asyncio.CancelledError:
+            caller = asyncio.current_task()
+            if caller is not None and caller.cancelling():
+                raise
+            raise ConnectionError(f"{zone} has fallen") from None
+        finally:
+            running.calls.pop(task, None)
