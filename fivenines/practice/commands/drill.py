@@ -59,10 +59,10 @@ def list_(as_json: JsonOption = False) -> None:
     """
     scenarios = [load_builtin(name) for name in builtin_names()]
     if as_json:
-        return print_json([{"name": scenario.name, "about": scenario.about} for scenario in scenarios])
-    for scenario in scenarios:
-        typer.echo(f"{scenario.name:<26} {scenario.about}")
-    return None
+        print_json([{"name": scenario.name, "about": scenario.about} for scenario in scenarios])
+    else:
+        for scenario in scenarios:
+            typer.echo(f"{scenario.name:<26} {scenario.about}")
 
 
 def run_(
@@ -220,8 +220,7 @@ def _print_results(rows: list[DrillRow], as_json: bool, real_seconds: float | No
         for row in rows:
             record = {"scenario": row.scenario, "skipped": row.reason} if row.verdict is None else row.verdict.to_json()
             sys.stdout.write(json.dumps(record) + "\n")
-        return
-    if len(rows) == 1 and rows[0].verdict is not None:
+    elif len(rows) == 1 and rows[0].verdict is not None:
         typer.echo("\n".join(format_verdict(rows[0].verdict)))
-        return
-    typer.echo("\n".join(format_table(rows, real_seconds)))
+    else:
+        typer.echo("\n".join(format_table(rows, real_seconds)))

@@ -86,9 +86,9 @@ def add(
     seconds = lasts.seconds() if lasts else None
     added = _run(RegionFaults(load_instance_config(config)).add(fault, seconds))
     if as_json:
-        return print_json(added)
-    typer.echo(f"{added['id']} is active. End it with: fivenines fault clear {added['id']}")
-    return None
+        print_json(added)
+    else:
+        typer.echo(f"{added['id']} is active. End it with: fivenines fault clear {added['id']}")
 
 
 @app.command()
@@ -109,9 +109,9 @@ def clear(
 
     removed = _run(remove_faults())
     if as_json:
-        return print_json(removed)
-    typer.echo(f"removed {', '.join(fault['id'] for fault in removed)}" if removed else "no fault was in force")
-    return None
+        print_json(removed)
+    else:
+        typer.echo(f"removed {', '.join(fault['id'] for fault in removed)}" if removed else "no fault was in force")
 
 
 def _parse_pairs(pairs: list[str], separator: str) -> dict[str, Any]:
