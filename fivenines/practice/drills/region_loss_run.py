@@ -15,11 +15,13 @@ from fivenines.practice.drills.environment import DrillEnvironment
 from fivenines.practice.drills.region_loss import NEEDS_REGIONS, RegionLoss, summarize_scrub
 from fivenines.practice.drills.replication_health import find_incomplete_groups
 from fivenines.practice.drills.scenario import Scenario
+from fivenines.practice.drills.tables import request_store
 from fivenines.practice.drills.verdict import DrillObservations, Verdict, evaluate_drill
 from fivenines.practice.drills.watch import AlarmWatcher, DrillFailed, Progress, wait_until_steady
 
 # The canaries report the eventually consistent global table under this service name.
 SERVICE = SERVICES["eventual"]
+TABLE = canary_table_name(SERVICE)
 POLL_SECONDS = 1.0
 WRITES_BEFORE_OUTAGE = 10
 """The number of writes to a region just before it goes down, which it may not have replicated yet."""
@@ -98,7 +100,7 @@ class _GlobalTableWrites:
 
     async def put(self, environment: DrillEnvironment, number: int) -> None:
         item = _key(number) | {"written": {"S": f"{environment.region} {time.time()}"}}
-        if (await _request(environment, "PutItem", {"Item": item})).status == 200:
+        if (await request_store(environment, "PutItem", TABLE, Item=item)).status == 200:
             self.items[number] = item
             self.acknowledged += 1
         else:
@@ -107,7 +109,7 @@ class _GlobalTableWrites:
 
     async def are_visible_in(self, environment: DrillEnvironment) -> bool:
         for number, item in self.items.items():
-            response = await _request(environment, "GetItem", {"Key": _key(number), "ConsistentRead": True})
+            response = await request_store(environment, "GetItem", TABLE, Key=_key(number), ConsistentRead=True)
             if response.body.get("Item") != item:
                 return False
         return True
@@ -115,12 +117,6 @@ class _GlobalTableWrites:
 
 def _key(number: int) -> dict[str, Any]:
     return {"pk": {"S": f"drill-{number}"}, "sk": {"S": "region-loss"}}
-
-
-async def _request(environment: DrillEnvironment, operation: str, parameters: dict[str, Any]) -> Any:
-    url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
-    async with environment.open_store_client() as customer:
-        return await customer.request(url, operation, {"TableName": canary_table_name(SERVICE), **parameters})
 
 
 async def _write_during_outage(

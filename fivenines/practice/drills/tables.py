@@ -1,4 +1,4 @@
-"""Create the tables that a drill's scenario declares, and delete them after the drill (shell)."""
+"""Send a drill's requests about tables: create those that its scenario declares, and delete them afterwards (shell)."""
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -14,24 +14,26 @@ _KEYS = {
 }
 
 
+async def request_store(environment: DrillEnvironment, operation: str, table: str, **parameters: Any) -> Any:
+    """Send one request about a table to the region's first router, and return the response."""
+    url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
+    async with environment.open_store_client() as customer:
+        return await customer.request(url, operation, {"TableName": table, **parameters})
+
+
 @asynccontextmanager
 async def temporary_tables(
     tables: Sequence[DrillTable], environment: DrillEnvironment, progress: Progress
 ) -> AsyncIterator[None]:
     """Create the tables for the duration of the block. If one exists, leave it and raise :class:`DrillFailed`."""
-    url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
-
-    async def request(operation: str, name: str, **parameters: Any) -> Any:
-        async with environment.open_store_client() as customer:
-            return await customer.request(url, operation, {"TableName": name, **parameters})
 
     async def delete(name: str) -> None:
-        if (response := await request("DeleteTable", name)).status != 200:
+        if (response := await request_store(environment, "DeleteTable", name)).status != 200:
             progress(f"cannot delete the table {name}: {response.reason}")
 
     async with AsyncExitStack() as stack:
         for table in tables:
-            response = await request("CreateTable", table.name, **_KEYS, **_throughput(table))
+            response = await request_store(environment, "CreateTable", table.name, **_KEYS, **_throughput(table))
             if response.status != 200:
                 raise DrillFailed(f"cannot create the table {table.name}: {response.reason}. If it exists, delete it")
             stack.push_async_callback(delete, table.name)
