@@ -6,7 +6,6 @@ writes the items in batches, and then lowers the limits to their original values
 
 import asyncio
 import contextlib
-import hashlib
 import json
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -15,12 +14,13 @@ from typing import Any
 import aiohttp
 from msgspec.structs import replace
 
-from canary.dynamodb.signature import CONTENT_TYPE, Signer
+from canary.dynamodb.signature import Signer
 from cluster.archive.restore import Restored
 from cluster.contract.store import Index, Item, Table
 from cluster.model import index_definitions, key_schemas
 from cluster.model.attributes import index_key_problem, key_attributes
 from cluster.model.capacity import write_units
+from fivenines.practice.demo.signing import signed_headers
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.tasks import first_cause
 
@@ -72,17 +72,8 @@ class StoreWriter:
         raise RestoreFailed(f"{operation}: the store at {self._url} did not accept it in {ATTEMPTS} attempts")
 
     async def _attempt(self, operation: str, body: bytes) -> tuple[int, dict[str, Any]]:
-        target = f"DynamoDB_20120810.{operation}"
         host = self._url.partition("://")[2]
-        date, authorization = self._signer.sign(
-            host=host, target=target, body_sha256=hashlib.sha256(body).hexdigest(), at=time.time()
-        )
-        headers = {
-            "Content-Type": CONTENT_TYPE,
-            "X-Amz-Target": target,
-            "X-Amz-Date": date,
-            "Authorization": authorization,
-        }
+        headers = signed_headers(self._signer, operation, body, host=host, at=time.time())
         try:
             async with self._session.post(f"{self._url}/", data=body, headers=headers) as response:
                 return response.status, await response.json(content_type=None)

@@ -7,7 +7,6 @@ router (a front-end server of the store). They report their results through :mod
 """
 
 import asyncio
-import hashlib
 import itertools
 import json
 import random
@@ -18,7 +17,7 @@ import aiohttp
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
-from canary.dynamodb.signature import CONTENT_TYPE, Signer
+from canary.dynamodb.signature import Signer
 from collector.clients.vocabulary import outcome_of
 from collector.dynamodb.sdk.recorder import Recorder
 from fivenines.config.sample_traffic import TrafficConfig
@@ -27,6 +26,7 @@ from fivenines.practice.demo.sdk_events import EventSink, HookMonitor, SdkMonito
 from fivenines.practice.demo.shop.config import JOB_TOKEN, TABLE
 from fivenines.practice.demo.shop.customers import Customers
 from fivenines.practice.demo.shop.server import CUSTOMER_PATHS, Shop
+from fivenines.practice.demo.signing import signed_headers
 from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.http_client import http_session, tcp_connector
 from fivenines_core.io.listener import listening
@@ -91,17 +91,9 @@ class SampleApplication:
 
     async def _attempt(self, request: SdkRequest, body: bytes) -> bytes:
         url, reply = next(self._routers), b""
-        target = f"DynamoDB_20120810.{request.api}"
-        digest = hashlib.sha256(body).hexdigest()
         request.host = url.removeprefix("http://")
         request.at, began = time.time(), time.monotonic()
-        date, authorization = self._signer.sign(host=request.host, target=target, body_sha256=digest, at=request.at)
-        headers = {
-            "Content-Type": CONTENT_TYPE,
-            "X-Amz-Target": target,
-            "X-Amz-Date": date,
-            "Authorization": authorization,
-        }
+        headers = signed_headers(self._signer, request.api, body, host=request.host, at=request.at)
         try:
             async with self._session.post(url, data=body, headers=headers) as response:
                 reply = await response.read()

@@ -1,6 +1,5 @@
 """A minimal DynamoDB client for drills: it never retries, and reports which replica responded and when (shell)."""
 
-import hashlib
 import json
 import time
 from dataclasses import dataclass
@@ -8,7 +7,8 @@ from typing import Any
 
 import aiohttp
 
-from canary.dynamodb.signature import CONTENT_TYPE, Signer
+from canary.dynamodb.signature import Signer
+from fivenines.practice.demo.signing import signed_headers
 from fivenines_core.io.http_client import http_session, tcp_connector
 
 TIMEOUT_SECONDS = 3.0
@@ -48,19 +48,7 @@ class DrillStoreClient:
     async def request(self, url: str, operation: str, parameters: dict[str, Any]) -> StoreResponse:
         """Send one request to the router at ``http://address:port``. Network errors are returned, not raised."""
         body = json.dumps(parameters).encode()
-        target = f"DynamoDB_20120810.{operation}"
-        date, authorization = self._signer.sign(
-            host=url.removeprefix("http://"),
-            target=target,
-            body_sha256=hashlib.sha256(body).hexdigest(),
-            at=time.time(),
-        )
-        headers = {
-            "Content-Type": CONTENT_TYPE,
-            "X-Amz-Target": target,
-            "X-Amz-Date": date,
-            "Authorization": authorization,
-        }
+        headers = signed_headers(self._signer, operation, body, host=url.removeprefix("http://"), at=time.time())
         try:
             async with self._session.post(url, data=body, headers=headers) as reply:
                 content = await reply.json(content_type=None)
