@@ -11,11 +11,12 @@ from dataclasses import dataclass
 from typing import Annotated, Literal, NamedTuple, Self
 
 from prometheus_client import Metric
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import BeforeValidator, Field, model_validator
 
 from collector.config.scrape import Selector
 from collector.config.selector import match_all, parse_selector
 from fivenines_core.io.quantities import parse_duration
+from fivenines_core.model.settings import Frozen
 
 MetricsByServer = Mapping[str, Sequence[Metric]]
 """The scraped metric families of each server that responded."""
@@ -24,10 +25,8 @@ MetricsByServer = Mapping[str, Sequence[Metric]]
 Duration = Annotated[float, BeforeValidator(parse_duration)]
 
 
-class Figure(BaseModel):
+class Figure(Frozen):
     """A metric query that is sampled during a drill and drawn as one panel of its chart."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str = Field(min_length=1)
     value: Selector | None = None
@@ -50,10 +49,8 @@ class Figure(BaseModel):
         return [parse_selector(text)[0] for text in (self.value, self.rate, self.per) if text]
 
 
-class ExpectedFigure(BaseModel):
+class ExpectedFigure(Frozen):
     """Bounds on a figure over a time range. Times count from the start of the drill."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str
     line: str | None = Field(None, description="a value of the figure's 'by' label; default: every line")

@@ -9,17 +9,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import Field
 
 from fivenines.practice.drills.figures import Duration
+from fivenines_core.model.settings import Frozen
 
 NEEDS_REGIONS = "it needs two regions: set cluster.regions: [east, west] and restart, or add --simulated"
 
 
-class ExpectedRegionLoss(BaseModel):
+class ExpectedRegionLoss(Frozen):
     """Time limits for the loss of a region. The other limits in ``expect`` apply to the region that stays up."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     noticed_within: Duration = Field(25.0, description="after this time, the failed region's status must never be OK")
     converged_within: Duration = Field(

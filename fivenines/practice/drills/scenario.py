@@ -11,7 +11,7 @@ before it validates them, and translates the location of each error back, so tha
 
 from typing import Annotated, Literal, Self
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError, model_validator
+from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
 from cfa.deployments.gate.decision import Decision
 from cluster.faults.fault import Fault, RolePlace
@@ -24,6 +24,7 @@ from fivenines_core.io.validation_errors import explain_errors
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import values_of
+from fivenines_core.model.settings import Frozen
 
 MAX_SCENARIO_BYTES = 256 * 1024
 
@@ -44,12 +45,6 @@ def flatten_path_scope(scope: object) -> object:
 
 
 Scope = Annotated[dict[str, str], BeforeValidator(flatten_path_scope)]
-
-
-class Frozen(BaseModel):
-    """Base class of the scenario models: immutable, and rejects unknown keys."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 class ScheduledFault(Frozen):
