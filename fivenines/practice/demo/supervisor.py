@@ -168,18 +168,13 @@ class Supervisor:
                 return
             await asyncio.sleep(READY_POLL_SECONDS)
 
-    def hold(self, name: str, holder: str) -> None:
-        """Kill the process with SIGKILL and keep it down until :meth:`release`."""
+    async def hold_and_wait(self, name: str, holder: str) -> None:
+        """Kill the process with SIGKILL, wait until it has exited, and keep it down until :meth:`release`."""
         child = self.children[name]
         child.holders.add(holder)
         _signal(child, signal.SIGKILL)
-
-    async def hold_and_wait(self, name: str, holder: str) -> None:
-        """Call :meth:`hold`, and wait until the process has exited."""
-        self.hold(name, holder)
-        process = self.children[name].process
-        if process is not None:
-            await process.wait()
+        if child.process is not None:
+            await child.process.wait()
 
     async def release(self, name: str, holder: str) -> None:
         """Drop one hold on a component, and start it if no other remains."""
