@@ -50,11 +50,11 @@ class ActiveFault:
 class FaultControl:
     """Applies, tracks and removes the faults of one stack."""
 
-    def __init__(self, config: Config, topology: Topology, supervisor: Supervisor, admin_token: str | None) -> None:
+    def __init__(self, config: Config, topology: Topology, supervisor: Supervisor, headers: dict[str, str]) -> None:
         self._config = config
         self._topology = topology
         self._supervisor = supervisor
-        self._headers = {"Authorization": f"Bearer {admin_token}"} if admin_token else {}
+        self._headers = headers
         self._active: dict[str, ActiveFault] = {}
         # The tasks that end faults, by fault id. A fault of the sample shop has no id, and is its own key.
         self._timers: dict[str, asyncio.Task[None]] = {}

@@ -25,13 +25,13 @@ from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded import preflight, secrets
 from fivenines.embedded.resolved import RESOLVED, save
 from fivenines.embedded.used_folder import demo_problem
-from fivenines.embedded.wiring import secrets_dir
 from fivenines.practice.demo import control
 from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.mitigation import Mitigations
 from fivenines.practice.demo.store_component import save_store_settings
 from fivenines.practice.demo.supervisor import Supervisor, http_status
 from fivenines.practice.demo.wiring import resolve, stack_components
+from fivenines.practice.demo.zone_states import admin_headers
 from fivenines_core.model.listening import listener_url
 
 Progress = Callable[[str], None]
@@ -208,9 +208,8 @@ async def running_regions(config: Config, progress: Progress) -> AsyncIterator[l
 def _assemble(config: Config, topology: Topology) -> Stack:
     """Create the stack's supervisor, fault control and mitigations, without starting any process."""
     supervisor = Supervisor(stack_components(config, topology), config.state_dir / RESOLVED, config.state_dir / "logs")
-    token = secrets.read(secrets_dir(config.state_dir) / "admin_token")
-    faults = FaultControl(config, topology, supervisor, token)
-    headers = {"Authorization": f"Bearer {token}"} if token else {}
+    headers = admin_headers(config)
+    faults = FaultControl(config, topology, supervisor, headers)
     stack = Stack(config, topology, supervisor, faults, Mitigations(topology, faults, headers))
     tasks: set[asyncio.Task[None]] = set()
 

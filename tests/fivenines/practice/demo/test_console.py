@@ -109,7 +109,7 @@ async def test_the_stack_repairs_the_shop_by_itself(tmp_path, fault):
             Config(traffic={"admin_host": urlsplit(url).hostname, "admin_port": urlsplit(url).port}),
             None,
             None,
-            "admin",
+            {"Authorization": "Bearer admin"},
         )
         async with serve_control_socket(tmp_path, faults, None, dict), asyncio.timeout(30):
             await console.ControlClient(tmp_path).break_shop(fault, 0.05)

@@ -12,7 +12,7 @@ from fivenines.practice.demo.supervisor import Supervisor
 async def test_a_zone_stays_frozen_until_its_last_pause_is_removed() -> None:
     config = Config()
     supervisor = Mock(Supervisor)
-    faults = FaultControl(config, build(config.cluster, single=False), supervisor, None)
+    faults = FaultControl(config, build(config.cluster, single=False), supervisor, {})
     pause = Fault.model_validate({"kind": "pause", "zone": "az1"})
     first = await faults.add(pause, None)
     second = await faults.add(pause, None)
