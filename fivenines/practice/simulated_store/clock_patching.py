@@ -9,6 +9,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from types import ModuleType
 
 PATCHED_PACKAGES = ("canary", "cfa", "cluster", "collector", "fivenines")
@@ -17,14 +18,11 @@ _in_force: dict[str, Callable[[], float]] = dict(_REAL)
 """The clocks that apply now, by name: the virtual ones during a simulation, and otherwise the real ones."""
 
 
-def _forward_to_clock_in_force(name: str) -> Callable[[], float]:
-    def read() -> float:
-        return _in_force[name]()
-
-    return read
+def _read_clock_in_force(name: str) -> float:
+    return _in_force[name]()
 
 
-_FORWARDERS = {name: _forward_to_clock_in_force(name) for name in _REAL}
+_FORWARDERS = {name: partial(_read_clock_in_force, name) for name in _REAL}
 """The functions that are patched in. Each looks up the clock in force whenever it is called.
 
 A module that is first imported during a simulation keeps its copies for good. If they were that simulation's own
