@@ -3,6 +3,7 @@
 import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
+from functools import partial
 
 from prometheus_client import CollectorRegistry, Counter, Gauge
 
@@ -15,14 +16,11 @@ class ClientMetrics:
     """Prometheus metrics about the receivers. ``csm`` stands for the AWS SDKs' client-side monitoring events."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
-        def counter(name: str, about: str, *labels: str) -> Counter:
-            return Counter(f"collector_customers_{name}", about, labels, registry=registry)
+        counter = partial(Counter, namespace="collector_customers", registry=registry)
+        gauge = partial(Gauge, namespace="collector_customers", registry=registry)
 
-        def gauge(name: str, about: str) -> Gauge:
-            return Gauge(f"collector_customers_{name}", about, registry=registry)
-
-        self.events = counter("csm_events", "SDK events counted, by level: attempt, call.", "level")
-        self.ignored = counter("csm_ignored", "SDK events ignored, by reason.", "reason")
+        self.events = counter("csm_events", "SDK events counted, by level: attempt, call.", ["level"])
+        self.ignored = counter("csm_ignored", "SDK events ignored, by reason.", ["reason"])
         self.dropped = counter("csm_dropped", "Datagrams dropped by the kernel because the socket buffer was full.")
         self.listening = gauge("csm_listening", "1 while the collector is listening for SDK events.")
         self.lost = counter("csm_lost_readings", "Readings dropped because the ledger was unwritable for too long.")
@@ -30,8 +28,8 @@ class ClientMetrics:
         self.failure_details_dropped = counter(
             "failures_unkept", "Failures that were counted but whose details were dropped."
         )
-        self.points = counter("points", "Metric points received, by protocol and result.", "protocol", "result")
-        self.refused = counter("refused", "Metric requests rejected, by protocol and reason.", "protocol", "reason")
+        self.points = counter("points", "Metric points received, by protocol and result.", ["protocol", "result"])
+        self.refused = counter("refused", "Metric requests rejected, by protocol and reason.", ["protocol", "reason"])
         for reason in IgnoreReason:
             self.ignored.labels(reason.value)
         for level in ("attempt", "call"):

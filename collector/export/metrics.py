@@ -1,5 +1,7 @@
 """Prometheus metrics about the remote-write senders themselves (shell)."""
 
+from functools import partial
+
 from prometheus_client import CollectorRegistry, Counter, Gauge
 
 
@@ -7,18 +9,19 @@ class RemoteWriteMetrics:
     """The senders' metrics, labelled with each receiver's configured name."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
-        def counter(name: str, about: str, *labels: str) -> Counter:
-            return Counter(f"collector_remote_write_{name}", about, ("receiver", *labels), registry=registry)
-
-        def gauge(name: str, about: str) -> Gauge:
-            return Gauge(f"collector_remote_write_{name}", about, ("receiver",), registry=registry)
+        counter = partial(Counter, namespace="collector_remote_write", labelnames=["receiver"], registry=registry)
+        gauge = partial(Gauge, namespace="collector_remote_write", labelnames=["receiver"], registry=registry)
 
         self.samples = counter(
             "samples",
             "Samples by result: sent, refused, or repeated (rejected when resent after a restart).",
-            "result",
+            labelnames=["receiver", "result"],
         )
-        self.requests = counter("requests", "Requests by result: sent, refused, or again (to be retried).", "result")
+        self.requests = counter(
+            "requests",
+            "Requests by result: sent, refused, or again (to be retried).",
+            labelnames=["receiver", "result"],
+        )
         self.gaps = counter("gaps", "Times that feed entries expired before they could be sent.")
         self.gap_entries = counter("gap_entries", "Feed entries that expired before they could be sent.")
         self.failures = counter("failures", "Export rounds that failed inside the collector; see its log.")

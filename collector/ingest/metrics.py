@@ -1,5 +1,7 @@
 """The collector's own Prometheus metrics, registered on a registry that the caller provides (shell)."""
 
+from functools import partial
+
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
 from collector.ingest.batch import Duplicate, RejectionReason
@@ -18,20 +20,15 @@ class Metrics:
     def __init__(self, registry: CollectorRegistry) -> None:
         registry.register(PROCESS)
 
-        def counter(name: str, about: str, *labels: str) -> Counter:
-            return Counter(f"collector_{name}", about, labels, registry=registry)
+        counter = partial(Counter, namespace="collector", registry=registry)
+        gauge = partial(Gauge, namespace="collector", registry=registry)
+        histogram = partial(Histogram, namespace="collector", registry=registry)
 
-        def gauge(name: str, about: str, *labels: str) -> Gauge:
-            return Gauge(f"collector_{name}", about, labels, registry=registry)
-
-        def histogram(name: str, about: str, buckets: tuple[float, ...]) -> Histogram:
-            return Histogram(f"collector_{name}", about, buckets=buckets, registry=registry)
-
-        self.batches = counter("batches", "Batches received, by result: accepted, duplicate, refused.", "result")
-        self.refused = counter("refused", "Batches rejected, by reason.", "reason")
+        self.batches = counter("batches", "Batches received, by result: accepted, duplicate, refused.", ["result"])
+        self.refused = counter("refused", "Batches rejected, by reason.", ["reason"])
         self.readings = counter("readings", "Readings accepted.")
-        self.commit_seconds = histogram("commit_seconds", "Duration of a durable commit.", COMMIT_BUCKETS)
-        self.commit_batches = histogram("commit_batches", "Number of submissions per commit.", _GROUP_BUCKETS)
+        self.commit_seconds = histogram("commit_seconds", "Duration of a durable commit.", buckets=COMMIT_BUCKETS)
+        self.commit_batches = histogram("commit_batches", "Number of submissions per commit.", buckets=_GROUP_BUCKETS)
         self.feed_newest = gauge("feed_newest_cursor", "Cursor of the newest durable feed entry.")
         self.feed_lag = gauge(
             "feed_lag_entries", "Entries by which the feed's reader was behind at its most recent poll."
@@ -41,18 +38,20 @@ class Metrics:
             "clock_held_seconds", "Seconds by which feed timestamps are held ahead of the clock to stay monotonic."
         )
         self.ledger_writable = gauge("ledger_writable", "1 when the last write succeeded.")
-        self.sealed = counter("intervals_sealed", "Interval versions sealed, by kind: first, reopened, empty.", "kind")
-        self.history_files = counter("history_written", "Spans written to the Parquet history: hour, day.", "span")
+        self.sealed = counter(
+            "intervals_sealed", "Interval versions sealed, by kind: first, reopened, empty.", ["kind"]
+        )
+        self.history_files = counter("history_written", "Spans written to the Parquet history: hour, day.", ["span"])
         self.history_problems = counter("history_problems", "Rounds in which the history could not be written or read.")
-        self.answers = counter("answers", "HTTP responses by route and status.", "route", "status")
+        self.answers = counter("answers", "HTTP responses by route and status.", ["route", "status"])
         self.connections_refused = counter(
-            "connections_refused", "Connections dropped: over the limit or idle.", "reason"
+            "connections_refused", "Connections dropped: over the limit or idle.", ["reason"]
         )
         self.joins = counter(
-            "joins", "Failed requests looked up at a router, by outcome, or skipped over the rate limit.", "fate"
+            "joins", "Failed requests looked up at a router, by outcome, or skipped over the rate limit.", ["fate"]
         )
-        self.scrape_up = gauge("scrape_up", "1 when the last scrape of the server succeeded.", "target")
-        self.scrapes = counter("scrapes", "Scrapes of servers by result: ok, or the failure reason.", "result")
+        self.scrape_up = gauge("scrape_up", "1 when the last scrape of the server succeeded.", ["target"])
+        self.scrapes = counter("scrapes", "Scrapes of servers by result: ok, or the failure reason.", ["result"])
         self.samples_skipped = counter("scrape_samples_skipped", "Samples skipped for an unknown label value.")
         self.parts_overflowed = gauge(
             "scrape_parts_overflowed", "Times that a service's component was counted as 'other' due to the limit."

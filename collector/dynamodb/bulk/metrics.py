@@ -1,5 +1,6 @@
 """Prometheus metrics about bulk counters: request counts posted in binary messages called frames (shell)."""
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
@@ -15,16 +16,13 @@ class BulkMetrics:
     """All ``collector_counters_*`` metrics."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
-        def counter(name: str, about: str, *labels: str) -> Counter:
-            return Counter(f"collector_counters_{name}", about, labels, registry=registry)
+        counter = partial(Counter, namespace="collector_counters", registry=registry)
+        gauge = partial(Gauge, namespace="collector_counters", registry=registry)
 
-        def gauge(name: str, about: str) -> Gauge:
-            return Gauge(f"collector_counters_{name}", about, registry=registry)
-
-        self.bodies = counter("bodies", "Frames by result: accepted, registered, duplicate, refused.", "result")
-        self.refused = counter("refused", "Frames rejected, by reason.", "reason")
+        self.bodies = counter("bodies", "Frames by result: accepted, registered, duplicate, refused.", ["result"])
+        self.refused = counter("refused", "Frames rejected, by reason.", ["reason"])
         self.samples = counter("samples", "Increments in accepted frames.")
-        self.sealed = counter("intervals_sealed", "Interval versions sealed, by kind: first, reopened.", "kind")
+        self.sealed = counter("intervals_sealed", "Interval versions sealed, by kind: first, reopened.", ["kind"])
         self.commit_seconds = Histogram(
             "collector_counters_commit_seconds",
             "Time to validate, log, sync and count one group of frames.",
