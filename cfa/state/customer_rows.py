@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 import msgspec
 
+from cfa.state.transaction import transaction
 from cfa.uptime.terms import Terms
 
 SCHEMA = """
@@ -29,8 +30,7 @@ class CustomerRows:
 
     def add_terms(self, changed: Sequence[Terms]) -> None:
         """Record new terms."""
-        with self._db:
-            self._db.execute("BEGIN IMMEDIATE")
+        with transaction(self._db):
             rows = [(msgspec.json.encode(terms),) for terms in changed]
             self._db.executemany("INSERT INTO terms (body) VALUES (?)", rows)
 
@@ -57,8 +57,7 @@ class CustomerRows:
 
     def add_customer_reports(self, rows: Sequence[tuple[str, bytes, bytes]]) -> None:
         """Store reports, each as its id, its body and its document. Either all are stored, or none."""
-        with self._db:
-            self._db.execute("BEGIN IMMEDIATE")
+        with transaction(self._db):
             self._db.executemany("INSERT OR REPLACE INTO customer_reports VALUES (?, ?, ?)", rows)
 
     def update_customer_report(self, report_id: str, body: bytes) -> None:

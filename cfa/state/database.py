@@ -44,6 +44,7 @@ from cfa.state.replica_rows import ReplicaRows
 from cfa.state.salvage import UNREADABLE
 from cfa.state.subscription_rows import SCHEMA as _SUBSCRIPTIONS
 from cfa.state.subscription_rows import SubscriptionRows
+from cfa.state.transaction import transaction
 from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
 from fivenines_core.wire.incident_id import FIRE_DRILL_ID_RANGE
 
@@ -244,8 +245,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
             self._db.execute("PRAGMA synchronous = NORMAL")
 
     def _apply(self, commit: Commit, now: float) -> int:
-        with self._db:
-            self._db.execute("BEGIN IMMEDIATE")
+        with transaction(self._db):
             self._db.executemany(
                 "INSERT INTO meta VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = MAX(value, excluded.value)",
                 [("cursor", commit.cursor), ("received_at", commit.received_at)],
@@ -378,8 +378,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
     def delete_expired(self, now: float) -> None:
         """Delete the rows that are older than the retention period, and shrink the file."""
         cutoff = (now - RETENTION_SECONDS,)
-        with self._db:
-            self._db.execute("BEGIN IMMEDIATE")
+        with transaction(self._db):
             self._db.execute("DELETE FROM incidents WHERE closed_at < ?", cutoff)
             self._db.execute("DELETE FROM outbox WHERE created_at < ?", cutoff)
             self._db.execute("DELETE FROM outages WHERE ended_at < ?", cutoff)

@@ -8,6 +8,7 @@ import msgspec
 
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.recovery_reasons import BLIP
+from cfa.state.transaction import transaction
 from cfa.uptime.record import FailingTime, RecordedOutage
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.incident import LEARNED_LATE
@@ -19,8 +20,7 @@ _DECODE = msgspec.json.Decoder(RecordedOutage).decode
 def create_outages(database: sqlite3.Connection) -> None:
     """Add the table if it is missing, with the outages that release 0.1.0 kept only in its incidents."""
     if not _has_table(database, "outages"):
-        with database:
-            database.execute("BEGIN IMMEDIATE")
+        with transaction(database):
             database.execute(_SCHEMA)
             save_outages(database, _from_incidents(database))
 

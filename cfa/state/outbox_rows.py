@@ -21,6 +21,7 @@ import msgspec
 from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, NotificationKind, PendingNotification
 from cfa.state.older_notifications import decode_notification
+from cfa.state.transaction import transaction
 from fivenines_core.model.faults import start_before_page
 from fivenines_core.wire.incident import TimelineEntry
 from fivenines_core.wire.incident_id import FIRE_DRILL_ID_RANGE
@@ -130,8 +131,7 @@ class OutboxRows:
         if isinstance(numbers, int):
             numbers = [numbers]
         rows = [(now, remark, number) for number in numbers]
-        with self._db:
-            self._db.execute("BEGIN IMMEDIATE")
+        with transaction(self._db):
             self._db.executemany(
                 f"UPDATE outbox SET {_COUNT_ATTEMPT}, delivered_at = ?, last_error = ? WHERE number = ?",  # noqa: S608
                 rows,

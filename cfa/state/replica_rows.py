@@ -12,6 +12,7 @@ from typing import Any
 import msgspec
 
 from cfa.state.columns import column_names, key_columns
+from cfa.state.transaction import transaction
 
 MAX_ROWS = 500
 MAX_BYTES = 4 * 1024 * 1024
@@ -150,8 +151,7 @@ class ReplicaRows:
 
     def apply_changes(self, rows: list[Row], position: ReplicaPosition, *, full_copy: bool) -> None:
         """Apply replicated changes atomically. With ``full_copy`` they replace all existing rows."""
-        with self._db:
-            self._db.execute("BEGIN IMMEDIATE")
+        with transaction(self._db):
             if full_copy:
                 for name in self._keys:
                     self._db.execute(f"DELETE FROM {name}")  # noqa: S608
