@@ -3,12 +3,12 @@
 None of these expires, because a report may be disputed years later. :mod:`cfa.customers.sent` defines a report's body.
 """
 
-import secrets
 import sqlite3
 from collections.abc import Sequence
 
 import msgspec
 
+from cfa.state.secret_keys import read_or_make_key
 from cfa.state.transaction import transaction
 from cfa.uptime.terms import Terms
 
@@ -36,11 +36,7 @@ class CustomerRows:
 
     def page_key(self) -> str:
         """Return the secret from which the names of customers' pages follow. It is made at first use."""
-        if row := self._db.execute("SELECT key FROM page_keys").fetchone():
-            return str(row[0])
-        key = secrets.token_hex(32)
-        self._db.execute("INSERT INTO page_keys VALUES (?)", (key,))
-        return key
+        return read_or_make_key(self._db, "page_keys")
 
     def has_customer_reports(self) -> bool:
         """Return whether any report has been released to a customer."""

@@ -4,6 +4,7 @@ import secrets
 import sqlite3
 from typing import Literal
 
+from cfa.state.secret_keys import read_or_make_key
 from fivenines_core.model.secret_digest import secret_digest
 from fivenines_core.wire.people import Role, User
 
@@ -78,11 +79,7 @@ class PeopleRows:
 
     def signing_key(self) -> str:
         """Return the key for acknowledgement links, which is made at first use."""
-        if row := self._db.execute("SELECT key FROM signing_keys").fetchone():
-            return str(row[0])
-        key = secrets.token_hex(32)
-        self._db.execute("INSERT INTO signing_keys VALUES (?)", (key,))
-        return key
+        return read_or_make_key(self._db, "signing_keys")
 
     def _end_all_access(self) -> None:
         self._db.execute("DELETE FROM credentials")
