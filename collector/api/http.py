@@ -3,7 +3,7 @@
 import contextlib
 import logging
 import ssl
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from typing import TypeVar
 
 import msgspec
@@ -115,19 +115,13 @@ class _ChainedCollector(Collector):
             yield from collector.collect()
 
 
-def make_expect_handler(
-    max_bytes: int, is_allowed: Callable[[web.Request], bool]
-) -> Callable[[web.Request], Awaitable[None]]:
-    """Return an ``Expect: 100-continue`` handler that lets only authorised requests up to ``max_bytes`` continue.
+async def answer_expect(max_bytes: int, is_allowed: Callable[[web.Request], bool], request: web.Request) -> None:
+    """Handle ``Expect: 100-continue``: let only authorised requests up to ``max_bytes`` continue.
 
     Other requests get the route handler's rejection before they send their body.
     """
-
-    async def expect(request: web.Request) -> None:
-        if (request.content_length or 0) <= max_bytes and is_allowed(request) and request.transport is not None:
-            request.transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
-
-    return expect
+    if (request.content_length or 0) <= max_bytes and is_allowed(request) and request.transport is not None:
+        request.transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
 
 
 async def read_json(request: web.Request, kind: type[T]) -> T:

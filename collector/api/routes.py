@@ -8,6 +8,7 @@ import logging
 import sqlite3
 import time
 from collections.abc import AsyncIterator, Callable, Sequence
+from functools import partial
 from typing import Any
 
 from aiohttp import web
@@ -19,7 +20,7 @@ from collector.api import parameters as query
 from collector.api.backlogs import BacklogQueue
 from collector.api.confirmations import ConfirmationApi
 from collector.api.expanded_feed import expand_entries
-from collector.api.http import make_expect_handler, render_metrics
+from collector.api.http import answer_expect, render_metrics
 from collector.api.leases import PATH as LEASE_PATH
 from collector.api.leases import LeaseApi
 from collector.api.ledger import LedgerApi
@@ -127,7 +128,9 @@ class CollectorApi:
         """Build the aiohttp application with all routes."""
         application = web.Application(middlewares=[self._guard, self._serve_current_data])
         application.router.add_post(
-            "/v1/batches", self._post_batch, expect_handler=make_expect_handler(MAX_BODY_BYTES, self._access.may_write)
+            "/v1/batches",
+            self._post_batch,
+            expect_handler=partial(answer_expect, MAX_BODY_BYTES, self._access.may_write),
         )
         application.router.add_get("/v1/feed", self._get_feed)
         application.router.add_get("/v1/intervals", self._get_intervals)

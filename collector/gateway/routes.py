@@ -7,12 +7,13 @@ import asyncio
 import time
 from collections import defaultdict
 from collections.abc import Callable
+from functools import partial
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from collector.api.confirmations import parse_number
-from collector.api.http import make_expect_handler
+from collector.api.http import answer_expect
 from collector.api.parameters import QueryError
 from collector.gateway.boards import AssignmentBoard, ConfirmationRelay, Signal, Workload
 from collector.gateway.folder import CachedRegistry
@@ -58,8 +59,8 @@ class GatewayApi:
     def build_application(self) -> web.Application:
         """Build the aiohttp application with all routes."""
         application = web.Application(middlewares=[self._explain_errors])
-        expect = make_expect_handler(
-            MAX_BODY_BYTES, lambda request: bool(self._registry().location_of(_secret(request)))
+        expect = partial(
+            answer_expect, MAX_BODY_BYTES, lambda request: bool(self._registry().location_of(_secret(request)))
         )
         application.router.add_get(ASSIGNMENT_PATH, self._get_assignment)
         application.router.add_post("/v1/batches", self._post_batch, expect_handler=expect)

@@ -2,10 +2,11 @@
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 
 from aiohttp import web
 
-from collector.api.http import make_expect_handler
+from collector.api.http import answer_expect
 from collector.ingest.submission import ScrapeSubmission
 from collector.logs.followed_log import FollowedLog
 from collector.logs.push_route import BODY_BYTES_MAX, PATH, PushRoute
@@ -31,7 +32,7 @@ class AccessLogs:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register the route for pushed lines."""
-        router.add_post(PATH, self._route.post, expect_handler=make_expect_handler(BODY_BYTES_MAX, self._may_write))
+        router.add_post(PATH, self._route.post, expect_handler=partial(answer_expect, BODY_BYTES_MAX, self._may_write))
 
     def states(self) -> list[ScrapeState]:
         """Return the state of each log that has been tried."""

@@ -2,12 +2,13 @@
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING
 
 from aiohttp import web
 from prometheus_client import CollectorRegistry
 
-from collector.api.http import make_expect_handler
+from collector.api.http import answer_expect
 from collector.config import CollectorConfig
 from collector.dynamodb.bulk.metrics import BulkMetrics
 from collector.dynamodb.bulk.rejections import MAX_BODY_BYTES
@@ -36,7 +37,7 @@ class BulkCounters:
 
     def add_routes(self, router: web.UrlDispatcher, *, may_write: Callable[[web.Request], bool]) -> None:
         """Register the routes; ``may_write`` returns whether a request has the write token."""
-        router.add_post("/v1/counters", self._handle, expect_handler=make_expect_handler(MAX_BODY_BYTES, may_write))
+        router.add_post("/v1/counters", self._handle, expect_handler=partial(answer_expect, MAX_BODY_BYTES, may_write))
         for name in ("feed", "series", "intervals", "totals", "senders"):
             router.add_get(f"/v1/counters/{name}", self._handle)
 
