@@ -11,7 +11,6 @@ from typing import NamedTuple
 from canary.client.classify import OUTCOMES
 from canary.config import CanaryConfig
 from canary.reporting.absence import missed_probes
-from canary.reporting.counts import ResultCounts
 from canary.reporting.reporter import MIN_FLUSH_GAP_SECONDS
 from canary.schedule.check_retries import CheckRetries
 from canary.schedule.confirmations import Confirmer
@@ -23,6 +22,7 @@ from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import Health, Reading, Series, Unobserved
+from tests.canary.reporting.spool_samples import CountsBySeries
 from tests.simulated_monitor.clock import VirtualClock
 from tests.simulated_monitor.faults import FaultKind, Network
 from tests.simulated_monitor.scenario import EPOCH, service_name, service_number
@@ -109,7 +109,7 @@ class Canary:
         """Start the process. It reports the probes that it missed, and probes its rare checks at once."""
         config, now = self._config, self._clock.now
         since, self._stopped_at = self._stopped_at or 0.0, None
-        self._counts, self._retries = ResultCounts(), CheckRetries(config)
+        self._counts, self._retries = CountsBySeries(), CheckRetries(config)
         self._confirmer = Confirmer(self._host.zone, cells(config), config.confirm_probes_per_minute)
         self._quiet_since: dict[int, float] = {}
         self._retry_at, self._urgent_flush_at = math.inf, -math.inf

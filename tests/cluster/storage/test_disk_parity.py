@@ -2,6 +2,7 @@
 
 import random
 import shutil
+from functools import partial
 
 import apsw
 import pytest
@@ -12,6 +13,7 @@ from cluster.storage.table import ItemTable, TableDamaged
 from cluster.storage.table_file import blank
 from fivenines.practice.simulated_store.disk import SimulatedDisk
 from tests.cluster.storage.storage_world import GROUP, DiskTrouble, got, put, table
+from tests.simulation.store.disk_damage import corrupt
 
 
 class Real:
@@ -49,7 +51,7 @@ class Simulated:
     def __init__(self, directory, seed=1):
         self.trouble = DiskTrouble()
         self.disk: Disk = SimulatedDisk("n", self.trouble, random.Random(seed))
-        self.flip = self.disk.corrupt
+        self.flip = partial(corrupt, self.disk)
 
     def crash(self):
         """Take the power away and give it back."""

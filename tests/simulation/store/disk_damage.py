@@ -9,7 +9,7 @@ def wipe(disk: SimulatedDisk) -> None:
     disk._directory = MemoryDirectory()
 
 
-def corrupt(disk: SimulatedDisk, name: str, offset: int, mask: int) -> None:
+def corrupt(disk: SimulatedDisk, name: str, offset: int, mask: int = 0xFF) -> None:
     """Flip the bits of ``mask`` in one byte of a file."""
     disk._directory.files[name].data[offset] ^= mask
 
