@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="programs"), pytest
 MONTH_END = datetime.now(UTC).replace(day=1, hour=0, minute=0, second=0, microsecond=0)
 MONTH_START = (MONTH_END - timedelta(days=1)).replace(day=1)
 START, END = int(MONTH_START.timestamp()), int(MONTH_END.timestamp())
-SCRAPES = range(START - 7_180, int(time.time()), 120)
+SCRAPES = range(START - 7_180, END, 120)
 RESTART = SCRAPES[9_000]
 OUTAGE = SCRAPES[5_000:5_020]
 
@@ -38,15 +38,15 @@ FILES = {
 
 
 def counter(name, increase, **labels):
-    """Return a series whose process restarts once."""
+    """Return a series whose process restarts once. It goes on until now, since the past is read after a live sample."""
     values = {}
-    for scrapes in (range(SCRAPES.start, RESTART, SCRAPES.step), range(RESTART, SCRAPES.stop, SCRAPES.step)):
+    for scrapes in (range(SCRAPES.start, RESTART, SCRAPES.step), range(RESTART, int(time.time()), SCRAPES.step)):
         values |= zip(scrapes, accumulate(map(increase, scrapes)), strict=True)
     return {"__name__": name, **labels}, values
 
 
 def failures(at):
-    return 400 if at in OUTAGE else int(SCRAPES.index(at) % 7 == 0)
+    return 400 if at in OUTAGE else int((at - SCRAPES.start) // SCRAPES.step % 7 == 0)
 
 
 def all_series():
