@@ -20,7 +20,7 @@ from fivenines.commands.shared.command_table import (
 from fivenines.commands.shared.missing_library import explain_missing, missing_library
 from fivenines.commands.shared.output import fail
 from fivenines.commands.shared.repeated_options import NoRepeatedOptionsGroup
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 from fivenines_core.model.release import __version__
 
 

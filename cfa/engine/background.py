@@ -17,7 +17,7 @@ from cfa.delivery.committing.commit import Committer
 from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS, TaskStatus, evaluate
 from cfa.statistics.metric_families import counter, gauge
 from fivenines_core.io.handover import carry_over
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 from fivenines_core.wire.api_monitoring import FailedTask
 
 logger = logging.getLogger("cfa.upkeep")

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 from time import monotonic
 
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.internal_problems import InternalProblemKind
 

@@ -1,4 +1,4 @@
-"""Wait for asyncio's tasks, end them, and find out why they failed (shell)."""
+"""Wait for asyncio's tasks, and end them (shell)."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Coroutine
@@ -29,10 +29,3 @@ async def in_background(work: Coroutine[Any, Any, object], name: str) -> AsyncIt
     finally:
         task.cancel()
         await asyncio.wait([task])
-
-
-def first_cause(error: BaseException) -> BaseException:
-    """Return the first error inside nested exception groups, which is the one to report."""
-    while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
-    return error

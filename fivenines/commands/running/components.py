@@ -27,7 +27,7 @@ from fivenines.embedded.saved_variables import saved_variables
 from fivenines.embedded.sign_in import missing_tokens
 from fivenines.embedded.single import discovery_problems, serve
 from fivenines_core.io.optional_output import make_output_optional
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 from fivenines_core.model.listening import ListenAddress
 
 cluster = typer.Typer(

@@ -21,7 +21,7 @@ from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, 
 from fivenines.embedded.supervision import Supervision
 from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
 from fivenines_core.io.optional_output import make_output_optional
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.plain_text import one_line
 

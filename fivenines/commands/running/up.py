@@ -25,7 +25,7 @@ from fivenines.embedded.dynamodb_wiring import RUN_DEMO
 from fivenines.embedded.in_process import log_file, run_monitoring
 from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.runtime import run
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.listening import ListenAddress, listener_url
 from fivenines_core.model.masking import without_secrets

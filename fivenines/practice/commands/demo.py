@@ -17,7 +17,7 @@ from fivenines.practice.demo.sample_settings import plan_sample
 from fivenines.practice.demo.stack import Stack, StackFailed, check_demo_folder
 from fivenines.practice.demo.stack_reload import reloadable_stack
 from fivenines.practice.demo.wiring import resolve
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 
 SERVICES_CONFIGURED_MESSAGE = (
     "fivenines.yaml names services of your own, and their figures are kept here. "

@@ -38,7 +38,7 @@ from fivenines.practice.drills.scenario import Scenario, ScenarioError
 from fivenines.practice.drills.start import builtin_names, load_builtin, load_file, run_scenario
 from fivenines.practice.drills.verdict import could_not_run
 from fivenines.practice.drills.watch import DrillFailed
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 
 SimulatedOption = Annotated[
     bool,

@@ -22,7 +22,7 @@ from cluster.model.attributes import index_key_problem, key_attributes
 from cluster.model.capacity import write_units
 from fivenines.practice.demo.signing import signed_headers
 from fivenines_core.io.http_client import http_session
-from fivenines_core.io.tasks import first_cause
+from fivenines_core.model.exception_groups import first_cause
 
 BATCH_ITEMS = 25
 BATCH_BYTES = 4 * 1024 * 1024
