@@ -138,7 +138,7 @@ def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Outcome]) -
 
 
 def _print_robot(outcome: _Outcome, judge_without: JudgeWithout | None) -> None:
-    """Print how to leave out a suspected robot, unless it may have been the only caller in a real outage."""
+    """Print how to leave out a suspected robot, unless the log has a slump, or its failures may be a real outage."""
     robot = outcome.report.failing_routes and outcome.report.failing_routes.robot
     if not robot or any(outcome.judged.slumps()):
         return

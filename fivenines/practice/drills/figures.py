@@ -145,7 +145,7 @@ _SUFFIXES = {"counter": ("_total",), "histogram": ("_bucket", "_count", "_sum")}
 
 
 class _Sample(NamedTuple):
-    """What one scrape adds to a figure. A line's value is its amount divided by its divisor.
+    """One scrape's contribution to a figure. A line's value is its amount divided by its divisor.
 
     Both mappings are keyed by line. The divisor under the key ``""`` applies to every line that has none of its own.
     """
