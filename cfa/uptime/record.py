@@ -160,6 +160,8 @@ class WatchedTime(msgspec.Struct):
     """
     skipped: dict[str, dict[str, list[Span]]] = {}
     """By service and source, the spans that reading has passed over, because it began anew or their lines were unreadable."""
+    unscraped: dict[str, dict[str, list[Span]]] = {}
+    """By service and source, the spans of the past that lack the requests of a server that Prometheus could not scrape."""
 
     def follow_stops(self, service: str, current: Sequence[StoppedTime], now: float) -> None:
         """Record a service's ``current`` stops, which go on or have just ended. A stop is identified by its start.
@@ -224,6 +226,7 @@ class WatchedTime(msgspec.Struct):
         self.late = _clipped(self.late, start, end)
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
         self.skipped = {name: _clipped(sources, start, end) for name, sources in self.skipped.items()}
+        self.unscraped = {name: _clipped(sources, start, end) for name, sources in self.unscraped.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}
         self.progress = {name: _clipped_progress(targets, start, end) for name, targets in self.progress.items()}
 

@@ -157,6 +157,8 @@ class UptimeRecorder:
         for since, until in times.unreadable:
             insert(self.watched.unreadable.setdefault(times.service, []), since, until)
             self._note_skipped(times.service, times.source, until)
+        for since, until in times.unscraped:
+            insert(self.watched.unscraped.setdefault(times.service, {}).setdefault(times.source, []), since, until)
         if times.in_files_until is not None:
             followed_until = self.watched.followed_until.get(times.service, NEVER)
             self.watched.followed_until[times.service] = max(followed_until, times.in_files_until)

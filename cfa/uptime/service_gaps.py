@@ -16,6 +16,7 @@ from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.requests.runs import REACH_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
+from cfa.uptime.unread import counted_sources, unscraped_times
 from cfa.uptime.usual_pauses import is_short, is_usual_pause, pauses_among
 from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -79,6 +80,13 @@ def gaps_of(
 def idle_times(calculator: UptimeCalculator, service: str) -> list[Span]:
     """Return the times that operators have marked as idle."""
     return union((each.start, each.end) for each in calculator.recorded_times(WholeService(service), "idle"))
+
+
+def unscraped_of(calculator: UptimeCalculator, service: str, period: Span) -> list[Span]:
+    """Return the times in which fivenines' own figure lacks a server's requests, unless they are marked as idle."""
+    sources = counted_sources(calculator.inventory, [service])
+    unscraped = unscraped_times(calculator.record.watched, calculator.inventory, sources, period)
+    return subtract(unscraped, idle_times(calculator, service))
 
 
 def _times_with_lines(calculator: UptimeCalculator, service: str, sources: Sequence[EvidenceSource]) -> list[Span]:

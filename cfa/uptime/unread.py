@@ -65,5 +65,16 @@ def skipped_at_the_end(
     return _in_whole_seconds(skipped, period)
 
 
+def unscraped_times(
+    watched: WatchedTime, inventory: Inventory, sources: Iterable[ServiceSource], period: Span
+) -> list[Span]:
+    """Return the times of a period that lack the requests of a server, because Prometheus could not scrape it."""
+    unscraped: list[Span] = []
+    for service, source in sources:
+        for name in inventory.renames.all_names(service):
+            unscraped += watched.unscraped.get(name, {}).get(source, [])
+    return _in_whole_seconds(unscraped, period)
+
+
 def _in_whole_seconds(spans: Iterable[Span], period: Span) -> list[Span]:
     return clip(union((floor(since), ceil(until)) for since, until in spans), *period)

@@ -2,7 +2,7 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from msgspec import structs
@@ -42,6 +42,8 @@ class PastCounts:
 
     No piece ends within one. If reading stopped after that piece, the rest of those requests would be lost.
     """
+    unscraped: Sequence[Span] = ()
+    """The times in which a server could not be scraped and its requests are lost. They may reach beyond ``span``."""
 
     def pieces(self, rows_max: int) -> Iterator["PastCounts"]:
         """Divide the time into pieces of about so many rows, the newest first."""
@@ -59,9 +61,7 @@ class PastCounts:
             samples = [sample for sample in self.samples if cut <= max(sample.at, since) < until]
             watched = clip(self.watched, cut, until)
             rows = self.rows[is_inside]
-            yield PastCounts(
-                span=(cut, until), watched=watched, series=self.series, rows=rows, slots=slots, samples=samples
-            )
+            yield replace(self, span=(cut, until), watched=watched, rows=rows, slots=slots, samples=samples)
             until = cut
 
     def tables(self) -> Iterator[tuple[int, Table]]:

@@ -338,6 +338,7 @@ class PastReading:
             read_back=tuple(piece.watched),
             changed_since=since if piece.rows.size else None,
             past=tuple(piece.hourly_sums()),
+            unscraped=tuple(piece.unscraped),
             in_files_until=until if self._source.is_log else None,
             missed=tuple(piece.samples) if is_gap else (),
         )

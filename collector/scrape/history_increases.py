@@ -18,7 +18,7 @@ import numpy as np
 
 from collector.ingest.growth import was_reset
 from collector.scrape.alternation import times_of_workers
-from collector.scrape.history_samples import SeriesSamples
+from collector.scrape.history_samples import SeriesSamples, scrape_times
 from collector.scrape.prometheus_websockets import WebSockets
 from collector.scrape.series_tracker import SAME_SCRAPE_SECONDS, Process, SeriesTracker, Track, process_of
 from fivenines_core.wire.arrays import Floats, Mask
@@ -33,7 +33,7 @@ class Scrapes:
     """The ``times`` of the samples of one process, and what has happened to the process at some of them."""
 
     def __init__(self, counters: Sequence[SeriesSamples]) -> None:
-        self.times = np.unique(np.concatenate([counter.times for counter in counters]))
+        self.times = scrape_times(counters)
         # A sample counts the requests before it, so one exactly on a boundary belongs to the earlier interval.
         self.first_interval = interval_of(ceil(self.times[0]) - 1)
         falls = [fall for counter in counters for fall in _falls(counter)]

@@ -2,19 +2,21 @@
 
 import asyncio
 import logging
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 import aiohttp
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError, fetch_url
+from collector.scrape.history_absences import HOLE_SECONDS_MAX, unscraped
 from collector.scrape.history_samples import BASELINE_SECONDS, SampleWindow
-from collector.scrape.prometheus_query import history_selectors, last_scrapes_query, query_url
+from collector.scrape.prometheus_query import failed_scrapes_query, history_selectors, last_scrapes_query, query_url
 from collector.scrape.prometheus_reader import PrometheusReader
 from collector.scrape.prometheus_response import parse_response
 from collector.scrape.reader import FetchLimits
 from collector.scrape.series_tracker import Process, process_of
+from fivenines_core.model.spans import Span, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 logger = logging.getLogger("collector")
@@ -26,8 +28,6 @@ By default, Prometheus and Mimir allow a query 50 million samples, and Mimir two
 a billion samples, and Thanos has no limit.
 """
 QUERY_SECONDS_MAX = 86_400
-HOLE_SECONDS_MAX = 30 * 86_400
-"""How far back the beginning of a hole is sought."""
 PROCESSES_PER_QUERY = 20
 """The names of so many pods fit into a URL that proxies accept."""
 _LIMITS = FetchLimits(bytes_max=64 * 1024 * 1024, timeout_seconds=130.0)
@@ -86,10 +86,9 @@ class HistoryQueries:
         if window.start < oldest + INTERVAL_SECONDS:
             return
         seconds = min(window.start - int(oldest), HOLE_SECONDS_MAX)
-        processes = window.without_baseline(since)
         try:
-            for first in range(0, len(processes), PROCESSES_PER_QUERY):
-                await self._add_baselines(session, window, processes[first : first + PROCESSES_PER_QUERY], seconds)
+            for processes in _batches(window.without_baseline(since)):
+                await self._add_baselines(session, window, processes, seconds)
         except (ScrapeError, NotMetricsError):  # holes are rare, so a server that refuses this still gives its past
             logger.warning("%s: a query has failed, so the past may lack requests in long holes", self._target.name)
 
@@ -105,6 +104,23 @@ class HistoryQueries:
                 start = int(last_scrape.last_value) - BASELINE_SECONDS
                 text = await self._ask_for_samples(session, window.start - start, window.start, [process])
                 window.add_earlier(start, parse_response(text).data.result)
+
+    async def find_unscraped(
+        self, session: aiohttp.ClientSession, absences: Mapping[Process, list[Span]]
+    ) -> list[Span]:
+        """Return the times of the processes' absences in which Prometheus has failed to scrape them."""
+        found: list[Span] = []
+        try:
+            for processes in _batches(list(absences)):
+                spans = union(span for process in processes for span in absences[process])
+                since, _ = spans[0]
+                _, until = spans[-1]
+                query = failed_scrapes_query(processes, int(until - since))
+                for failed in parse_response(await self._ask(session, [query], int(until))).data.result:
+                    found += unscraped(absences.get(process_of(failed.metric), []), (at for at, _ in failed.values))
+        except (ScrapeError, NotMetricsError):  # as for the baselines
+            logger.warning("%s: a query has failed, so holes in the past may not be named", self._target.name)
+        return union(found)
 
     def _limit(self, seconds: float) -> None:
         """Keep all further queries within this length, in whole intervals."""
@@ -126,6 +142,10 @@ class HistoryQueries:
             text, _ = await fetch_url(url, PrometheusReader.headers, self._target.access, session, _LIMITS)
             texts.append(text)
         return f"[{','.join(texts)}]"
+
+
+def _batches(processes: Sequence[Process]) -> Iterator[Sequence[Process]]:
+    return (processes[first : first + PROCESSES_PER_QUERY] for first in range(0, len(processes), PROCESSES_PER_QUERY))
 
 
 def _add_response(window: SampleWindow, start: int, text: str) -> int:

@@ -42,6 +42,19 @@ class SeriesSamples(NamedTuple):
         return Track(self.labels, self.pairs())
 
 
+def by_process(all_series: Iterable[SeriesSamples]) -> dict[Process, list[SeriesSamples]]:
+    """Return the series of each process."""
+    grouped: defaultdict[Process, list[SeriesSamples]] = defaultdict(list)
+    for series in all_series:
+        grouped[process_of(series.labels)].append(series)
+    return grouped
+
+
+def scrape_times(counters: Iterable[SeriesSamples]) -> Floats:
+    """Return the times at which any of the counters has a sample, in order."""
+    return np.unique(np.concatenate([counter.times for counter in counters]))
+
+
 class SampleWindow:
     """The samples after ``start`` and up to ``end``. Queries move its start back, and counting moves its end back."""
 
@@ -106,16 +119,13 @@ class SampleWindow:
         return cut if cut < self.end else None
 
     def _holes(self) -> Iterator[Span]:
-        by_process: defaultdict[Process, list[Floats]] = defaultdict(list)
-        for series in self._by_labels.values():
-            by_process[process_of(series.labels)].append(series.times)
         first_at = inf
-        for of_series in by_process.values():
-            times = np.unique(np.concatenate(of_series))
+        for counters in by_process(self._by_labels.values()).values():
+            times = scrape_times(counters)
             first_at = min(first_at, times[0])
             for index in np.flatnonzero(np.diff(times) > INTERVAL_SECONDS):
                 yield times[index], times[index + 1]
-        if by_process:  # the time before all samples may be a hole whose start has not been read yet
+        if self._by_labels:  # the time before all samples may be a hole whose start has not been read yet
             yield self.start, first_at
 
     def take_range(self, since: float) -> list[SeriesSamples]:

@@ -1,6 +1,7 @@
 """Ask Prometheus for the past of a service's counters, and for the gaps in which the collector was off (shell)."""
 
 import asyncio
+from dataclasses import replace
 from math import inf
 
 from msgspec import msgpack
@@ -13,6 +14,7 @@ from collector.ledger.past_counts import PastCounts
 from collector.past.reading import PIECE_SECONDS, LedgerAccess, PastReading, PastSource, PastUnreadableError
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError
+from collector.scrape.history_absences import Absences
 from collector.scrape.history_queries import HistoryQueries
 from collector.scrape.history_samples import BASELINE_SECONDS, SampleWindow
 from collector.scrape.network import Network
@@ -110,10 +112,12 @@ class PrometheusHistory:
         self._reading_ahead: asyncio.Task[None] | None = None
         self._owed_since = inf
         """The oldest time that will be asked for, beyond which nothing is read ahead."""
+        self._absences = Absences(inf)
 
     async def prepare(self, since: float) -> float:
         """Note how far reading will go, and return that nothing else has to be prepared."""
         self._owed_since = since
+        self._absences = Absences(since)
         return 1.0
 
     async def close(self) -> None:
@@ -138,7 +142,10 @@ class PrometheusHistory:
         if since > self._owed_since:
             next_since = max(self._owed_since, since - self._range_seconds)
             self._reading_ahead = asyncio.create_task(self._fill(window, next_since))
-        return await asyncio.to_thread(self._counter.count, all_series, (since, until))
+        counts = await asyncio.to_thread(self._counter.count, all_series, (since, until))
+        absences = await asyncio.to_thread(self._absences.of_range, all_series, (since, until))
+        async with self._network.session() as session:
+            return replace(counts, unscraped=await self._queries.find_unscraped(session, absences))
 
     async def _start_of_range(self, window: SampleWindow, earliest: float) -> float:
         """Fill the window for the next range, and return where that range begins.

@@ -66,6 +66,11 @@ def last_scrapes_query(selector: str, seconds: int) -> str:
     return f"max_over_time((max by ({','.join(PROCESS_LABELS)}) (timestamp({selector})))[{seconds}s:5m])"
 
 
+def failed_scrapes_query(processes: Sequence[Process], seconds: int) -> str:
+    """Return the query for every fifth minute in which no Prometheus could scrape one of these processes."""
+    return f"(max by ({','.join(PROCESS_LABELS)}) ({_selector('up', _any_process_of(processes))}) == 0)[{seconds}s:5m]"
+
+
 def websocket_selectors(config: CountedRequests, only: Matchers = ()) -> list[str]:
     """Return the selectors for Envoy's WebSockets if ``errors`` needs them."""
     if not config.errors:

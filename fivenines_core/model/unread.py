@@ -29,6 +29,12 @@ def not_read(subject: str, spans: Sequence[Span], time_zone: str) -> str:
     return f"The requests of {subject} from {time_range((first, last), time_zone)} ({total}) have not all been read."
 
 
+def not_scraped(subject: str, spans: Sequence[Span], time_zone: str) -> str:
+    """Return what people read of the times in which Prometheus could not scrape one of a service's servers."""
+    cause = "Prometheus could not scrape a server, so the downtime may lack its failures."
+    return f"{not_read(subject, spans, time_zone)} {cause}"
+
+
 def unread_warnings(rows: Sequence[CustomerRow], time_zone: str, reading_past: Collection[str]) -> Iterator[str]:
     """Yield what an operator reads of each service's unread times. Those in ``reading_past`` have their own notice."""
     lines = [line for row in rows for line in row.lines]

@@ -329,6 +329,8 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     """If the budget is used up anyway, the gaps that may each be longer than all of it."""
     left_out_gaps: list[tuple[float, float]] = []
     """Those of ``gaps`` or ``long_gaps`` in which requests did arrive, but only left-out ones, such as with 403."""
+    unscraped: list[tuple[float, float]] = []
+    """The times in the last 30 days that lack the requests of a server, because Prometheus could not scrape it."""
 
 
 class ServiceGroup(msgspec.Struct, frozen=True, kw_only=True):

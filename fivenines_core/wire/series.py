@@ -188,6 +188,8 @@ class TrafficTimes:
     """The samples around the failures that happened while the collector was off. Only the alerts use them."""
     unreadable: tuple[tuple[float, float], ...] = ()
     """The times in which a log had lines that could not be counted, so that it may have had successes."""
+    unscraped: tuple[tuple[float, float], ...] = ()
+    """The times of the past in which Prometheus could not scrape a server, and that server's requests are lost."""
     in_files_until: float | None = None
     """If a piece of the past was read from log files, the end of that piece.
 

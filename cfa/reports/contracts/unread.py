@@ -10,11 +10,12 @@ from cfa.contracts.figure import Figure
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import ServiceUptime
-from cfa.uptime.unread import ProgressByService, counted_sources, skipped_at_the_end, unread_times
+from cfa.uptime.service_gaps import idle_times
+from cfa.uptime.unread import ProgressByService, counted_sources, skipped_at_the_end, unread_times, unscraped_times
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import intersect, length, subtract, union
 from fivenines_core.model.unread import not_read, spans_by_service, spans_of
-from fivenines_core.wire.part import ServiceOrPart, WholeService
+from fivenines_core.wire.part import ServiceOrPart
 from fivenines_core.wire.progress import ServiceSource, UnreadTime
 
 
@@ -33,14 +34,14 @@ def unread_sources(contract: ContractPeriod, progress: ProgressByService, invent
 def unread_of_line(name: ServiceOrPart, figure: Figure, contract: ContractPeriod, lines: Lines) -> list[UnreadTime]:
     """Return the unread times of a line that its contract counts, and that are neither downtime, excused nor idle."""
     calculator = lines.calculator
-    period = contract.period
-    if calculator.at < period.end:  # the latest seconds of a running period are always unread
-        return []
+    watched = calculator.record.watched
+    period = (contract.period.start, contract.period.end)
     sources = counted_sources(calculator.inventory, [name.service], contract.customer.sla.counting.uptime_from)
-    unread = unread_times(calculator.record.watched.progress, calculator.inventory, sources, (period.start, period.end))
-    unread += skipped_at_the_end(calculator.record.watched, calculator.inventory, sources, (period.start, period.end))
-    idle = union((each.start, each.end) for each in calculator.recorded_times(WholeService(name.service), "idle"))
-    counted = intersect(subtract(union(unread), idle), contract.time.spans)
+    unread = unscraped_times(watched, calculator.inventory, sources, period)
+    if calculator.at >= contract.period.end:  # the latest seconds of a running period are always unread
+        unread += unread_times(watched.progress, calculator.inventory, sources, period)
+        unread += skipped_at_the_end(watched, calculator.inventory, sources, period)
+    counted = intersect(subtract(union(unread), idle_times(calculator, name.service)), contract.time.spans)
     return [UnreadTime(name.service, start, end) for start, end in figure.unexplained(counted)]
 
 

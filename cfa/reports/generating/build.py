@@ -20,7 +20,7 @@ from cfa.reports.figures.aggregate import IntervalAggregator, ScopeKey
 from cfa.reports.figures.downtime import add_uptime
 from cfa.reports.figures.latency import latency_lines
 from cfa.reports.figures.over_time import daily_lines, interval_lines, worst_intervals
-from cfa.reports.figures.retention import missing_records
+from cfa.reports.figures.retention import missing_records, unscraped_servers
 from cfa.reports.figures.summary import ReportBins, build_summaries, total_lines
 from cfa.reports.figures.trends import build_trends
 from cfa.reports.model.incidents import ReportedIncident
@@ -125,7 +125,10 @@ def assemble_report(
         report,
         runs=tuple(JobRuns(job, *counts) for job, counts in runs.items() if counts),
         accounting=(*notes, *report.accounting) if counts_requests(report) else notes,
-        missing=tuple(missing_records(calculator, services, bins.period)),
+        missing=(
+            *missing_records(calculator, services, bins.period),
+            *unscraped_servers(calculator, services, bins.period),
+        ),
         trends=build_trends(
             bins.trends, incidents, terms.inventory, terms.objective_of, trended, calculator=calculator
         ),

@@ -26,6 +26,7 @@ from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_js
 from fivenines.embedded.dynamodb_wiring import RENDER_DEMO_REGIONS
 from fivenines_core.model.gap_wording import MAX_NAMED, named_gaps
 from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.unread import not_scraped
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_services import ServiceDetail
 from fivenines_core.wire.by_location import ByLocation
@@ -149,8 +150,12 @@ def render_screen(
 
 def _gaps_and_records(client: AlarmEngineClient, row: ServiceDetail) -> list[Text]:
     gaps = events_with_commands({row.name: named_gaps(row)}, {row.name: row.left_out_gaps}, row.time_zone, MAX_NAMED)
+    unscraped = [not_scraped(row.name, row.unscraped, row.time_zone)] if row.unscraped else []
     recorded = client.recorded_between(row.at - BUDGET_SECONDS, row.at, row.name)
-    return [*(Text(line, "yellow") for line in gaps), *map(Text, recorded_in_short(recorded, row.time_zone))]
+    return [
+        *(Text(line, "yellow") for line in (*gaps, *unscraped)),
+        *map(Text, recorded_in_short(recorded, row.time_zone)),
+    ]
 
 
 def _json_body(client: AlarmEngineClient, service: str, filters: dict[str, str]) -> tuple[dict[str, Any], bool]:

@@ -45,6 +45,7 @@ class Office:
         self.readings = []
         self.progress = {}
         self.skipped = {}
+        self.unscraped = {}
         self.late_counts_at = 0
         self.unstored = Unstored()
 
@@ -85,6 +86,7 @@ class Office:
                 counted,
                 progress=self.progress,
                 skipped=self.skipped,
+                unscraped=self.unscraped,
             ),
             terms=self.database.terms(),
         )

@@ -77,6 +77,14 @@ async def test_an_end_that_was_skipped_holds_a_report_although_the_source_is_up_
     assert await released(office) == ["birch"]
 
 
+async def test_a_server_that_was_not_scraped_holds_a_report_anywhere_in_the_period(office):
+    read_until(office, CLOSED_AT)
+    hole = (DECEMBER.start + 86_400, DECEMBER.start + 90_000)
+    office.unscraped = {"shop": {"clients": [hole]}}
+    assert await released(office) == ["birch"]
+    assert (await office.acme()).lines[0].unread == (UnreadTime("shop", *hole),)
+
+
 async def test_one_unread_service_holds_a_combined_report(tmp_path):
     settings = SETTINGS.replace("services:\n", "services:\n  api: https://api.example/\n")
     settings = settings.replace("standard: {", "standard: {combined: true, ")

@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.uptime.recorder import UptimeRecorder
-from cfa.uptime.unread import counted_sources, skipped_at_the_end, unread_times
+from cfa.uptime.unread import counted_sources, skipped_at_the_end, unread_times, unscraped_times
 from fivenines.config import parse
 from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import TrafficTimes
@@ -130,3 +130,11 @@ def test_unreadable_lines_count_only_at_the_end_of_a_period(recorder):
     recorder.record_traffic("api", 2_100, 2_200)
     assert skipped(recorder) == [(1_500, 1_990)]
     assert skipped(recorder, NEXT_PERIOD) == []
+
+
+def test_an_unscraped_time_belongs_to_its_periods_and_its_source(recorder):
+    recorder.record_times(TrafficTimes(service="api", source="servers", unscraped=((1_500, 2_200),)), 2_500)
+    servers = [("api", "servers")]
+    assert unscraped_times(recorder.watched, INVENTORY, servers, PERIOD) == [(1_500, 2_000)]
+    assert unscraped_times(recorder.watched, INVENTORY, servers, NEXT_PERIOD) == [(2_000, 2_200)]
+    assert unscraped_times(recorder.watched, INVENTORY, [("api", "clients")], PERIOD) == []

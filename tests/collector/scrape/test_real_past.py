@@ -28,6 +28,7 @@ from collector.scrape.network import Network
 from collector.scrape.prometheus_past import PrometheusHistory
 from collector.scrape.websockets import OPENED, RESETS, STILL_OPEN
 from collector.verify import verify
+from fivenines_core.model.spans import union
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.series import Reading
@@ -190,8 +191,8 @@ async def test_the_time_in_which_the_server_could_not_be_queried_is_read_back_wi
     assert stored_counts(config.data_dir) == truth(4 * HOUR + 90, proxy.now)
 
 
-async def ranges_of(url, since, until, **settings):
-    counters = counters_at(url)
+async def ranges_of(url, since, until, total="requests_total", **settings):
+    counters = counters_at(url, total=total)
     history = PrometheusHistory(counters, counters.targets[0], Network(60), CollectorConfig(**settings))
     await history.prepare(START + since)
     try:
@@ -327,16 +328,65 @@ async def test_a_process_that_has_restarted_in_a_long_hole_counts_from_zero(serv
     assert await good_and_failed(server.base, HOUR, 7 * HOUR) == (HOUR - 40, 0)
 
 
+def scraped(is_reached, values=lambda at: at, **labels):
+    """Return a counter and the ``up`` of a target that Prometheus tries to scrape all the time."""
+    up = {at: int(is_reached(at)) for at in SCRAPES}
+    counter = series({at: values(at) for at in SCRAPES if is_reached(at)}, **labels)
+    return [counter, series(up, "", __name__="up", **labels)]
+
+
+def restarted_at(hour):
+    return lambda at: at - hour * HOUR if at > hour * HOUR else at
+
+
+def outside(first_hour, last_hour):
+    return lambda at: not first_hour * HOUR < at < last_hour * HOUR
+
+
+ABSENT = {
+    "since before the past": (scraped(outside(0.5, 3)), [(2, 3)]),
+    "until now": (scraped(outside(3, 9)), [(3, 7)]),
+    "before a restart": (scraped(outside(3, 6), restarted_at(5)), [(3, 5)]),
+    "in a hole that is counted": (scraped(outside(3, 6)), []),
+    "during a reboot": (scraped(outside(3, 3.1), restarted_at(3.1)), []),
+    "for one server of a pair": (
+        scraped(outside(3, 9), prometheus_replica="0") + scraped(outside(9, 9), prometheus_replica="1"),
+        [],
+    ),
+    "since it was removed": (
+        [
+            (labels, {at: value for at, value in values.items() if at < START + 3 * HOUR})
+            for labels, values in scraped(bool)
+        ],
+        [],
+    ),
+}
+
+
+async def test_a_server_is_unscraped_only_where_its_requests_are_lost(server):
+    """Each situation is a job of its own, beside a server that is always scraped."""
+    all_series = []
+    for job, (own, _) in ABSENT.items():
+        all_series += [({**labels, "job": job}, values) for labels, values in own + scraped(bool, instance="pod-b:80")]
+    await load(server, all_series)
+    for job, (_, hours) in ABSENT.items():
+        ranges = ranges_of(server.base, 2 * HOUR, 7 * HOUR, total=f'requests_total{{job="{job}"}}')
+        found = union([span async for counts in ranges for span in counts.unscraped])
+        expected = [pytest.approx((START + first * HOUR, START + last * HOUR), abs=300) for first, last in hours]
+        assert found == expected, job
+
+
 async def test_the_past_is_read_from_a_server_that_refuses_the_search_for_holes(server, caplog):
     await load(server, [series({at: at for at in SCRAPES if at > 6 * HOUR})])
     proxy = Proxy(server.base)
 
     async def without_subqueries(request):
-        return web.Response(status=422) if "timestamp" in request.query["query"] else await proxy.handle(request)
+        return web.Response(status=422) if ":5m]" in request.query["query"] else await proxy.handle(request)
 
     async with RawTestServer(without_subqueries) as front:
         assert await good_and_failed(str(front.make_url("")), HOUR, 7 * HOUR) == (HOUR - 60, 0)
     assert "may lack requests in long holes" in caplog.text
+    assert "holes in the past may not be named" in caplog.text
 
 
 async def test_each_sample_is_asked_for_once_in_queries_of_a_limited_size(server, monkeypatch):
