@@ -81,18 +81,18 @@ class Overlaps:
         self._lines.setdefault(path, Counter()).update(lines)
 
     def repeated(self, period: Period) -> Iterator[tuple[Path, Path, int]]:
-        """Yield each file that repeats lines of another in a period, that other, and the number of all such lines."""
+        """Yield each file that repeats lines of another in a period, that other, and the number of those lines."""
         hashes_of = lru_cache(maxsize=2)(_hashes_of_lines)  # one file may hold the lines of many
         for path, original in self._candidates():
             lines, others = self._lines[path], self._lines[original]
             shared = lines & others
             # A file may begin or end in the middle of an interval.
             counts_agree = all(lines[start] == others[start] for start in sorted(shared)[1:-1])
-            is_in_period = any(period.start <= start < period.end for start in shared)
-            if counts_agree and is_in_period and _can_be_read_again(path) and _can_be_read_again(original):
+            in_period = sum(count for start, count in shared.items() if period.start <= start < period.end)
+            if counts_agree and in_period and _can_be_read_again(path) and _can_be_read_again(original):
                 equal_lines = np.isin(hashes_of(path), hashes_of(original)).sum()
                 if equal_lines >= max(shared.total(), CONVINCING_LINES):
-                    yield path, original, shared.total()
+                    yield path, original, in_period
 
     def _candidates(self) -> Iterator[tuple[Path, Path]]:
         """Yield each file with any that begins no later, and has as many lines in the file's first whole interval."""

@@ -52,6 +52,14 @@ def test_a_file_that_repeats_the_end_of_another_is_named():
     assert "twice" not in said(requests(APRIL), APRIL)
 
 
+def test_only_the_repeated_lines_of_the_period_are_counted():
+    april_first = MARCH.replace(month=4, day=1, hour=0, minute=0)
+    lines = requests(april_first - timedelta(seconds=2_000), 2_700)
+    Path("access.log.webstat").write_text("".join(lines[1_000:]))
+    assert "repeats 1,000 lines" in said(lines, MARCH)
+    assert "repeats 700 lines" in said(lines, APRIL)
+
+
 @pytest.mark.parametrize(("first", "stop", "shared"), [(2_000, 4_000, "1,000"), (700, 2_222, "1,522")])
 def test_an_overlapping_export_or_a_middle_piece_is_named(first, stop, shared):
     rows = [f"{MARCH + timedelta(seconds=number):%FT%TZ},a,200\n" for number in range(4_000)]
