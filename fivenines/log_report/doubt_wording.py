@@ -2,7 +2,7 @@
 
 import shlex
 
-from fivenines.log_report.resting import Doubt, may_be_left_out
+from fivenines.log_report.resting import Doubt
 from fivenines_core.model.formatting import duration, join_names, uptime_percent
 
 NAMES_MAX = 4
@@ -40,8 +40,11 @@ def remedy_for(doubt: Doubt) -> list[str]:
 
 def _objection(doubt: Doubt) -> str:
     """Return why the kind should not be left out, or "" if nothing speaks against that."""
+    suspect = doubt.suspect
+    # The failures of a host or a user agent that has worked are as real as any.
+    if suspect.kind.must_be_dead and suspect.may_have_worked:
+        have = "have also" if suspect.has_worked else "may also have"
+        return f"But such requests {have} succeeded, so this may be a real outage."
     if doubt.may_hide_outage:
-        return "But successes were missing at some of those times, so this may be a real outage."
-    if may_be_left_out(doubt.suspect):
-        return ""
-    return f"But such requests {'have also' if doubt.is_tried else 'may also have'} succeeded, so this may be a real outage."
+        return "But at times they came in a burst or in place of successes, so this may be a real outage."
+    return ""

@@ -1,4 +1,4 @@
-"""A log's requests for each interval, of one part or of the whole service, and two estimates from them (pure).
+"""A log's requests for each interval, of one part or of the whole service, and some estimates from them (pure).
 
 The estimates only choose the kinds of request that are worth a closer look, and the advice. No figure comes from them.
 """
@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from collector.ledger.grouping import firsts_of_runs
 from collector.logs.interval_sums import Sums
 from fivenines.log_report.kind_tally import WHOLE_SERVICE
-from fivenines_core.wire.arrays import Ints
+from fivenines_core.wire.arrays import Ints, Mask
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 LONE_FAILURE_SECONDS = 30.0
@@ -20,6 +20,9 @@ LONE_FAILURE_SECONDS = 30.0
 LEAST_LOST_SUCCESSES = 5
 LEAST_LOST_SHARE = 1 / 4
 """Fewer successes may be missing by chance. In a total outage, health checks and static files may still succeed."""
+BURST_FACTOR = 5
+BURST_INTERVALS = 3
+BURST_FAILURES = 10
 
 
 class Slump(NamedTuple):
@@ -67,12 +70,28 @@ class Intervals:
         """
         for part in (WHOLE_SERVICE, *np.unique(self._sums.part[self._sums.failed > 0]).tolist()):
             starts, good, failed = self._counts_of(part)
-            edges = np.flatnonzero(np.diff(2 * failed >= good, prepend=False, append=False))
-            for first, stop in edges.reshape(-1, 2).tolist():
+            for first, stop in _runs_of(2 * failed >= good):
                 count = stop - first
                 usual = (good[max(0, first - count) : first].sum() + good[stop : stop + count].sum()) / 2
                 if usual - good[first:stop].sum() >= max(LEAST_LOST_SUCCESSES, LEAST_LOST_SHARE * usual):
                     yield Slump(part, starts[first], starts[stop - 1] + INTERVAL_SECONDS, failed[first:stop].sum())
+
+    def have_burst_of(self, failures: Sums) -> bool:
+        """Return whether some ``failures`` have a burst in the whole service or in a part.
+
+        In a *burst*, their share of the requests stays far above its average. They are still fewer than the successes,
+        so it may not show if they have taken the place of some, as when all pages hang beside static files.
+        """
+        of_failures = Intervals(failures)
+        for part in (WHOLE_SERVICE, *np.unique(failures.part).tolist()):
+            starts, good, failed = self._counts_of(part)
+            own_starts, _, own_counts = of_failures._counts_of(part)
+            own = np.bincount(starts.searchsorted(own_starts), own_counts, len(starts))
+            requests = good + failed
+            for first, stop in _runs_of(own > BURST_FACTOR * requests * own.sum() / requests.sum()):
+                if stop - first >= BURST_INTERVALS and BURST_FAILURES <= own[first:stop].sum() < good[first:stop].sum():
+                    return True
+        return False
 
     def _counts_of(self, part: int) -> tuple[Ints, Ints, Ints]:
         """Return the start, the successes and the failures of each interval in which a part has requests."""
@@ -85,3 +104,9 @@ class Intervals:
             return self._sums
         first, stop = self._sorted_parts.searchsorted([part, part + 1])
         return Sums._make(column[self._by_part[first:stop]] for column in self._sums)
+
+
+def _runs_of(is_chosen: Mask) -> list[list[int]]:
+    """Return the first index of each run of true values, and the index after it."""
+    edges = np.flatnonzero(np.diff(is_chosen, prepend=False, append=False))
+    return edges.reshape(-1, 2).tolist()

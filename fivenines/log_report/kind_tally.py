@@ -17,6 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
+from collector.logs.interval_sums import Sums
 from collector.logs.judging import Requests
 from collector.logs.labels import as_label
 from collector.logs.lines.columns import Column, ParsedLines
@@ -61,6 +62,8 @@ class Suspect(NamedTuple):
     all_failures: int
     may_have_worked: bool
     """False if it is certain that no such request has succeeded in the whole log."""
+    has_worked: bool
+    """True if it is certain that one has. In a large log, only a sample of the successes is known."""
     numbers: Sequence[int]
     """The tally's numbers for it. Each of several paths has its own."""
 
@@ -125,14 +128,16 @@ class KindTally:
         for kind, numbers, may_have_worked in self._candidates(part, shares, least_share):
             share, own = float(shares[numbers].sum()), int(failures[numbers].sum())
             if kind and share > least_share and own >= kind.least_failures:
-                suspects.append(Suspect(kind, share, own, int(failures[_ALL]), may_have_worked, numbers))
+                has_worked = any(each in self._have_worked or self._successes[WHOLE_SERVICE, each] for each in numbers)
+                suspects.append(Suspect(kind, share, own, int(failures[_ALL]), may_have_worked, has_worked, numbers))
         return suspects
 
-    def failures_of(self, suspect: Suspect) -> tuple[Ints, Ints, Ints]:
-        """Return a suspect's failures in all parts as three columns: the start of an interval, the part and the count."""
+    def failures_of(self, suspect: Suspect, sums: Sums) -> Sums:
+        """Return a suspect's failures in all parts, in the intervals of some ``sums`` and in order of time."""
         starts, parts, kinds, counts = np.concatenate(self._failures).T
-        is_own = np.isin(kinds, suspect.numbers)
-        return starts[is_own], parts[is_own], counts[is_own]
+        rows = np.flatnonzero(np.isin(kinds, suspect.numbers) & np.isin(starts, sums.start))
+        rows = rows[starts[rows].argsort()]
+        return Sums(starts[rows], parts[rows], np.zeros_like(rows), counts[rows])
 
     def _candidates(
         self, part: int, shares: NDArray[np.float64], least_share: float

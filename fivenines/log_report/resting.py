@@ -12,8 +12,9 @@ from typing import NamedTuple
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ReportedDowntime
 from cfa.uptime.timeline import Uptime
+from collector.logs.interval_sums import Sums
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog
-from fivenines.log_report.intervals import Intervals, Slump
+from fivenines.log_report.intervals import Intervals
 from fivenines.log_report.kind_tally import WHOLE_SERVICE, KindTally, Suspect
 from fivenines_core.model.spans import length
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -35,11 +36,11 @@ class JudgedLog(NamedTuple):
     log: CountedLog
     reports: Sequence[Report]
 
-    def slumps(self) -> Iterator[Slump]:
-        """Yield the slumps in the time that the reports cover."""
+    def sums(self) -> Sums:
+        """Return the sums of the time that the reports cover."""
         start = min(report.span.start for report in self.reports)
         end = max(report.span.end for report in self.reports)
-        return Intervals(self.log.sums.between(start, end)).slumps()
+        return self.log.sums.between(start, end)
 
 
 JudgeWithout = Callable[[str], JudgedLog | None]
@@ -86,7 +87,7 @@ def find_doubts(judged: JudgedLog, tally: KindTally, judge_without: JudgeWithout
         if doubt is None:
             continue
         explained.update(doubt.names)
-        may_hide = doubt.may_hide_outage or _makes_a_slump(doubt.suspect, tally, judged)
+        may_hide = doubt.may_hide_outage or _may_replace_successes(doubt.suspect, tally, judged.sums())
         yield doubt._replace(may_hide_outage=may_hide)
 
 
@@ -109,16 +110,17 @@ def _try(suspects: Mapping[str, Suspect], judged: JudgedLog, judge_without: Judg
     return Doubt(first, names, remaining, may_hide_outage(judged, without, is_dead=first.is_dead), is_tried=True)
 
 
-def _makes_a_slump(suspect: Suspect, tally: KindTally, judged: JudgedLog) -> bool:
-    """Return whether a suspect has at least half of the failures in a slump of the service or of any tenant."""
+def _may_replace_successes(suspect: Suspect, tally: KindTally, sums: Sums) -> bool:
+    """Return whether a suspect has a burst, or half of the failures in a slump, in the service or in any tenant."""
     if suspect.is_dead:  # it had no successes to lose, and only seems to replace those of the day if it calls at night
         return False
-    starts, parts, counts = tally.failures_of(suspect)
-    for slump in judged.slumps():
-        is_of_part = (parts == slump.part) | (slump.part == WHOLE_SERVICE)
-        if 2 * counts[is_of_part & (slump.start <= starts) & (starts < slump.end)].sum() >= slump.failed:
+    own = tally.failures_of(suspect, sums)
+    intervals = Intervals(sums)
+    for slump in intervals.slumps():
+        is_of_part = (own.part == slump.part) | (slump.part == WHOLE_SERVICE)
+        if 2 * own.failed[is_of_part & (slump.start <= own.start) & (own.start < slump.end)].sum() >= slump.failed:
             return True
-    return False
+    return intervals.have_burst_of(own)
 
 
 def _results(judged: JudgedLog) -> dict[str, _Result]:
@@ -159,16 +161,11 @@ def _suspects(
 def _likeliest_first(suspect: Suspect) -> tuple[bool, bool, float, bool]:
     """Return a sort key. A dead host is the cause, even if the route that is called there has as many failures or more."""
     return (
-        not may_be_left_out(suspect),
-        suspect.may_have_worked,
+        suspect.kind.must_be_dead and suspect.has_worked,
+        suspect.has_worked,
         -round(suspect.share, 2),
         not suspect.kind.must_be_dead,
     )
-
-
-def may_be_left_out(suspect: Suspect) -> bool:
-    """Return False for a host or a user agent that has worked, since its failures are then as real as any."""
-    return not (suspect.kind.must_be_dead and suspect.may_have_worked)
 
 
 def may_hide_outage(judged: JudgedLog, without: JudgedLog, *, is_dead: bool) -> bool:

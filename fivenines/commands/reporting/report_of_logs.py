@@ -52,6 +52,7 @@ from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement
 from fivenines.log_report.doubt_wording import UNTRIED, describe_doubt, remedy_for
+from fivenines.log_report.intervals import Intervals
 from fivenines.log_report.line_account import account_in_sentences, account_of_lines, caveats, remarks
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.record import GivenTime, watched_time
@@ -126,8 +127,9 @@ def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Outcome]) -
             return None
 
     judge_again = judge_without if reading.is_small else None
-    _print_robot(outcome, judge_again)
     doubts = list(find_doubts(outcome.judged, reading.kinds, judge_again))
+    if not any(doubt.may_hide_outage for doubt in doubts):
+        _print_robot(outcome, judge_again)
     notes = ["\n".join(["", describe_doubt(doubt), *remedy_for(doubt)]) for doubt in doubts]
     runs = list(run_notes([each.row for each in outcome.statements]))
     for note in (*notes, *runs):
@@ -140,7 +142,7 @@ def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Outcome]) -
 def _print_robot(outcome: _Outcome, judge_without: JudgeWithout | None) -> None:
     """Print how to leave out a suspected robot, unless the log has a slump, or its failures may be a real outage."""
     robot = outcome.report.failing_routes and outcome.report.failing_routes.robot
-    if not robot or any(outcome.judged.slumps()):
+    if not robot or any(Intervals(outcome.judged.sums()).slumps()):
         return
     without = judge_without(robot.matcher) if judge_without else None
     if without and may_hide_outage(outcome.judged, without, is_dead=False):
@@ -261,7 +263,10 @@ def _counted_health_checks(reading: LogReading, config: Config, now: float) -> I
         sample.add([block.text], Excerpt("a sample", valid, heading=block.header))
     options = [f"--excluded '{format_matchers((matcher,))}'" for matcher in health_checks_in(sample)]
     if options:
-        yield f"Health checks count as requests, and {HEALTH_CHECKS_HARM}. Leave them out with {' '.join(options)}."
+        yield (
+            f"Health checks count as requests, and {HEALTH_CHECKS_HARM}. "
+            f"This leaves them out, but an outage that only they have met then costs nothing: {' '.join(options)}"
+        )
 
 
 def _as_config(options: LogOptions) -> Config:

@@ -172,7 +172,7 @@ def test_no_option_would_leave_out_a_night_in_which_nothing_worked(outage):
     worked = requests([0], path="/poll")
     from_the_proxy = requests([11 * HOUR + 1_000], path="/robots.txt")
     _, messages = report(OFFICE + worked + from_the_proxy + outage)
-    assert "successes were missing at some of those times, so this may be a real outage." in messages
+    assert "in place of successes, so this may be a real outage." in messages
     assert "excluded" not in messages
 
 
@@ -185,11 +185,17 @@ def steady(outage, status, **values):
 
 SECOND_HOUR = range(HOUR, 2 * HOUR)
 BUSY_NEIGHBOUR = requests(range(0, 4 * HOUR, 2), host="birch")
+HALF_AN_HOUR = range(HOUR, HOUR + 1_800)
+STATIC_FILES = requests(range(4 * HOUR), path="/logo.png")
+BROKEN_ROUTE = steady(HALF_AN_HOUR, 502, path="/pay")
 REAL_OUTAGES = {
     "a hang that fills no interval": steady(range(HOUR + 60, HOUR + 420), 499),
     "a hang that spares a static file": steady(SECOND_HOUR, 499) + requests(range(0, 4 * HOUR, 30), path="/logo.png"),
     "one tenant's hang": steady(SECOND_HOUR, 499) + BUSY_NEIGHBOUR,
     "one tenant's only route": steady(SECOND_HOUR, 502, path="/graphql") + BUSY_NEIGHBOUR,
+    "a hang among many more static files": steady(HALF_AN_HOUR, 499) + STATIC_FILES,
+    "a route with little of the traffic": BROKEN_ROUTE + STATIC_FILES,
+    "one caller's route": [re.sub(r"192.0.2.\d+", "192.0.2.1", each) for each in BROKEN_ROUTE] + STATIC_FILES,
 }
 
 
@@ -223,6 +229,19 @@ def test_a_dead_host_is_named_although_the_route_that_is_called_there_has_more_f
     hook = requests(OFFICE_HOURS[::9], path="/hook") + requests(range(HOUR, HOUR + 900, 60), status=502, path="/hook")
     _, messages = report(OFFICE + hook + requests(NIGHTS_TOO[5:11], status=502, host="old", path="/hook"))
     assert "The result for the service and old rests on requests for the host old" in messages
+
+
+@pytest.mark.slow
+def test_a_large_log_does_not_blame_a_dead_host_on_the_route_that_is_called_there(monkeypatch):
+    monkeypatch.setattr(file_texts, "SMALL_BYTES", 0)
+    _, messages = report(OFFICE + requests(NIGHTS_TOO, status=502, host="old", path="/hook"))
+    assert re.search("probably rests on requests for the host old.*may also have succeeded", messages)
+
+
+@pytest.mark.slow
+def test_closed_tabs_that_are_spread_over_the_log_get_their_option():
+    _, messages = report(STATIC_FILES + requests(range(0, 4 * HOUR, 10), status=499))
+    assert [said for _, said, _ in notes_in(messages)] == ["callers that gave up waiting"]
 
 
 @pytest.mark.slow
@@ -279,7 +298,7 @@ def test_a_health_check_is_called_regularly_and_a_scanner_is_not():
     monitor = requests(range(0, 7200, 300), path="/v1-health")
     scanner = requests([100, 101, 4000], path="/actuator/env")
     _, messages = report(sorted(HEALTHY[::4] + monitor + scanner))
-    assert re.findall("ends a run of failures.*? --excluded '(.*?)'", messages) == ['path=~"/v1-health"']
+    assert re.findall("only they have met then costs nothing: --excluded '(.*?)'", messages) == ['path=~"/v1-health"']
 
 
 @pytest.mark.slow
