@@ -109,11 +109,12 @@ MARKERS_OF_ZEBRAS_OUTAGE = (str(ZEBRA_FAILS), "Feb 09:17", "7351", "3675.5", "1 
 
 
 async def tenants_report(
-    *names: str, public: bool = True, period: Period = MONTH, now: float = YEAR.end + 3600, rows=ROWS
+    *names: str, public: bool = True, period: Period = MONTH, now: float = YEAR.end + 3600, rows=ROWS, unscraped=()
 ) -> Report:
     """The report of these services and parts, which were watched all year."""
     always = [(YEAR.start, now)]
     watched = WatchedTime(always, {"api": always, "shop": always}, {"api": always})
+    watched.unscraped = {"api": {"servers": list(unscraped)}}
     record = UptimeRecord(since=incidents_needed_from(period, now), watched=watched, windows=WINDOWS).with_outages(
         OUTAGES
     )

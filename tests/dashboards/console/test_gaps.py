@@ -139,6 +139,14 @@ async def test_a_services_page_names_its_gaps_and_leads_to_them():
     assert 'outages?service=shop">Review the gap<' in page
 
 
+@pytest.mark.slow
+async def test_a_services_page_names_the_time_in_which_a_server_was_not_scraped():
+    answers = sample_traffic.few_services()
+    answers["services"][0]["unscraped"] = [GAP]
+    (page,) = await pages(answers, "/services/shop")
+    assert not missing(page, "(1 h 25 min) have not all been read. Prometheus could not scrape a server")
+
+
 async def test_a_tenants_page_says_who_recorded_an_outage():
     answers = sample_traffic.few_services()
     outage = {"kind": "recorded", "began_at": GAP[0], "ended_at": GAP[1], "downtime_seconds": 5_100}

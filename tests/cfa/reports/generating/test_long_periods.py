@@ -57,6 +57,13 @@ async def test_a_year_has_the_outages_from_before_the_weeks_of_its_trends():
     assert all(phrase in render(report) for phrase in ("Year 2026, ", "2 of 2 services met"))
 
 
+@pytest.mark.parametrize("name", ["api", "api/acme"])
+async def test_a_report_names_the_time_of_its_period_in_which_a_server_was_not_scraped(name):
+    holes = [(MONTH.start - DAY, MONTH.start + 3_600), (MONTH.end + DAY, MONTH.end + 2 * DAY)]
+    (note,) = (await tenants_report(name, public=False, unscraped=holes)).missing
+    assert "(1 h) have not all been read. Prometheus could not scrape a server" in note
+
+
 async def test_time_whose_outages_have_expired_is_not_flawless():
     report = await tenants_report("shop", now=MONTH.start + 420 * DAY)
     (line,) = report.uptime
