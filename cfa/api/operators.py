@@ -24,7 +24,7 @@ from cfa.incidents.team_mutes import with_needs, with_teams
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
 from cfa.state.database import EngineDatabase
-from fivenines_core.io.responses import RequestRejected, json_body, json_response
+from fivenines_core.io.responses import RequestRejected, json_body, json_response, rejecting_bad_values
 from fivenines_core.model.groups import titles_in, unknown_group, with_members
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.part_scopes import stored_scope, with_services_of_parts
@@ -134,14 +134,12 @@ class OperatorApi:
         ends_at = body.ends_at if body.ends_at is not None else starts_at + (body.for_seconds or 0.0)
         if kind == "silence" and not body.scope:
             raise RequestRejected(422, "bad_value", "give a scope to mute; for the whole region, use region=NAME")
-        try:
+        with rejecting_bad_values(422):
             typed = self._with_members_of_group(body.scope)
             scope = stored_scope({key: value for key, value in typed.items() if key != "team"})
             zone = (
                 canonical_time_zone(body.time_zone or self._engine.config.inventory.time_zone) if body.repeat else None
             )
-        except ValueError as error:
-            raise RequestRejected(422, "bad_value", str(error)) from error
         return Mute(
             id=body.id or f"{kind[0]}-{secrets.token_hex(4)}",
             kind=kind,

@@ -19,7 +19,7 @@ from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.model.period import Period
 from cfa.state.file import NotStoredError
 from cfa.uptime.terms import TermsHistory
-from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.io.responses import RequestRejected, json_response, rejecting_bad_values
 from fivenines_core.wire.api_customers import SENDABLE, CustomerList, SendBody
 
 BRIEF_WAIT_SECONDS = 2.0
@@ -101,10 +101,8 @@ class CustomersApi:
     def period(self, typed: str | None) -> Period:
         """Return the named period, or else the running month. Raises :class:`RequestRejected`."""
         zone = self._config.report_zone
-        try:
+        with rejecting_bad_values(400):
             period = Period.of_calendar(typed, zone) if typed else Period.containing(self._clock(), "month", zone)
-        except ValueError as error:
-            raise RequestRejected(400, "bad_value", str(error)) from error
         zones = {zone, *(customer.sla.time_zone or zone for customer in self._config.customers)}
         if all(period.in_zone(each).start > self._clock() for each in zones):
             raise RequestRejected(400, "bad_value", f"{period.name} has not begun")

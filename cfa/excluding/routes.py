@@ -16,7 +16,7 @@ from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
 from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
-from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.io.responses import RequestRejected, json_response, rejecting_bad_values
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.late_counts import MAX_UNREAD_SECONDS
 from fivenines_core.model.outage_id import OutageTime, parse_outage_id
@@ -52,10 +52,8 @@ class ExclusionsApi:
         end = self._engine.now()
         start = end - BUDGET_SECONDS
         if typed := request.query.get("period"):
-            try:
+            with rejecting_bad_values(400):
                 period = Period.parse(typed, self._engine.config.report_zone)
-            except ValueError as error:
-                raise RequestRejected(400, "bad_value", str(error)) from error
             start, end = period.start, period.end
         about = typed_name(request.query.get("service", ""))
         asked = OutageTime(about, parse_time(request, "since") or start, parse_time(request, "until") or end)

@@ -21,7 +21,7 @@ from dashboards.console.mute_form import MuteForm, to_request_body
 from dashboards.console.recording import RecordForm
 from dashboards.console.rendering import segment
 from dashboards.console.visitors import Visitors
-from fivenines_core.io.responses import RequestRejected, json_body
+from fivenines_core.io.responses import RequestRejected, json_body, rejecting_bad_values
 from fivenines_core.wire.api_customers import SendBody
 from fivenines_core.wire.api_exclusions import ExcludeBody
 
@@ -80,10 +80,8 @@ class ActionRoutes:
 
     async def _record(self, request: web.Request) -> web.Response:
         token, form = await self._read(request, RecordForm)
-        try:
+        with rejecting_bad_values(422):
             body = form.to_request_body()
-        except ValueError as error:
-            raise RequestRejected(422, "bad_value", str(error)) from error
         return await self._forward("POST", "/v1/recorded-times", msgspec.to_builtins(body), token)
 
     async def _undo_record(self, request: web.Request) -> web.Response:
@@ -99,10 +97,8 @@ class ActionRoutes:
 
     async def _create_mute(self, request: web.Request) -> web.Response:
         token, form = await self._read(request, MuteForm)
-        try:
+        with rejecting_bad_values(422):
             body = to_request_body(form)
-        except ValueError as error:
-            raise RequestRejected(422, "bad_value", str(error)) from error
         return await self._forward("POST", f"/v1/{request.match_info['kind']}", body, token)
 
     async def _post_notice(self, request: web.Request) -> web.Response:

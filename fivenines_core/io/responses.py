@@ -1,6 +1,8 @@
 """JSON request parsing, responses and error responses for every HTTP API (shell)."""
 
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TypeVar
 
 import msgspec
@@ -43,6 +45,15 @@ class RequestRejected(Exception):
         if self.status == 401:
             response.headers["WWW-Authenticate"] = 'Bearer realm="fivenines"'
         return response
+
+
+@contextmanager
+def rejecting_bad_values(status: int) -> Iterator[None]:
+    """Turn a ``ValueError`` of the block into a :class:`RequestRejected` with the same message."""
+    try:
+        yield
+    except ValueError as error:
+        raise RequestRejected(status, "bad_value", str(error)) from error
 
 
 async def json_body(request: web.Request, kind: type[T]) -> T:
