@@ -3,7 +3,6 @@
 :mod:`collector.api.confirmation_requests` decides which failures get such a request (an "ask" on the wire).
 """
 
-import asyncio
 import time
 from collections.abc import Callable, Iterator
 
@@ -17,7 +16,7 @@ from collector.api.confirmation_requests import ConfirmationBoard
 from collector.api.parameters import QueryError
 from collector.ingest.submission import Submission
 from fivenines_core.io.responses import json_response
-from fivenines_core.io.tasks import wait_at_most
+from fivenines_core.io.tasks import Signal
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, ConfirmationRequest, ConfirmationRequests
 
@@ -30,7 +29,7 @@ class ConfirmationApi(Collector):
     def __init__(self, per_minute: int, registry: CollectorRegistry, clock: Callable[[], float] = time.time) -> None:
         self._clock = clock
         self._request_board = ConfirmationBoard(per_minute, int(clock() * 1000))
-        self._new_requests = asyncio.Event()
+        self._new_requests = Signal()
         self._listeners: list[Listener] = []
         registry.register(self)
 
@@ -60,8 +59,7 @@ class ConfirmationApi(Collector):
         )
         if not requests:
             return
-        event, self._new_requests = self._new_requests, asyncio.Event()
-        event.set()
+        self._new_requests.fire()
         for listener in self._listeners:
             listener(ConfirmationRequests(self._request_board.last, requests))
 
@@ -76,7 +74,7 @@ class ConfirmationApi(Collector):
             self._request_board.last if after is None else int(after), self._clock()
         )
         if after is not None and not pending.asks and wait:
-            await wait_at_most(wait, self._new_requests.wait())
+            await self._new_requests.wait(wait)
             pending = self._request_board.list_after(int(after), self._clock())
         return json_response(pending)
 

@@ -3,7 +3,6 @@
 A *confirmation request* asks canaries to repeat a probe that has just failed elsewhere.
 """
 
-import asyncio
 import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -12,25 +11,9 @@ from itertools import islice
 
 from collector.api.confirmation_requests import CELLS_MAX, OLD_SECONDS, PAGE_SIZE
 from collector.gateway.grants import Grant, Grants
-from fivenines_core.io.tasks import wait_at_most
+from fivenines_core.io.tasks import Signal
 from fivenines_core.wire.assignment import AssignedProbe, Assignment
 from fivenines_core.wire.confirmation import ConfirmationRequest, ConfirmationRequests
-
-
-class Signal:
-    """Wakes all tasks that are waiting at the moment."""
-
-    def __init__(self) -> None:
-        self._event = asyncio.Event()
-
-    def fire(self) -> None:
-        """Wake the waiting tasks."""
-        event, self._event = self._event, asyncio.Event()
-        event.set()
-
-    async def wait(self, seconds: float) -> None:
-        """Wait for the signal, or for ``seconds``."""
-        await wait_at_most(seconds, self._event.wait())
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ from aiohttp.typedefs import Handler
 from collector.api.confirmations import parse_number
 from collector.api.http import answer_expect
 from collector.api.parameters import QueryError
-from collector.gateway.boards import AssignmentBoard, ConfirmationRelay, Signal, Workload
+from collector.gateway.boards import AssignmentBoard, ConfirmationRelay, Workload
 from collector.gateway.folder import CachedRegistry
 from collector.gateway.ownership import BatchOutline, foreign_part, names_not_given, only_given, read_outline
 from collector.gateway.pair import PAIR_PATH, Pair
@@ -24,6 +24,7 @@ from collector.gateway.upstream import Upstream
 from collector.ingest.batch import STATUS, RejectedError
 from collector.ingest.body import BodyReader, reject_compressed
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.io.tasks import Signal
 from fivenines_core.wire.assignment import ASSIGNMENT_PATH, AssignmentUpdate
 from fivenines_core.wire.codec import MAX_BODY_BYTES
 from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, ConfirmationRequests

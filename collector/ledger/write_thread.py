@@ -13,6 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any, Generic, Protocol, TypeVar
 
+from fivenines_core.io.tasks import Signal
+
 logger = logging.getLogger("collector")
 
 
@@ -66,7 +68,7 @@ class WriteThread(Generic[J]):
         self._jobs: deque[J] = deque()
         self._writing: asyncio.Future[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
-        self._feed_grew = asyncio.Event()
+        self._feed_grew = Signal()
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=f"{name}-writer")
 
     async def put(self, job: J, wait_seconds: float = 0.0) -> Any:
@@ -129,5 +131,4 @@ class WriteThread(Generic[J]):
         """Record the feed's newest cursor and wake the readers that are waiting for new entries."""
         if newest > self._status.newest:
             self._status.newest = newest
-            self._feed_grew.set()
-            self._feed_grew = asyncio.Event()
+            self._feed_grew.fire()

@@ -29,3 +29,19 @@ async def in_background(work: Coroutine[Any, Any, object], name: str) -> AsyncIt
     finally:
         task.cancel()
         await asyncio.wait([task])
+
+
+class Signal:
+    """Wakes all tasks that are waiting at the moment."""
+
+    def __init__(self) -> None:
+        self._event = asyncio.Event()
+
+    def fire(self) -> None:
+        """Wake the waiting tasks."""
+        event, self._event = self._event, asyncio.Event()
+        event.set()
+
+    async def wait(self, seconds: float | None = None) -> None:
+        """Wait for the signal, or for ``seconds``. None sets no limit."""
+        await wait_at_most(seconds, self._event.wait())
