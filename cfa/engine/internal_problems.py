@@ -16,6 +16,7 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import InternalProblemBoard
+from fivenines_core.io.tasks import repeat_forever
 from fivenines_core.wire.internal_problems import InternalProblem, InternalProblemKind
 
 POLL_SECONDS = 3.0
@@ -56,9 +57,7 @@ class InternalProblemMonitor:
 
     async def run(self) -> None:
         """Poll until cancelled."""
-        while True:
-            await self.poll()
-            await asyncio.sleep(POLL_SECONDS)
+        await repeat_forever(self.poll, POLL_SECONDS)
 
     async def poll(self) -> None:
         """Fetch the reports, and commit the changes."""

@@ -1,7 +1,7 @@
 """Wait for asyncio's tasks, and end them (shell)."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Coroutine
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
@@ -11,6 +11,13 @@ async def wait_at_most(seconds: float | None, awaited: Awaitable[object]) -> Non
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds):
             await awaited
+
+
+async def repeat_forever(work: Callable[[], Awaitable[object]], pause_seconds: float) -> None:
+    """Do ``work`` now, and again after each pause, until cancelled."""
+    while True:
+        await work()
+        await asyncio.sleep(pause_seconds)
 
 
 async def cancel_and_wait(*tasks: asyncio.Future[Any]) -> None:

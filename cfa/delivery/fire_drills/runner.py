@@ -4,7 +4,6 @@ A drill does not start while a real page is open, and ends if one opens. The rul
 :mod:`cfa.delivery.fire_drills.rules`.
 """
 
-import asyncio
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -29,6 +28,7 @@ from cfa.incidents.incident import Incident
 from cfa.state.database import EngineDatabase
 from cfa.statistics.metric_families import gauge
 from fivenines_core.io.responses import RequestRejected, json_body, json_response
+from fivenines_core.io.tasks import repeat_forever
 
 POLL_SECONDS = 1.0
 SETTLED_SECONDS = 60.0
@@ -65,9 +65,7 @@ class FireDrillRunner(Collector):
 
     async def run(self) -> None:
         """Poll until cancelled."""
-        while True:
-            await self.poll()
-            await asyncio.sleep(POLL_SECONDS)
+        await repeat_forever(self.poll, POLL_SECONDS)
 
     async def poll(self) -> None:
         """Start a drill that is due, end one that is over, and open tickets for late destinations."""

@@ -5,7 +5,6 @@ A hook is a configured command or URL that mitigates an incident, for example by
 is called. After a crash or a power failure, an action that may have run is therefore not repeated.
 """
 
-import asyncio
 import json
 import logging
 import time
@@ -33,6 +32,7 @@ from cfa.deployments.mitigation.hooks import HookFailed, Verb
 from cfa.engine.views import StatusOverview
 from cfa.incidents.incident import Incident
 from fivenines_core.io.durable_files import replacing
+from fivenines_core.io.tasks import repeat_forever
 
 logger = logging.getLogger("cfa.mitigation")
 
@@ -101,9 +101,7 @@ class Mitigator:
 
     async def run(self) -> None:
         """Poll until cancelled."""
-        while True:
-            await self.poll()
-            await asyncio.sleep(POLL_SECONDS)
+        await repeat_forever(self.poll, POLL_SECONDS)
 
     def view(self) -> dict[str, Any]:
         """Return the mode, the hooks, the decision for each open incident, and the actions, newest first."""
