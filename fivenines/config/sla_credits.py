@@ -11,6 +11,7 @@ from pydantic import BeforeValidator
 from fivenines.config.ratios import parse_objective
 from fivenines_core.io.quantities import parse_ratio
 from fivenines_core.model.contracts import CreditTier, are_in_days
+from fivenines_core.model.formatting import objective_percent
 
 
 def parse_uptime(value: object) -> float:
@@ -77,25 +78,21 @@ def parse_tiers(written: dict[str, str] | str, target: float) -> tuple[CreditTie
 def _check_tiers(tiers: list[CreditTier], target: float) -> None:
     if tiers and tiers[0].below > target:
         raise ValueError(
-            f"the tier {_percentage(tiers[0].below)} would give a credit although the target is met; "
-            f"write at most {_percentage(target)}"
+            f"the tier {objective_percent(tiers[0].below)} would give a credit although the target is met; "
+            f"write at most {objective_percent(target)}"
         )
     if are_in_days(tiers) and any(tier.percent or tier.multiple for tier in tiers):
         raise ValueError("some tiers give days and others a share of the fee; write all of them in one unit")
     for higher, lower in pairwise(tiers):
         if lower.below == higher.below:
-            raise ValueError(f"the tier {_percentage(lower.below)} is written twice; keep one of the two")
+            raise ValueError(f"the tier {objective_percent(lower.below)} is written twice; keep one of the two")
         # A credit may be a multiple of the downtime, so both are compared at one downtime: where the lower tier begins.
         downtime_share = 1 - lower.below
         if lower.credit(downtime_share) < higher.credit(downtime_share):
             raise ValueError(
-                f"the credit below {_percentage(lower.below)} is smaller than that below "
-                f"{_percentage(higher.below)}; credits are not added up, so write each tier's whole credit"
+                f"the credit below {objective_percent(lower.below)} is smaller than that below "
+                f"{objective_percent(higher.below)}; credits are not added up, so write each tier's whole credit"
             )
-
-
-def _percentage(ratio: float) -> str:
-    return f"{ratio * 100:.10g} %"
 
 
 def _as_text(value: Any) -> dict[str, str] | str:

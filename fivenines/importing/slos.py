@@ -16,6 +16,7 @@ from fivenines.importing.model import Entry, Findings, Settings
 from fivenines.importing.slo_files import Slo
 from fivenines.importing.slo_queries import Ratio, Selector, ratio_of
 from fivenines.importing.texts import ALL_STATUSES, one_or_list, service_name
+from fivenines_core.model.formatting import objective_percent
 
 PAST = "62d"
 """On any day, this covers the whole of last month."""
@@ -68,7 +69,7 @@ def _write_counters(slo: Slo, ratio: Ratio, prometheus: str) -> None:
     elif ratio.grouping:
         labels = ", ".join(ratio.grouping)
         slo.entry.changes.append(f"its requests are not divided by {labels}; choose one of these labels as part")
-    slo.entry.settings = {"objective": _percent(slo.target), "counters": counters}
+    slo.entry.settings = {"objective": objective_percent(slo.target), "counters": counters}
     _note_differences(slo, slo.entry)
 
 
@@ -147,7 +148,7 @@ def _add_slow(slo: Slo, ratio: Ratio, availabilities: list[tuple[Slo, Ratio]], p
             "no SLO counts the failures of the same requests, and a service needs them; write counters with bad, "
             f"duration: {histogram}, and slow: {limit}"
         )
-    entry.settings["slow"] = {"limit": limit, "objective": _percent(slo.target)}
+    entry.settings["slow"] = {"limit": limit, "objective": objective_percent(slo.target)}
     entry.settings["counters"]["duration"] = histogram
     return entry
 
@@ -203,7 +204,3 @@ def _note_differences(slo: Slo, entry: Entry) -> None:
         entry.changes.append(f"the alerts of {slo.entry.name} reach nobody, because notify: none stops tickets too")
     if slo.window and slo.window not in PERIODS:
         entry.notes.append(f"the error budget is for 30 days, and not for {slo.window}")
-
-
-def _percent(ratio: float) -> str:
-    return f"{ratio * 100:.10g} %"
