@@ -79,7 +79,7 @@ def stop_lead(stop: FailingTraffic, since: str) -> str:
     if stop.lost_writers:
         sentences.append(f"Down since about then: {named_writers(stop)}.")
     if stop.only_part and not stop.is_limited_to_parts:
-        sentences.append(f"The other {plural_label(_label(stop))} are served.")
+        sentences.append(f"The other {plural_label(stop.part_word)} are served.")
     if others := still_counting(stop):
         sentences.append(f"The {join_names(others)} still count some.")
     if "checks" in stop.healthy_sources:
@@ -97,7 +97,7 @@ def _how_much_is_missing(stop: FailingTraffic, since: str, usual: str) -> str:
     if last_part_after > TOGETHER_SECONDS:
         return (
             f"{share} of {which} are missing at the {sources}; {usual} a minute were expected. "
-            f"The first {_label(stop)} has been refused {since}, and the last followed {duration(last_part_after)} later."
+            f"The first {stop.part_word} has been refused {since}, and the last followed {duration(last_part_after)} later."
         )
     return f"{share} of {which} have been missing at the {sources} {since}; {usual} a minute were expected."
 
@@ -114,7 +114,7 @@ def stop_step(stop: FailingTraffic, *, may_log_be_broken: bool) -> str:
         status = stop.refusal.name if stop.refusal else ""
         return _STEPS_BY_STATUS.get(status, "find out in the log why they are refused; check the proxy's last change")
     if stop.only_part:
-        return f"check whether that is intended, and whether this {_label(stop)} can be used from outside"
+        return f"check whether that is intended, and whether this {stop.part_word} can be used from outside"
     if still_counting(stop):
         return "check that their log or counters are still being written"
     from_outside = "try it from outside; check DNS, the CDN, the certificate and the load balancer"
@@ -146,15 +146,11 @@ def _whose_requests(stop: FailingTraffic) -> str:
 def _named_parts(stop: FailingTraffic) -> str:
     """Return a text such as ``tenant acme``, or ``tenants acme, birch, elm and 4 more``."""
     if stop.only_part:
-        return f"{_label(stop)} {shorten(stop.only_part, MAX_NAME_CHARS)}"
+        return f"{stop.part_word} {shorten(stop.only_part, MAX_NAME_CHARS)}"
     names = sorted(shorten(part.name, MAX_NAME_CHARS) for part in stop.worst_parts)
     if stop.part_count > len(names):
         names.append(f"{stop.part_count - len(names):,} more")
-    return f"{plural_label(_label(stop))} {join_names(names)}"
-
-
-def _label(stop: FailingTraffic) -> str:
-    return stop.part_label or "part"
+    return f"{plural_label(stop.part_word)} {join_names(names)}"
 
 
 def _source_names(stop: FailingTraffic) -> str:

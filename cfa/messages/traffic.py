@@ -49,7 +49,7 @@ def named_parts(traffic: FailingTraffic, names: Sequence[str], count: int = 0) -
 
     ``count`` is the number of all failing parts, of which ``names`` may be only the worst.
     """
-    label = _label(traffic)
+    label = traffic.part_word
     count = max(count, len(names))
     can_name_all = count <= MAX_NAMES and count == len(names)
     if not can_name_all:
@@ -142,7 +142,7 @@ def traffic_facts(traffic: FailingTraffic) -> Iterator[Fact]:
     if places:
         yield Fact("Concentrated in", ", ".join(places))
     if worst := outstanding_parts(traffic):
-        yield Fact(f"Worst by {_label(traffic)}", worst)
+        yield Fact(f"Worst by {traffic.part_word}", worst)
     if later := _failed_later(traffic):
         yield Fact("Failed later", join_names(sorted(shorten(name, MAX_NAME_CHARS) for name in later)))
 
@@ -180,9 +180,9 @@ def first_step(traffic: FailingTraffic) -> str:
         named = f"that {lead.field}" if len(lead.values) == 1 else f"those {plural_label(lead.field)}"
         return f"check the errors of {named}, and the last deployment"
     if traffic.only_part == OTHER:
-        return f"check its log; these requests name no {_label(traffic)}, or one beyond parts_max"
+        return f"check its log; these requests name no {traffic.part_word}, or one beyond parts_max"
     if traffic.only_part:
-        return f"check the log for this {_label(traffic)}, and the last deployment"
+        return f"check the log for this {traffic.part_word}, and the last deployment"
     if _only_parts(traffic):
         return "check what they have in common"
     return "check its log and its last deployment"
@@ -196,7 +196,7 @@ def describe_standing_errors(situation: Situation) -> Description:
     name = situation.names([affected.service])
     facts = []
     if traffic.worst_parts:
-        facts.append(Fact(f"Worst by {_label(traffic)}", ", ".join(map(_with_share, traffic.worst_parts))))
+        facts.append(Fact(f"Worst by {traffic.part_word}", ", ".join(map(_with_share, traffic.worst_parts))))
     service = situation.inventory.services.get(affected.service)
     if service and service.objective < 1:
         spent_daily = traffic.share * DAY_SECONDS / ((1 - service.objective) * BUDGET_SECONDS)
@@ -213,7 +213,3 @@ def describe_standing_errors(situation: Situation) -> Description:
         steps=("look for these errors in its log",),
         recovery="standing errors gone",
     )
-
-
-def _label(traffic: FailingTraffic) -> str:
-    return traffic.part_label or "part"

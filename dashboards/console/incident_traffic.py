@@ -84,7 +84,7 @@ def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
         yield f"Commonest status{whose}", traffic.status
         yield f"Seen by{whose}", _shares(traffic.sources)
         yield f"Not seen by{whose}", wording.listing(traffic.healthy_sources)
-        yield f"By {traffic.part_label or 'part'}{whose}", _shares(traffic.worst_parts)
+        yield f"By {traffic.part_word}{whose}", _shares(traffic.worst_parts)
         yield f"Zone{whose}", traffic.zone or ""
         yield f"Version{whose}", traffic.version or ""
         yield f"Newer version{whose}", traffic.newer_version or ""
@@ -100,9 +100,9 @@ def traffic_findings(incident: Incident) -> Iterator[tuple[str, str]]:
 
 def _stop_findings(stop: FailingTraffic) -> Iterator[tuple[str, str]]:
     yield _STOP_LABELS.get(stop.stop_kind, "Requests stopped at"), wording.listing([each.name for each in stop.sources])
-    yield f"Only {stop.part_label or 'part'}", stop.only_part or ""
+    yield f"Only {stop.part_word}", stop.only_part or ""
     if stop.is_limited_to_parts and not stop.only_part:
-        yield f"By {stop.part_label or 'part'}", _shares(stop.worst_parts, "refused")
+        yield f"By {stop.part_word}", _shares(stop.worst_parts, "refused")
     yield "No longer read" if stop.stop_kind == "lost_writer" else "Down", wording.listing(stop.lost_writers)
     yield "Expected", f"{stop.stopped_per_minute:,.0f} a minute"
     if stop.missing_share:

@@ -113,6 +113,11 @@ class FailingTraffic:
     """What sets the failed requests apart. Comparisons ignore it, so that a change of the leads alone causes no message."""
 
     @property
+    def part_word(self) -> str:
+        """What a message calls one of the service's parts."""
+        return self.part_label or "part"
+
+    @property
     def has_stopped(self) -> bool:
         """True if requests have stopped arriving, so that nobody knows whether the service works."""
         return self.stopped_per_minute is not None
