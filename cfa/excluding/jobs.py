@@ -2,6 +2,7 @@
 
 import asyncio
 import sys
+from collections.abc import Awaitable, Callable
 
 import msgspec
 
@@ -11,41 +12,32 @@ from cfa.excluding.preview import Proposal, changes_by
 from cfa.excluding.silent_services import without_requests
 from cfa.reports.generating.collectors import open_collectors
 from cfa.reports.jobs import run_job
+from cfa.services.ledgers import CombinedLedgers
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from fivenines_core.model.outage_id import OutageTime
 from fivenines_core.model.spans import Span
-from fivenines_core.wire.api_exclusions import Change
-from fivenines_core.wire.api_outages import Outages
 
 
 def preview(proposal: Proposal, config: CfaConfig, record: UptimeRecord, now: float) -> None:
     """Print the changes as JSON."""
-
-    async def compute() -> list[Change]:
-        async with open_collectors(config) as ledgers:
-            return await changes_by(proposal, config, record, ledgers, now)
-
-    sys.stdout.buffer.write(msgspec.json.encode(asyncio.run(compute())))
+    asyncio.run(_print_result(config, lambda ledgers: changes_by(proposal, config, record, ledgers, now)))
 
 
 def outages(asked: OutageTime, config: CfaConfig, record: UptimeRecord, now: float) -> None:
     """Print the outages as JSON."""
-
-    async def compute() -> Outages:
-        async with open_collectors(config) as ledgers:
-            return await read_outages(asked, config, record, ledgers, now)
-
-    sys.stdout.buffer.write(msgspec.json.encode(asyncio.run(compute())))
+    asyncio.run(_print_result(config, lambda ledgers: read_outages(asked, config, record, ledgers, now)))
 
 
 def silent(asked: Span, config: CfaConfig, record: UptimeRecord, now: float) -> None:
     """Print the services without requests as JSON."""
+    calculator = UptimeCalculator(config.inventory, record, now)
+    asyncio.run(_print_result(config, lambda ledgers: without_requests(calculator, ledgers, *asked)))
 
-    async def compute() -> list[str]:
-        async with open_collectors(config) as ledgers:
-            return await without_requests(UptimeCalculator(config.inventory, record, now), ledgers, *asked)
 
-    sys.stdout.buffer.write(msgspec.json.encode(asyncio.run(compute())))
+async def _print_result(config: CfaConfig, compute: Callable[[CombinedLedgers], Awaitable[object]]) -> None:
+    async with open_collectors(config) as ledgers:
+        result = await compute(ledgers)
+    sys.stdout.buffer.write(msgspec.json.encode(result))
 
 
 if __name__ == "__main__":
