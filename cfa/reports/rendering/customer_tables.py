@@ -15,7 +15,6 @@ from cfa.reports.rendering import wording
 from cfa.reports.rendering.gaps import gaps_in_brief
 from cfa.reports.rendering.tables import Table, TableRow
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.formatting import join_names
 from fivenines_core.model.gap_wording import named_gaps, time_range
 from fivenines_core.model.grouping import group_by
@@ -149,7 +148,11 @@ def _table(standing: Standing, entries: Sequence[CustomerEntry], report: Report)
         remarks = list(_remarks(entry, report))
         if has_several_periods:
             remarks.insert(0, entry.period)
-        last_figure = _credit(line) if has_missed else wording.exact(floor(line.time_left_seconds or 0))
+        last_figure = (
+            wording.credit_cell(line, if_unsettled="none so far")
+            if has_missed
+            else wording.exact(floor(line.time_left_seconds or 0))
+        )
         allowed = wording.exact(floor(line.downtime_allowed_seconds)) if line.downtime_allowed_seconds else "none"
         figures = (wording.exact(line.downtime_seconds), allowed, last_figure)
         rows.append(TableRow(entry.customer.title, "; ".join(remarks), figures))
@@ -179,11 +182,3 @@ def _title(entry: CustomerEntry, report: Report) -> str:
     title = report.title_of(about.service)
     of_same_service = [each for each in entry.customer.lines if each.about.service == about.service]
     return f"{title} ({about.name})" if isinstance(about, Part) and len(of_same_service) > 1 else title
-
-
-def _credit(line: CustomerLine) -> str:
-    if line.credit is None:  # the contract has no credits, or none before its period ends
-        return NOTHING
-    if line.credit:
-        return wording.credit(line)
-    return "none so far" if line.credit_is_minimum else "none"

@@ -37,7 +37,7 @@ def tenant_rows(report: Report, most: int) -> list[TenantRow]:
             uptime=wording.uptime(line, *durations.limits(line)),
             verdict=_verdict(line, report),
             downtime=_downtime(line, durations),
-            credit=_credit(line),
+            credit=wording.credit_cell(line, if_unsettled="not known"),
             failed=_failed(line, report),
         )
         for line in report.uptime[:most]
@@ -102,11 +102,3 @@ def _failed(line: ServiceUptime, report: Report) -> str:
     if divides_by_requests or report.counts_all_time:
         return f"{line.failed_requests:,} of {line.requests:,}"
     return f"{line.failed_requests:,} in the time that counts"
-
-
-def _credit(line: ServiceUptime) -> str:
-    if line.credit is None:
-        return NOTHING
-    if line.credit:
-        return wording.credit(line)
-    return "not known" if line.credit_is_minimum else "none"

@@ -17,6 +17,7 @@ from cfa.reports.model.report import (
 )
 from cfa.uptime.timeline import MIN_WATCHED, Uptime
 from fivenines_core.model import formatting, uptime_wording
+from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_customers import CustomerLine
 from fivenines_core.wire.latency_limit import latency_bounds
@@ -262,6 +263,15 @@ def credit(line: ServiceUptime | CustomerLine) -> str:
     """Format a credit that is owed: ``10 %``, ``3 days`` or ``at least 10 %``."""
     amount = f"{line.credit_percent:g} %" if line.credit_days is None else days(line.credit_days)
     return f"at least {amount}" if line.credit_is_minimum else amount
+
+
+def credit_cell(line: ServiceUptime | CustomerLine, if_unsettled: str) -> str:
+    """Format a table's cell for a credit. ``if_unsettled`` is the text for a credit of 0 that is only a minimum."""
+    if line.credit is None:  # the contract has no credits, or none before its period ends
+        return NOTHING
+    if line.credit:
+        return credit(line)
+    return if_unsettled if line.credit_is_minimum else "none"
 
 
 def counted(count: int, noun: str) -> str:
