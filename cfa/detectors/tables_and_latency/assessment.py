@@ -15,11 +15,11 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import VERDICT_ALPHA
 from cfa.detectors.tables_and_latency.policy import SEGMENTS
-from cfa.detectors.tables_and_latency.rings import BAD, GOOD, SegmentedWindows
+from cfa.detectors.tables_and_latency.rings import SegmentedWindows
 from cfa.statistics.beta import log_factorial
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Verdict
-from cfa.statistics.windows import Counts
+from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.wire.arrays import Floats
 
 CHUNK = 16_384

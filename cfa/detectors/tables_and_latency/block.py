@@ -18,12 +18,12 @@ from numpy.typing import NDArray
 
 from cfa.detectors.tables_and_latency.assessment import WindowAssessment
 from cfa.detectors.tables_and_latency.policy import FIVE_MINUTES, FRESH_SECONDS, HOT_LOG_E, HOUR, SEGMENTS
-from cfa.detectors.tables_and_latency.rings import BAD, GOOD, SegmentedWindows
+from cfa.detectors.tables_and_latency.rings import SegmentedWindows
 from cfa.detectors.tables_and_latency.rowsets import minus, union
 from cfa.statistics.count_evidence import BulkSequentialTest, Rows, log_threshold
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.packing import pack, unpack
-from cfa.statistics.windows import Counts
+from cfa.statistics.windows import BAD, GOOD, Counts
 
 MAX_UPDATES_PER_TICK = 100_000
 """The most rows whose evidence is updated in one tick.

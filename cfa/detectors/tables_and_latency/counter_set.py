@@ -22,13 +22,12 @@ from numpy.typing import NDArray
 from cfa.detectors.tables_and_latency import layout
 from cfa.detectors.tables_and_latency.block import RowBlock, RowEvidence, SlotCounts, sum_slots
 from cfa.detectors.tables_and_latency.layout import BOTH_SIDES, ROWS_PER_PAIR, SERVICE_ROWS
-from cfa.detectors.tables_and_latency.rings import BAD, GOOD, KINDS
 from cfa.detectors.tables_and_latency.table_index import VANTAGES, TableIndex
 from cfa.statistics.count_evidence import Rows, significant_mask
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack
-from cfa.statistics.windows import KIND_OF, Counts
+from cfa.statistics.windows import BAD, GOOD, KIND_OF, KINDS, Counts
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments
 

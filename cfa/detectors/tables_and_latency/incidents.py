@@ -26,7 +26,6 @@ from cfa.detectors.tables_and_latency.policy import (
     MIN_SERVICE_TABLES,
     SERVICE_TABLE_FRACTION,
 )
-from cfa.detectors.tables_and_latency.rings import BAD
 from cfa.detectors.tables_and_latency.rowsets import distinct, union, within
 from cfa.detectors.tables_and_latency.table_index import UNGROUPED, VANTAGES
 from cfa.detectors.tables_and_latency.tracker import AlertTracker
@@ -34,6 +33,7 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Verdict, verdict
+from cfa.statistics.windows import BAD
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.part import SUM_OF_PARTS, parse_part
 

@@ -33,7 +33,6 @@ from cfa.detectors.tables_and_latency.describe import AlertContext, details_of
 from cfa.detectors.tables_and_latency.incidents import TableIncidents
 from cfa.detectors.tables_and_latency.layout import row_of, side_of
 from cfa.detectors.tables_and_latency.older_releases import InheritedIncidents, StoredInheritance
-from cfa.detectors.tables_and_latency.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.tables_and_latency.table_index import VANTAGES
 from cfa.detectors.tables_and_latency.tracker import AlertTracker, StoredAlerts
 from cfa.detectors.tables_and_latency.views import slow_to_detect_tables
@@ -44,7 +43,7 @@ from cfa.incidents.triage import Triage
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
-from cfa.statistics.windows import KIND_OF, sum_by_kind
+from cfa.statistics.windows import BAD, EXCLUDED, GOOD, KIND_OF, sum_by_kind
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import counted_name, service_of
 from fivenines_core.wire.categories import Level, Source

@@ -25,10 +25,8 @@ from cfa.detectors.tables_and_latency.policy import SEGMENTS
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.packing import pack as pack_array
 from cfa.statistics.packing import unpack
-from cfa.statistics.windows import Counts
+from cfa.statistics.windows import BAD, GOOD, KINDS, Counts
 
-KINDS = 3
-GOOD, BAD, EXCLUDED = range(KINDS)
 MAX_CHUNKS_PER_SLOT = 12
 """The most chunks that a slot may have before they are merged early. Counts that arrive late add extra chunks."""
 

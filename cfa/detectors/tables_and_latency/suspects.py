@@ -11,10 +11,10 @@ import numpy as np
 from cfa.detectors.tables_and_latency.alert import MAX_ROWS_SAMPLED, CounterAlert
 from cfa.detectors.tables_and_latency.counter_set import CounterSet
 from cfa.detectors.tables_and_latency.policy import FIVE_MINUTES, SUSTAINED_SECONDS
-from cfa.detectors.tables_and_latency.rings import BAD, GOOD
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, TICKET_SECONDS
 from cfa.statistics.objective import jeffreys_interval
+from cfa.statistics.windows import BAD, GOOD
 from fivenines_core.model.resources import service_of
 
 MIN_SUSPECT_RATIO = 0.01

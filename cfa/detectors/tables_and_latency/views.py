@@ -16,12 +16,12 @@ from cfa.detectors.tables_and_latency.block import RowBlock
 from cfa.detectors.tables_and_latency.counter_set import CounterSet
 from cfa.detectors.tables_and_latency.layout import ROWS_PER_PAIR, SERVICE_ROWS
 from cfa.detectors.tables_and_latency.policy import SEGMENTS, SUSTAINED_SECONDS, THIRTY_DAYS
-from cfa.detectors.tables_and_latency.rings import BAD, EXCLUDED, GOOD
 from cfa.detectors.tables_and_latency.table_index import UNGROUPED, VANTAGES
 from cfa.statistics.count_evidence import Rows
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability, budget_remaining, burn_rate, verdict
 from cfa.statistics.outage import WINDOWS_UP_TO_DAY, seconds_to_detect, to_json_seconds
+from cfa.statistics.windows import BAD, EXCLUDED, GOOD
 
 ORDERS = {"burned": THIRTY_DAYS, **{segment.name: w for w, segment in enumerate(SEGMENTS)}}
 """The window index for each sort order: ``burned`` uses the 30-day budget, a window's name its burn rate."""

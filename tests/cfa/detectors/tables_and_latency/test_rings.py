@@ -11,7 +11,8 @@ from hypothesis import strategies as st
 from cfa.config.policy import WINDOWS
 from cfa.detectors.tables_and_latency.columns import merge_columns, pack
 from cfa.detectors.tables_and_latency.policy import SEGMENTS
-from cfa.detectors.tables_and_latency.rings import KINDS, SegmentedWindows
+from cfa.detectors.tables_and_latency.rings import SegmentedWindows
+from cfa.statistics.windows import KINDS
 
 ROWS = 5
 BEGIN = 1_795_000_000
