@@ -24,14 +24,14 @@ from canary.web.keep import Source, extract
 from canary.web.logins import login_secrets, secret_headers
 from canary.web.message import Message, build_message
 from canary.web.oauth2 import bearer_token
-from canary.web.redirects import REDIRECTS, is_upgrade, redirected, resolve_url
+from canary.web.redirects import is_upgrade, redirected, resolve_url
 from canary.web.request import HttpRequest
 from canary.web.sent_secrets import body_secrets, http_secrets
 from canary.web.session import Session, cookie_target
 from canary.web.templates import NO_VALUES, PLACEHOLDER, Values, fill_url
 from canary.web.visible_text import MAX_CHARS
 from fivenines_core.io.oauth2 import TokenCache
-from fivenines_core.model.http_urls import UrlTarget, parse_target, split_url
+from fivenines_core.model.http_urls import REDIRECTS, UrlTarget, parse_target, split_url
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.attributes import REDIRECTED_TO, fitting
 from fivenines_core.wire.categories import Connection, Phase

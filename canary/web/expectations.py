@@ -20,10 +20,10 @@ from canary.patterns.match import Match, PatternTooSlow, Search
 from canary.web.conditions import parse_condition
 from canary.web.content_coding import decode_body, decompress
 from canary.web.escaped_text import contains_text
-from canary.web.redirects import REDIRECTS
 from canary.web.request import HttpRequest
 from canary.web.statuses import accepted_codes
 from canary.web.templates import Values, fill, fill_value
+from fivenines_core.model.http_urls import REDIRECTS
 from fivenines_core.model.masking import MASK, SECRET_NAME, without_secrets
 
 _MAX_SHOWN_CHARS = 80

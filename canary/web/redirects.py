@@ -8,7 +8,6 @@ from urllib.parse import quote, urljoin, urlsplit
 from canary.web.message import Message
 from fivenines_core.model.http_urls import UrlTarget, split_url
 
-REDIRECTS = frozenset({301, 302, 303, 307, 308})
 MAX_URL_CHARS = 16 * 1024
 
 _HOST = re.compile(r"(?=.{1,254}\Z)(?:[\w-]{1,63}\.)*[\w-]{1,63}\.?|[0-9a-f.]*:[0-9a-f:.]+", re.ASCII)

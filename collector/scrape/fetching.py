@@ -15,10 +15,10 @@ from collector.scrape.reader import PAGE_LIMITS, FetchLimits, ScrapeReader
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import read_within
 from fivenines_core.io.secret_file import read_secret, read_token
+from fivenines_core.model.http_urls import REDIRECTS
 from fivenines_core.wire.error_body import error_in
 
 REDIRECTS_MAX = 10
-_REDIRECTS = (301, 302, 303, 307, 308)
 _LOGIN_HINT = "the login is missing or refused; set token_file, or username and password_file, and tenant if needed"
 
 
@@ -90,7 +90,7 @@ async def _follow_redirects(
         async with session.get(
             str(url), headers={**headers, **login}, ssl=tls, timeout=timeout, allow_redirects=False
         ) as response:
-            if response.status in _REDIRECTS and "Location" in response.headers:
+            if response.status in REDIRECTS and "Location" in response.headers:
                 url = _redirect_target(url, response.headers["Location"])
                 is_own = is_own and is_same_server(first, url)
                 continue

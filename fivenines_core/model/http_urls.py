@@ -13,6 +13,7 @@ from fivenines_core.model.input_kinds import Line
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import shorten
 
+REDIRECTS = frozenset({301, 302, 303, 307, 308})
 MAX_SUMMARY_CHARS = 256
 """A collector refuses a whole batch if the summary of one request is longer."""
 _PATH_SAFE = "/%:@!$&'()*+,;=-._~"

@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 from canary.client.trace import Trace
 from fivenines_core.io.validation_errors import written_key
+from fivenines_core.model.http_urls import REDIRECTS
 from fivenines_core.model.reasons import REASONS, step_of
 
-REDIRECTS = (301, 302, 303, 307, 308)
 SETTINGS_BY_STATUS = {401: "headers", 403: "headers", 404: "the path"}
 _SHORT_AND_FULL = re.compile(r"(\w+) \((\w+)\)")
 
