@@ -16,9 +16,8 @@ from fivenines_core.model.gap_wording import MAX_NAMED, time_range
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.arrays import Ints
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.interval import INTERVAL_SECONDS, INTERVALS_PER_HOUR
 
-INTERVALS_PER_HOUR = 3_600 // INTERVAL_SECONDS
 MIN_MISSING_HOURS = 6
 """Only the hours in which another server has lines are counted. Fewer may be a deployment, or a quiet night."""
 HOURS_AROUND = 24

@@ -4,6 +4,7 @@ from math import ceil
 
 INTERVAL_SECONDS = 300
 MINUTES_PER_INTERVAL = INTERVAL_SECONDS // 60
+INTERVALS_PER_HOUR = 3_600 // INTERVAL_SECONDS
 BAD_MINUTE_PERCENT = 5
 """A minute is *bad* if at least this percentage of its requests failed."""
 BAD_MINUTE_SHARE = BAD_MINUTE_PERCENT / 100

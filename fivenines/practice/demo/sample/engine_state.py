@@ -19,13 +19,10 @@ from fivenines.practice.demo.sample.counts import SampleCounts
 from fivenines.practice.demo.sample.records import SampleRecords
 from fivenines.practice.demo.shop.names import SERVICE, SERVICES
 from fivenines_core.model.spans import Span
-from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Source
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.interval import INTERVALS_PER_HOUR
 from fivenines_core.wire.marks import NEVER
-
-INTERVALS_PER_HOUR = HOUR_SECONDS // INTERVAL_SECONDS
 
 
 def write_sample_engine_state(config: Config) -> None:
