@@ -55,6 +55,7 @@ from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.data_folder import data_folder
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.io.disk_watch import watch_disk
 from fivenines_core.io.handover import handing_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
@@ -177,8 +178,8 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
     ``OSError`` if the port is in use or the data folder cannot be written, and ``RuntimeError`` if a destination needs
     a package that is not installed.
     """
-    with data_folder(config.data_dir, "alarm engine"), EngineDatabase(config.data_dir / "cfa.sqlite") as database:
-        await database.run(rename_stored_services, config.data_dir / "cfa.sqlite", config.inventory.renames)
+    with data_folder(config.data_dir, "alarm engine"), EngineDatabase(config.data_dir / ENGINE_DATABASE) as database:
+        await database.run(rename_stored_services, config.data_dir / ENGINE_DATABASE, config.inventory.renames)
         run_active = partial(_run_active, config, database, ports or Ports(), ready)
         if config.pair is None:
             await run_active()

@@ -6,9 +6,10 @@ from pathlib import Path
 from collector.history.storage import open_storage
 from collector.ledger.file import FILE_NAME, database_path
 from fivenines.analysis.dataset import Dataset
-from fivenines.clients.records import INCIDENTS_FILE, Records
+from fivenines.clients.records import Records
 from fivenines.config import Config, load
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 
 
 def from_config(path: str | Path | None = None) -> Dataset:
@@ -31,7 +32,7 @@ def from_files(path: str | Path, *, config: str | Path | None = None) -> Dataset
     for data_dir in (folder / "collector", folder):
         if database_path(data_dir).exists():
             collector = settings.collector.model_copy(update={"data_dir": data_dir})
-            incidents = folder / "cfa" / INCIDENTS_FILE
+            incidents = folder / "cfa" / ENGINE_DATABASE
             return Dataset(
                 dataclasses.replace(records, counts=collector, incidents=incidents if incidents.exists() else None)
             )

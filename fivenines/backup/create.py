@@ -7,7 +7,7 @@ from pathlib import Path
 
 from collector.ledger.file import database_path
 from fivenines.backup.archive import describe_files, pack
-from fivenines.backup.layout import ENGINE_DATABASE, ConfigFiles, Layout
+from fivenines.backup.layout import ConfigFiles, Layout
 from fivenines.backup.manifest import (
     COLLECTOR,
     CONFIG,
@@ -24,6 +24,7 @@ from fivenines.backup.scratch import require_space, scratch_folder
 from fivenines.backup.snapshot import copy_config, copy_state, state_size
 from fivenines.backup.storage import Storage
 from fivenines.backup.verify import FORMATS, Steps, Verified, no_progress, unpack_and_verify
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.model.release import __version__
 
 

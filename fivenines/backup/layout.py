@@ -15,8 +15,6 @@ from fivenines_core.io.secret_file import files_in
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.settings import File, Setting, walk
 
-ENGINE_DATABASE = "cfa.sqlite"
-LEDGER_JOURNAL = "ledger.journal"
 SCHEDULE_FILE = "last-backup.json"
 SET_ASIDE_PREFIX = "before-restore-"
 _SKIPPED = (

@@ -13,10 +13,12 @@ from pathlib import Path
 
 from cfa.state.database import EngineDatabase
 from collector.gateway.folder import GatewayFolder
-from fivenines.backup.layout import ENGINE_DATABASE, LEDGER_JOURNAL, SET_ASIDE_PREFIX, Layout
+from collector.ledger.journal import FILE_NAME as LEDGER_JOURNAL
+from fivenines.backup.layout import SET_ASIDE_PREFIX, Layout
 from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, MAIN_CONTENTS, STATE, BackupError
 from fivenines.backup.naming import timestamp
 from fivenines.backup.scratch import require_space
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.io.durable_files import make_folder, sync_folder
 
 

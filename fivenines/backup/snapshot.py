@@ -19,8 +19,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from collector.ledger.file import FILE_NAME as LEDGER_DATABASE
+from collector.ledger.journal import FILE_NAME as LEDGER_JOURNAL
 from fivenines.backup.archive import Progress
-from fivenines.backup.layout import ENGINE_DATABASE, LEDGER_JOURNAL, ConfigFiles, Layout
+from fivenines.backup.layout import ConfigFiles, Layout
 from fivenines.backup.manifest import (
     CANARY,
     COLLECTOR,
@@ -33,6 +34,7 @@ from fivenines.backup.manifest import (
     STATE,
     BackupError,
 )
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.model.masking import without_secrets
 

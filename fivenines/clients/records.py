@@ -33,6 +33,7 @@ from collector.queries.ledger import LedgerReader
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.clients.running import running_in
 from fivenines.config import Config
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.part_detail import PartDetail
@@ -40,8 +41,6 @@ from fivenines_core.model.renames import Renames
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.totals import Totals
-
-INCIDENTS_FILE = "cfa.sqlite"
 
 
 class HistorySource:
@@ -94,7 +93,7 @@ class Records:
         engine_folder = cfa.data_dir
         if "data_dir" not in cfa.model_fields_set and (config.state_dir / "cfa").exists():
             engine_folder = config.state_dir / "cfa"
-        engine_file = engine_folder / INCIDENTS_FILE
+        engine_file = engine_folder / ENGINE_DATABASE
         hosts = [urlsplit(url).hostname for url in cfa.ledger_urls]
         is_ledger_local = len(hosts) == 1 and hosts[0] in (collector.host, "localhost", "127.0.0.1", "::1")
         return cls(

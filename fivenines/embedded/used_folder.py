@@ -10,6 +10,7 @@ from collector.ledger.file import database_path
 from fivenines.config import Config, remembered_renames
 from fivenines.config.changes import services_in
 from fivenines.config.renames import RENAMES_FILE, reused_names
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.model.formatting import join_names
@@ -72,7 +73,7 @@ def _state_files(resolved: Config) -> dict[Path, str]:
     """Return the files that cannot be made again, each with its content in a user's words."""
     return {
         database_path(resolved.collector.data_dir): "the counts of earlier probes",
-        resolved.cfa.data_dir / "cfa.sqlite": "incidents, acknowledgements, silences and maintenance windows",
+        resolved.cfa.data_dir / ENGINE_DATABASE: "incidents, acknowledgements, silences and maintenance windows",
         resolved.state_dir / RENAMES_FILE: "the former names of services",
     }
 

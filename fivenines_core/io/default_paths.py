@@ -4,3 +4,5 @@ from pathlib import Path
 
 DEFAULT_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 DEFAULT_STATE_DIR = Path(".fivenines")
+ENGINE_DATABASE = "cfa.sqlite"
+"""The name of the database in the alarm engine's folder."""

@@ -47,6 +47,7 @@ from fivenines.commands.shared.options import (
 from fivenines.commands.shared.times import format_time, read_past_range
 from fivenines.config import Config
 from fivenines_core.io.client_tls import collector_tls
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.text_file import read_text_file
 
@@ -129,7 +130,7 @@ def _recorded_incidents(settings: Config, since: float, until: float, *, offline
     renames = settings.cfa.inventory.renames
     if not offline:
         return fetch_incidents(AlarmEngineClient.from_config(settings.cfa), since, until, renames)
-    path = settings.cfa.data_dir / "cfa.sqlite"
+    path = settings.cfa.data_dir / ENGINE_DATABASE
     if not path.exists():
         typer.echo(f"fivenines backtest: {path} does not exist, so no missed page can be found", err=True)
         return []

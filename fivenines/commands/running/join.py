@@ -17,11 +17,11 @@ from canary.joining.centre import Centre
 from canary.joining.folder import JoinedFolder, JoinError, LastContact, Membership, Status
 from canary.joining.gateway_link import Unreachable
 from canary.joining.process import permissions_of
-from fivenines.commands.running.joined_folder import CONFIG_FILES, StateDirOption, run_canary, say
+from fivenines.commands.running.joined_folder import StateDirOption, run_canary, say
 from fivenines.commands.shared.flag_kinds import names_option
 from fivenines.commands.shared.output import fail
 from fivenines.embedded.runtime import keep_heap_small, run
-from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.io.secret_file import read_secret
 from fivenines_core.model.join_token import JoinToken
@@ -136,7 +136,7 @@ def join(
 
 def _refuse_a_centre(folder: JoinedFolder, *, has_own_state_dir: bool) -> None:
     """Raise ``JoinError`` if a centre uses this folder. With ``--state-dir``, a configuration file is no obstacle."""
-    signs = [*(() if has_own_state_dir else CONFIG_FILES), *(folder.state_dir / name for name in CENTRE_FOLDERS)]
+    signs = [*(() if has_own_state_dir else DEFAULT_FILES), *(folder.state_dir / name for name in CENTRE_FOLDERS)]
     if sign := next((path for path in signs if path.exists()), None):
         raise JoinError(f"this folder belongs to a centre, since it has {sign}; join from an empty folder")
 

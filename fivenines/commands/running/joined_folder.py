@@ -19,13 +19,12 @@ from canary.joining.process import WRONG_CLOCK_SECONDS, JoinedCanary
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
 from fivenines.embedded.supervision import Supervision
-from fivenines_core.io.default_paths import DEFAULT_STATE_DIR
+from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.model.exception_groups import first_cause
 from fivenines_core.model.join_token import TOKEN_VARIABLES
 from fivenines_core.model.plain_text import one_line
 
-CONFIG_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 USUAL_QUEUED_BATCHES = 2
 
 StateDirOption = Annotated[
@@ -42,7 +41,7 @@ def up(state_dir: StateDirOption = None, _quiet: Annotated[bool, typer.Option("-
     folder = JoinedFolder(state_dir or DEFAULT_STATE_DIR)
     try:
         with folder.lock():
-            if state_dir is None and any(file.exists() for file in CONFIG_FILES):
+            if state_dir is None and any(file.exists() for file in DEFAULT_FILES):
                 say("this folder has joined a centre, so its fivenines.yaml is not used")
             run_canary(folder, _membership(folder))
     except (JoinError, OSError, ValueError) as error:

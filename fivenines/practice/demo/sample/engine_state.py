@@ -18,6 +18,7 @@ from fivenines.config import Config
 from fivenines.practice.demo.sample.counts import SampleCounts
 from fivenines.practice.demo.sample.records import SampleRecords
 from fivenines.practice.demo.shop.names import SERVICE, SERVICES
+from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Source
@@ -28,7 +29,7 @@ from fivenines_core.wire.marks import NEVER
 def write_sample_engine_state(config: Config) -> None:
     """Write the database, if this demo has sample history and no database yet. An interrupted attempt leaves none."""
     until = config.cfa.inventory.sample_until
-    path = config.cfa.data_dir / "cfa.sqlite"
+    path = config.cfa.data_dir / ENGINE_DATABASE
     if until is None or path.exists():
         return
     counts = SampleCounts(config, until)
