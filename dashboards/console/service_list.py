@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from dashboards.status.groups import WITHOUT_GROUP
 from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_services import TROUBLED_STATES, Service, ServiceGroup, Services
 
@@ -11,7 +12,6 @@ DETAILED_CARDS_MAX = 3
 CARDS_MAX = 5
 """More services than this are shown as a table."""
 IN_TROUBLE = "Needs attention"
-WITHOUT_GROUP = "Other services"
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,8 +14,6 @@ from fivenines_core.model.gap_wording import MAX_NAMED, time_range
 from fivenines_core.model.spans import clip, union
 from fivenines_core.wire.traffic import OTHER
 
-NO_VERDICT = "no verdict"
-
 
 class TenantRow(NamedTuple):
     """One line's cells."""
@@ -50,7 +48,7 @@ def tenants_outcome(report: Report) -> str:
     lines = [line for line in report.uptime if line.about.name != OTHER] or report.uptime
     verdicts = Counter(_verdict(line, report) for line in lines)
     counts = [
-        f"{count:,} with {verdict}" if verdict == NO_VERDICT else f"{count:,} {verdict}"
+        f"{count:,} with {verdict}" if verdict == wording.NO_VERDICT else f"{count:,} {verdict}"
         for verdict, count in verdicts.items()
     ]
     allowed = DurationFormat(report).allowed(report.objective)
@@ -80,7 +78,7 @@ def recorded_lines(report: Report) -> Iterator[tuple[str, str]]:
 def _verdict(line: ServiceUptime, report: Report) -> str:
     if line.uptime_verdict == "met":
         return "met so far" if report.until < report.end else "met"
-    return "missed" if line.uptime_verdict == "missed" else NO_VERDICT
+    return "missed" if line.uptime_verdict == "missed" else wording.NO_VERDICT
 
 
 def _downtime(line: ServiceUptime, durations: DurationFormat) -> str:

@@ -22,6 +22,7 @@ from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_customers import CustomerLine
 from fivenines_core.wire.latency_limit import latency_bounds
 
+NO_VERDICT = "no verdict"
 SOURCES = {
     "server": "Servers",
     "canary": "Canaries",

@@ -4,12 +4,11 @@ from collections.abc import Iterator
 
 from cfa.reports.model.report import ContractTerms, ServiceUptime
 from cfa.reports.rendering.public_blocks import NO_DATA
+from cfa.reports.rendering.wording import NO_VERDICT
 from cfa.reports.rendering.workbook_cells import MINUTES, SHARE, Formula, SummaryRow, in_minutes
 from cfa.reports.rendering.workbook_rows import LineSheets
 from cfa.uptime.timeline import MIN_WATCHED
 from fivenines_core.model.contracts import CREDIT_DIGITS, Counting, are_in_days
-
-NO_VERDICT = "no verdict"
 
 
 def term_entries(contract: ContractTerms, counted_seconds: float) -> Iterator[SummaryRow]:
