@@ -33,7 +33,7 @@ _SMTP_LINE = rb"(?m)^(?!\d{3}-).*\n"
 _IMAP_TAGGED_LINE = rb"(?m)^(?!\* ).*\n"
 """The line that answers an IMAP command, such as ``A1 OK``. Any before it begin with an asterisk."""
 _FIRST_BYTE = rb"(?s)\A."
-_POSTGRES_SSL_REQUEST = struct.pack("!II", 8, 80877103)
+POSTGRES_SSL_REQUEST = struct.pack("!II", 8, 80877103)
 """The message's length and a fixed code. The server replies with one byte: S to accept TLS, or N."""
 _DIALOGUES = {
     "smtp": (  # RFC 3207
@@ -46,7 +46,7 @@ _DIALOGUES = {
         _Step("STARTTLS", b"A1 STARTTLS\r\n", _IMAP_TAGGED_LINE, b"A1 OK"),
     ),
     "pop3": (_Step("greeting", b"", _LINE, b"+OK"), _Step("STLS", b"STLS\r\n", _LINE, b"+OK")),  # RFC 2595, section 4
-    "postgres": (_Step("SSLRequest", _POSTGRES_SSL_REQUEST, _FIRST_BYTE, b"S"),),
+    "postgres": (_Step("SSLRequest", POSTGRES_SSL_REQUEST, _FIRST_BYTE, b"S"),),
 }
 
 

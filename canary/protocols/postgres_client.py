@@ -5,7 +5,6 @@ import contextlib
 import re
 import socket
 import ssl
-import struct
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -15,6 +14,7 @@ from typing import Any
 import asyncpg
 
 from canary.client.probe import Probe
+from canary.client.starttls import POSTGRES_SSL_REQUEST
 from canary.client.trace import AttemptFailed
 from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
@@ -24,8 +24,6 @@ from fivenines_core.wire.categories import Phase
 
 HANG_UP_SECONDS = 1.0
 """The time for cancelling a statement and logging out. A server does not notice by itself that a waiting client left."""
-_SSL_REQUEST = struct.pack("!II", 8, 80877103)
-"""The protocol's SSLRequest message: its length and a fixed code. The server replies S to accept TLS, or N."""
 _REASONS = {  # by the start of the SQLSTATE: "PostgreSQL Error Codes", appendix A of its manual
     "28": "login_refused",
     "53300": "too_many_connections",
@@ -87,7 +85,7 @@ class Route:
     async def _negotiate_tls(self, sock: socket.socket) -> bool:
         if self._sslmode == "disable":
             return False
-        await self._loop.sock_sendall(sock, _SSL_REQUEST)
+        await self._loop.sock_sendall(sock, POSTGRES_SSL_REQUEST)
         match await self._loop.sock_recv(sock, 1):
             case b"S":
                 self._is_tls_offered = True

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from cfa.statistics.objective import availability, cell_verdict
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.recent_latency import RecentLatency
-from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.counts import BUCKETS, NO_LATENCY
 from fivenines_core.wire.latency_limit import latency_bounds
 
 SECONDS = 60
@@ -25,7 +25,6 @@ OLD_SLOTS = 64
 GOOD, BAD, EXCLUDED, UNOBSERVED, LATENCY = range(5)
 ROW_WIDTH = 1 + LATENCY + BUCKETS
 """A row holds a cell's index, its four counts and its latency buckets."""
-_NO_LATENCY = (0,) * BUCKETS
 
 RETURN_SECONDS = 15.0
 """The length of silence after which a zone counts as absent; its next result marks its return."""
@@ -96,7 +95,7 @@ class StatusMatrix:
             return
         zone, check, _operation, _connection = self.cells[cell]
         second = min(int(at), self._second)
-        histogram = latency if len(latency) == BUCKETS else _NO_LATENCY
+        histogram = latency if len(latency) == BUCKETS else NO_LATENCY
         self._rows_by_second.setdefault(second, array("q")).extend((cell, *counts, *histogram))
         self.recent_latency.add(check, second, histogram)
         if any(counts[:UNOBSERVED]):

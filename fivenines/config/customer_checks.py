@@ -16,12 +16,10 @@ from fivenines_core.io.yaml_node import KeyPath
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.part import Part, parse_name, parts_among
 
-_Findings = Iterator[tuple[KeyPath, str]]
-
 
 def customer_problems(
     customers: Mapping[str, CustomerSettings], slas: Collection[str], pages: Collection[str], inventory: Inventory
-) -> _Findings:
+) -> Iterator[tuple[KeyPath, str]]:
     """Yield each SLA, line or page that a customer cannot have."""
     page_owners: dict[str, str] = {}
     for name, customer in customers.items():
@@ -54,7 +52,7 @@ def _line_problem(name: str, inventory: Inventory) -> str | None:
     return name_problem(name, inventory)
 
 
-def customer_warnings(cfa: CfaConfig, slas: Collection[str]) -> _Findings:
+def customer_warnings(cfa: CfaConfig, slas: Collection[str]) -> Iterator[tuple[KeyPath, str]]:
     """Yield the settings that have no effect, may show one customer's figures to another, or may make mail fail."""
     if slas and cfa.inventory.services and not cfa.customers:  # without services, the file is for `report --log`
         yield ("slas",), "they have no effect without customers; add customers, each with its sla and services"
@@ -63,7 +61,7 @@ def customer_warnings(cfa: CfaConfig, slas: Collection[str]) -> _Findings:
     yield from _mail_warnings(cfa)
 
 
-def _part_warnings(cfa: CfaConfig) -> _Findings:
+def _part_warnings(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     owners: dict[Part, list[str]] = {}
     for customer in cfa.customers:
         for part in parts_among(customer.covered):
@@ -76,7 +74,7 @@ def _part_warnings(cfa: CfaConfig) -> _Findings:
             yield ("customers", others[0], "services"), message
 
 
-def _page_warnings(cfa: CfaConfig) -> _Findings:
+def _page_warnings(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     owners = {part: customer.name for customer in cfa.customers for part in parts_among(customer.covered)}
     pages = {page.name: page for page in cfa.status_pages}
     for customer in cfa.customers:
@@ -88,7 +86,7 @@ def _page_warnings(cfa: CfaConfig) -> _Findings:
                 yield ("customers", customer.name, "page"), message
 
 
-def _mail_warnings(cfa: CfaConfig) -> _Findings:
+def _mail_warnings(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     server = cfa.customer_mail_server
     recipient = next((customer for customer in cfa.customers if customer.to), None)
     has_public_reports = cfa.has_own_customer_mail_server and any(report.public for report in cfa.all_reports)

@@ -9,8 +9,6 @@ from fivenines_core.model.contracts import SAMPLES_PER_INTERVAL, Sla
 from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.wire.part import Part, ServiceOrPart, WholeService
 
-_Findings = Iterator[tuple[KeyPath, str]]
-
 
 def _covered_lines(cfa: CfaConfig) -> list[tuple[Sla, ServiceOrPart, MonitoredService]]:
     """Return the contract, the line and the line's service for the lines that customers have.
@@ -26,7 +24,7 @@ def _covered_lines(cfa: CfaConfig) -> list[tuple[Sla, ServiceOrPart, MonitoredSe
     return list(covered.values())
 
 
-def source_problems(cfa: CfaConfig) -> _Findings:
+def source_problems(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
     """Yield each ``uptime_from`` that names no source of a customer's line, whose uptime would then never be known."""
     for sla, line, service in _covered_lines(cfa):
         named = sla.counting.uptime_from
@@ -38,7 +36,7 @@ def source_problems(cfa: CfaConfig) -> _Findings:
             yield ("slas", sla.name, "uptime_from"), f"{line} has no results from {' or '.join(named)}; {remedy}"
 
 
-def sample_warnings(cfa: CfaConfig, collector: CollectorConfig) -> _Findings:
+def sample_warnings(cfa: CfaConfig, collector: CollectorConfig) -> Iterator[tuple[KeyPath, str]]:
     """Yield each source whose counts are too far apart for the intervals of a customer's contract."""
     scraped = {(each.service, each.counted_by) for each in collector.service_counters if each.source == "page"}
     for sla, name in dict.fromkeys((sla, service.name) for sla, _, service in _covered_lines(cfa)):

@@ -26,7 +26,7 @@ CountVector = tuple[int, ...]
 """``WIDTH`` integers: counts in the order of ``OUTCOMES``, then the latency buckets."""
 
 EMPTY: CountVector = (0,) * WIDTH
-_NO_LATENCY = (0,) * BUCKETS
+NO_LATENCY = (0,) * BUCKETS
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,7 @@ class LedgerKey:
 def count_vector_of(reading: Reading) -> CountVector:
     """Return a reading's outcome counts and latency buckets as one vector."""
     counts = reading.counts
-    return (*[counts.get(outcome, 0) for outcome in OUTCOMES], *(reading.latency or _NO_LATENCY))
+    return (*[counts.get(outcome, 0) for outcome in OUTCOMES], *(reading.latency or NO_LATENCY))
 
 
 def merge(first: CountVector, second: CountVector) -> CountVector:

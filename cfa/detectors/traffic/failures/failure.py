@@ -20,8 +20,6 @@ from cfa.statistics.shares import is_clearly_worse
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.marks import NEVER, Timestamp
 
-StoredSpan = tuple[Timestamp, Timestamp]
-
 
 class OpenFailure(msgspec.Struct, kw_only=True):
     """An open failure of a part, or of the whole, as one source counts it."""
@@ -30,8 +28,8 @@ class OpenFailure(msgspec.Struct, kw_only=True):
     limit: float
     """The lowest share that would have met the paging rule when the failure began."""
     usual_share: float = 0.0
-    first_count: StoredSpan = (NEVER, NEVER)
-    last_count: StoredSpan = (NEVER, NEVER)
+    first_count: Span = (NEVER, NEVER)
+    last_count: Span = (NEVER, NEVER)
     """The times that its first and its latest failing count cover."""
     failed_at: Timestamp = NEVER
     """The latest tick whose new counts began or continued it."""
