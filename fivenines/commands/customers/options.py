@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from cfa.reports.model.period import Period
-from fivenines.commands.shared.output import fail
+from fivenines.commands.shared.output import exit_on, fail
 
 PERIOD_FORMS = "A month such as 2026-11, or else 2026-Q4, 2026-W47 or 2026."
 FinishedMonthOption = Annotated[str, typer.Option("--month", help=f"{PERIOD_FORMS} Default: the last finished month.")]
@@ -19,10 +19,8 @@ def period_or_last_month(typed: str, zone: str) -> str:
     if not typed:
         running = Period.containing(time.time(), "month", zone)
         return Period.containing(running.start - 1, "month", zone).name
-    try:
+    with exit_on(ValueError, prefix="--month"):
         return Period.parse(typed, zone).name
-    except ValueError as error:
-        fail(f"--month: {error}")
 
 
 def format_of(out: Path, formats: Sequence[str]) -> str:

@@ -7,6 +7,7 @@ import typer
 
 from dashboards.prometheus import PROMETHEUS_URL
 from fivenines.commands.shared.options import FINDING, ConfigOption, fail, load_config_or_exit, load_effective_config
+from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.writing import writing_to
 from fivenines.config.origin import Purpose
 
@@ -72,7 +73,5 @@ def push(config: ConfigOption = None) -> None:
     from dashboards.grafana import GrafanaError  # noqa: PLC0415
     from dashboards.grafana import push as push_boards  # noqa: PLC0415
 
-    try:
+    with exit_on(GrafanaError, prefix="fivenines dashboards push"):
         push_boards(load_config_or_exit(config, purpose=Purpose(("grafana",))).grafana, on_pushed=typer.echo)
-    except GrafanaError as error:
-        fail(f"fivenines dashboards push: {error}")

@@ -4,7 +4,6 @@ from typing import Annotated, Literal
 
 import typer
 
-from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.commands.on_call.excluding import exclude_incident, members_in_incident, print_outages, undo_exclusion
 from fivenines.commands.on_call.explaining import explain_outage, withdraw_explanation
 from fivenines.commands.on_call.incident_actions import (
@@ -17,6 +16,7 @@ from fivenines.commands.on_call.incident_listing import list_incidents, show_inc
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.confirming import YesOption
 from fivenines.commands.shared.connecting import COMPUTING_TIMEOUT_SECONDS, find_instance, operator_client
+from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.flag_kinds import names_option
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import JsonOption, fail
@@ -122,7 +122,7 @@ def incidents(
         "--for": only_for, "--reason": reason, "--public-reason": public_reason, "--undo": undo, "--group": group,
     }  # fmt: skip
     _refuse_misplaced_options(words, services, action_options)
-    try:
+    with exit_on_error("incidents"):
         match words:
             case ["list"]:
                 list_incidents(
@@ -175,8 +175,6 @@ def incidents(
                 change(patient_client, name, body, yes=yes, as_json=as_json)
             case _:
                 fail(f"fivenines incidents: expected one of: {USAGE_FORMS}")
-    except (EngineUnreachable, RequestRejected) as error:
-        fail(f"fivenines incidents: {error}")
 
 
 def _refuse_misplaced_options(words: list[str], services: list[str], options: dict[str, object]) -> None:

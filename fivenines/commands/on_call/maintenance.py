@@ -45,7 +45,7 @@ from fivenines.commands.shared.options_operators import (
     print_mutes,
     with_group_members,
 )
-from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines.commands.shared.output import FINDING, JsonOption, exit_on, fail, print_json
 from fivenines.commands.shared.times import format_time, format_time_range
 from fivenines_core.model.part_scopes import listed_services, parts_in
 from fivenines_core.model.resources import owner_of
@@ -129,10 +129,8 @@ def add(
 def _parse_time_zone(text: str) -> ZoneInfo:
     from fivenines_core.model.time_zones import canonical_time_zone, time_zone_doubt  # noqa: PLC0415 - slow to import
 
-    try:
+    with exit_on(ValueError, prefix="--time-zone"):
         name = canonical_time_zone(text)
-    except ValueError as error:
-        fail(f"--time-zone: {error}")
     if doubt := time_zone_doubt(name):
         warn("--time-zone", doubt)
     return ZoneInfo(name)

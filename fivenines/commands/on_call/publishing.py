@@ -9,7 +9,7 @@ from dashboards.console.publishing import addressee_text, latest_update
 from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.display.views import escape_for_terminal
-from fivenines.commands.shared.output import fail
+from fivenines.commands.shared.output import exit_on, fail
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status_pages import Addressee, PageLink
 
@@ -24,10 +24,8 @@ def check_addressees(client: AlarmEngineClient, incident: str, text: str, to: Se
         # An older engine has no preview. If the incident is unknown instead, the request to publish will say so.
         return
     if to:
-        try:
+        with exit_on(RequestRejected, prefix="fivenines incidents: --to"):
             client.preview_update(incident, to)
-        except RequestRejected as error:
-            fail(f"fivenines incidents: --to: {error}")
     elif preview.must_choose:
         fail(_request_to_choose(incident, text, preview.choices))
 

@@ -44,6 +44,7 @@ from fivenines.commands.shared.options import (
     load_effective_config,
     print_json,
 )
+from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.times import format_time, read_past_range
 from fivenines.config import Config
 from fivenines_core.io.client_tls import collector_tls
@@ -118,10 +119,8 @@ def backtest(
 
 
 def _load_policy(current: CfaConfig, path: Path) -> CfaConfig:
-    try:
+    with exit_on(ValueError, prefix="fivenines backtest"):
         return apply_policy(current, read_text_file(path), str(path))
-    except ValueError as error:
-        fail(f"fivenines backtest: {error}")
 
 
 def _recorded_incidents(settings: Config, since: float, until: float, *, offline: bool) -> list[Incident]:

@@ -24,7 +24,7 @@ from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option
 from fivenines.commands.shared.group_option import GroupOption, group_members
 from fivenines.commands.shared.name_checks import AnywayOption, check_exclusion_filters, suggest_names
 from fivenines.commands.shared.options_operators import escape_invalid_utf8, format_scope, operator_name
-from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines.commands.shared.output import FINDING, JsonOption, exit_on, fail, print_json
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.times import format_time, format_time_range, read_past_range
 from fivenines_core.model.part_scopes import listed_services, stored_filter, typed_scope
@@ -80,7 +80,7 @@ def verify_(
 
     settings = _load_settings(config)
     collector = settings.collector
-    try:
+    with exit_on(OSError, ValueError, prefix="fivenines ledger verify"):
         history_storages = [_open_history_storage(settings, address) for address in history or ()]
         if empty := [storage.address for storage in history_storages if not storage.list()]:
             fail(f"fivenines ledger verify: nothing to verify: {', '.join(empty)} is empty or does not exist")
@@ -91,8 +91,6 @@ def verify_(
             ledgers = [(folder, _collector_history_storage(settings, folder)) for folder in folders]
         with spinner("verifying the ledger"):
             audit = verify(ledgers, history_storages)
-    except (OSError, ValueError) as error:
-        fail(f"fivenines ledger verify: {error}")
     if as_json:
         findings = [
             {"kind": finding.kind, "place": finding.place, "detail": finding.detail} for finding in audit.findings
@@ -124,11 +122,8 @@ def repair(
     """
     from fivenines.commands.shared.ledger_offline import repair_offline  # noqa: PLC0415
 
-    try:
-        with spinner("repairing the ledger"):
-            result = repair_offline(data_dir or _load_settings(config).collector.data_dir)
-    except OSError as error:
-        fail(f"fivenines ledger repair: {error}")
+    with exit_on(OSError, prefix="fivenines ledger repair"), spinner("repairing the ledger"):
+        result = repair_offline(data_dir or _load_settings(config).collector.data_dir)
     if as_json:
         kept_as, losses = (str(result.kept_as), result.losses) if result else (None, [])
         print_json({"repaired": result is not None, "damaged_file": kept_as, "may_be_lost": losses})
@@ -177,10 +172,8 @@ def exclude(
     if group:
         service = ",".join(group_members(group, settings.cfa.inventory.groups()))
     options = {"service": service, "zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": source}  # fmt: skip
-    try:
+    with exit_on(ValueError, prefix="fivenines ledger exclude"):
         filters = stored_filter({name: value for name, value in options.items() if value is not None})
-    except ValueError as error:
-        fail(f"fivenines ledger exclude: {error}")
     if undo is not None and not (start or end or filters):
         ledger_preview.preview_undo(settings, undo)
         if dry_run:
@@ -217,12 +210,10 @@ def _check_filters(settings: "Config", filters: dict[str, str], start: float, en
     for name in named:
         if name not in services:
             fail(f"No service is called {name!r}. {suggest_names(name, services)} For a former one, add --anyway.")
-    try:
+    with exit_on(OSError, prefix="fivenines ledger exclude"):
         check_exclusion_filters(
             other_filters, start, end, LedgerClient.from_config(settings), settings.collector.data_dir
         )
-    except OSError as error:
-        fail(f"fivenines ledger exclude: {error}")
 
 
 @ledger.command("availability")
@@ -260,11 +251,11 @@ def availability(
     params = {"start": f"{now - lookback:.0f}", "end": f"{now:.0f}"}
     params |= {"table": table} if table else {}
     params |= {"version": str(version)} if version is not None else {}
-    try:
-        with spinner("reading the ledger"):
-            rows = asyncio.run(client.get("/v1/availability", params))
-    except (CollectorUnreachable, LedgerRequestFailed) as error:
-        fail(f"fivenines ledger availability: {error}")
+    with (
+        exit_on(CollectorUnreachable, LedgerRequestFailed, prefix="fivenines ledger availability"),
+        spinner("reading the ledger"),
+    ):
+        rows = asyncio.run(client.get("/v1/availability", params))
     if as_json:
         print_json(rows)
     else:
@@ -297,10 +288,8 @@ def _submit_exclusion(settings: "Config", request: dict[str, Any]) -> int:
     try:
         return int(asyncio.run(LedgerClient.from_config(settings).post("/v1/exclusions", request))["id"])
     except CollectorUnreachable:
-        try:
+        with exit_on(ValueError, OSError, prefix="fivenines ledger exclude"):
             return exclude_offline(settings.collector.data_dir, json.dumps(request).encode(), at=time.time())
-        except (ValueError, OSError) as error:
-            fail(f"fivenines ledger exclude: {error}")
     except LedgerRequestFailed as error:
         fail(f"fivenines ledger exclude: {error}")
 
@@ -308,10 +297,8 @@ def _submit_exclusion(settings: "Config", request: dict[str, Any]) -> int:
 def _list_exclusions(settings: "Config", as_json: bool) -> None:
     from fivenines.commands.shared.ledger_offline import exclusions_offline  # noqa: PLC0415
 
-    try:
+    with exit_on(OSError, prefix="fivenines ledger exclude"):
         exclusions = exclusions_offline(settings.collector.data_dir)
-    except OSError as error:
-        fail(f"fivenines ledger exclude: {error}")
     if as_json:
         print_json(exclusions)
         return

@@ -21,6 +21,7 @@ from fivenines.commands.shared.flag_kinds import names_option, warn
 from fivenines.commands.shared.gap_commands import events_with_commands
 from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
+from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.writing import writing_to
 from fivenines.config import Config
@@ -149,7 +150,7 @@ def report(
     is_on_demand = bool(services) or public
     if is_on_demand and (send or choice is not None):
         fail("fivenines report: --report and --send are for configured reports; leave out --service and --public")
-    try:
+    with exit_on(ValueError, OSError, prefix="fivenines report"):
         if group is not None:
             chosen = settings.cfa.default_report.model_copy(update={"group": group})
         elif is_on_demand:
@@ -159,8 +160,6 @@ def report(
         check_formats(format_names)
         period = period_in(chosen.time_zone)
         content = _load_report(settings, chosen, period, history, services or [])
-    except (ValueError, OSError) as error:
-        fail(f"fivenines report: {error}")
     folder = out or Path("reports", REGION.get() or "")
     _print_gaps_and_records(content)
     _write_files(content, chosen.key, format_names, folder, settings.cfa.supplier.logo_file)
@@ -184,7 +183,7 @@ def _write_report_of_logs(
     from fivenines.log_report.wording import downtime_and_divisor  # noqa: PLC0415
 
     key = options.name or "log"  # it becomes part of the files' names
-    try:
+    with exit_on(ValueError, OSError, prefix="fivenines report"):
         check_formats(formats)
         settings = load_contracts(config, is_needed=config is not None or options.sla is not None)
         if options.sla is None:
@@ -194,8 +193,6 @@ def _write_report_of_logs(
             content, statements = report_under_sla(options, settings.cfa, named_sla(options.sla, settings), period_in)
             statement_formats = ["xlsx"] if "xlsx" in formats else []
             key = f"{key}-{safe_name(options.sla)}"
-    except (ValueError, OSError) as error:
-        fail(f"fivenines report: {error}")
     _write_files(content, key, formats, out, basis=downtime_and_divisor(content))
     if statements and statement_formats:
         folder = out.expanduser() / f"statements-{key}"

@@ -18,6 +18,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.trend_model import DEFAULT_WEEKS, Trends
 from fivenines.commands.display.views import escape_for_terminal
 from fivenines.commands.shared.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config
+from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.progress import progress_bar
 from fivenines.config import Config
 from fivenines_core.model.formatting import sample_note
@@ -74,11 +75,8 @@ def trends(
     from fivenines.commands.display.trend_views import render_trends  # noqa: PLC0415 -- loads the report's modules
 
     settings = load_effective_config(config)
-    try:
-        with progress_bar("Reading the ledger") as progress:
-            result = asyncio.run(_compute(settings, _end_of(until, settings), weeks, progress))
-    except (ValueError, OSError) as error:
-        fail(f"fivenines trends: {error}")
+    with exit_on(ValueError, OSError, prefix="fivenines trends"), progress_bar("Reading the ledger") as progress:
+        result = asyncio.run(_compute(settings, _end_of(until, settings), weeks, progress))
     if service is not None:
         result = _select(result, service, settings)
     if as_json:

@@ -19,7 +19,7 @@ from canary.joining.gateway_link import Unreachable
 from canary.joining.process import permissions_of
 from fivenines.commands.running.joined_folder import StateDirOption, run_canary, say
 from fivenines.commands.shared.flag_kinds import names_option
-from fivenines.commands.shared.output import fail
+from fivenines.commands.shared.output import exit_on
 from fivenines.embedded.runtime import keep_heap_small, run
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
 from fivenines_core.io.optional_output import make_output_optional
@@ -102,7 +102,7 @@ def join(
     """
     make_output_optional()
     folder = JoinedFolder(state_dir or DEFAULT_STATE_DIR)
-    try:
+    with exit_on(JoinError, OSError, ValueError, prefix="fivenines join"):
         saved = folder.membership()
         if saved is None:
             _refuse_a_centre(folder, has_own_state_dir=state_dir is not None)
@@ -130,8 +130,6 @@ def join(
                 say(f"start the canary with: fivenines up{f' --state-dir {state_dir}' if state_dir else ''}")
             else:
                 run_canary(folder, membership)
-    except (JoinError, OSError, ValueError) as error:
-        fail(f"fivenines join: {error}")
 
 
 def _refuse_a_centre(folder: JoinedFolder, *, has_own_state_dir: bool) -> None:

@@ -16,7 +16,7 @@ from prometheus_client import disable_created_metrics
 from canary.joining.announcements import count_checks, describe_clock, describe_unusable
 from canary.joining.folder import JoinedFolder, JoinError, Membership, Status
 from canary.joining.process import WRONG_CLOCK_SECONDS, JoinedCanary
-from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines.commands.shared.output import FINDING, JsonOption, exit_on, print_json
 from fivenines.embedded.runtime import configure_logging, keep_heap_small, run, run_until_stopped, tune_gc
 from fivenines.embedded.supervision import Supervision
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
@@ -39,13 +39,10 @@ def up(state_dir: StateDirOption = None, _quiet: Annotated[bool, typer.Option("-
     """
     make_output_optional()
     folder = JoinedFolder(state_dir or DEFAULT_STATE_DIR)
-    try:
-        with folder.lock():
-            if state_dir is None and any(file.exists() for file in DEFAULT_FILES):
-                say("this folder has joined a centre, so its fivenines.yaml is not used")
-            run_canary(folder, _membership(folder))
-    except (JoinError, OSError, ValueError) as error:
-        fail(f"fivenines up: {error}")
+    with exit_on(JoinError, OSError, ValueError, prefix="fivenines up"), folder.lock():
+        if state_dir is None and any(file.exists() for file in DEFAULT_FILES):
+            say("this folder has joined a centre, so its fivenines.yaml is not used")
+        run_canary(folder, _membership(folder))
 
 
 def status(
@@ -58,11 +55,9 @@ def status(
     Example: fivenines status --json
     """
     folder = JoinedFolder(state_dir or DEFAULT_STATE_DIR)
-    try:
+    with exit_on(JoinError, OSError, prefix="fivenines status"):
         url, is_running, saved = _membership(folder).url, folder.is_running(), folder.status()
         assignment = folder.last_contact().assignment
-    except (JoinError, OSError) as error:
-        fail(f"fivenines status: {error}")
     location = saved.location or (assignment.location if assignment else None)
     saved = msgspec.structs.replace(saved, location=location, connected=saved.connected and is_running)
     if as_json:

@@ -14,7 +14,7 @@ from fivenines.commands.shared.config_options import StateDirOption
 from fivenines.commands.shared.flag_kinds import names_option
 from fivenines.commands.shared.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json, print_warnings
 from fivenines.commands.shared.options_operators import operator_name
-from fivenines.commands.shared.output import align_columns
+from fivenines.commands.shared.output import align_columns, exit_on
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config, json_schema
 from fivenines.embedded.config_files import SECTIONS
@@ -126,10 +126,8 @@ def _exit_if_failed(findings: Findings, results: PreflightResults) -> None:
 
 
 async def _run_preflight(config: Config, running: RunningSettings) -> PreflightResults:
-    try:
+    with exit_on(MissingPackage, OSError, ValueError, prefix="fivenines config check"):
         return await run_preflight(config, operator_name(None), running)
-    except (MissingPackage, OSError, ValueError) as error:
-        fail(f"fivenines config check: {error}")
 
 
 @app.command()

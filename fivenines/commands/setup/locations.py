@@ -28,6 +28,7 @@ from fivenines.commands.shared.options import (
     print_warnings,
     public_url,
 )
+from fivenines.commands.shared.output import exit_on
 from fivenines.config import Config, ConfigError, default_file, load
 from fivenines.config.services import OWN_LOCATION
 from fivenines.embedded.resolved import FOR_COMMANDS
@@ -168,14 +169,12 @@ def remove(
     loaded = _load_centre(config, state_dir)
     if declared := _declaring_file(loaded, name):
         fail(f"The location {name} is declared by {declared}. To remove the location, delete that file.")
-    try:
+    with exit_on(OSError, prefix="fivenines locations remove"):
         names = loaded.gateway_folder.read_registry().names if loaded.gateway_folder.registry_file.exists() else ()
         if name not in names:
             where = " It is in canary.zones; remove it there." if name in loaded.cfa.inventory.locations else ""
             fail(f"{name!r} is not a joined location.{where} Joined: {', '.join(names) or 'none'}.")
         registry = loaded.gateway_folder.update_registry(lambda registry: registry.without(name, time.time()))
-    except OSError as error:
-        fail(f"fivenines locations remove: {error}")
     # Print the warnings that the removal causes. They name lines of the user's file, so that is loaded here: ``loaded``
     # may be the copy that ``up`` saved.
     with contextlib.suppress(ConfigError):

@@ -1,17 +1,11 @@
 """End a command with a message when a component cannot be reached or rejects its request (shell)."""
 
-import contextlib
-from collections.abc import Iterator
+from contextlib import AbstractContextManager
 
 from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
-from fivenines.commands.shared.output import fail
+from fivenines.commands.shared.output import exit_on
 
 
-@contextlib.contextmanager
-def exit_on_error(command: str, *also: type[Exception]) -> Iterator[None]:
+def exit_on_error(command: str, *also: type[Exception]) -> AbstractContextManager[None]:
     """Print an error of the alarm engine, or one of ``also``, after the command's name, and exit with status 2."""
-    errors: tuple[type[Exception], ...] = (EngineUnreachable, RequestRejected, *also)
-    try:
-        yield
-    except errors as error:
-        fail(f"fivenines {command}: {error}")
+    return exit_on(EngineUnreachable, RequestRejected, *also, prefix=f"fivenines {command}")

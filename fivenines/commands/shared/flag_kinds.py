@@ -13,7 +13,7 @@ from typing import Any
 
 import typer
 
-from fivenines.commands.shared.output import fail
+from fivenines.commands.shared.output import exit_on, fail
 from fivenines.commands.shared.time_forms import parse_time
 from fivenines_core.io.quantities import parse_duration, thousands_doubt
 from fivenines_core.model.clock_times import time_of_day_doubt
@@ -58,10 +58,8 @@ class Duration(_Typed):
         """Return the duration, or exit with status 2."""
         if doubt := thousands_doubt(self.text):
             warn(self.flag, doubt)
-        try:
+        with exit_on(ValueError, prefix=self.flag):
             return parse_duration(self._with_unit())
-        except ValueError as error:
-            fail(f"{self.flag}: {error}")
 
     def _with_unit(self) -> str:
         text = self.text.strip()

@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from fivenines.commands.shared.output import fail
+from fivenines.commands.shared.output import exit_on, fail
 from fivenines_core.model.groups import Groups, members_of, titles_in
 
 GroupOption = Annotated[
@@ -19,10 +19,8 @@ GroupOption = Annotated[
 
 def group_members(typed: Sequence[str], groups: Groups) -> list[str]:
     """Return the services of the groups in the values of ``--group``. Exit with status 2 if one does not exist."""
-    try:
+    with exit_on(ValueError, prefix="--group"):
         return members_of((title for text in typed for title in titles_in(text.strip(), groups)), groups)
-    except ValueError as error:
-        fail(f"--group: {error}")
 
 
 def members_among(candidates: Collection[str], typed: Sequence[str], groups: Groups, condition: str) -> list[str]:

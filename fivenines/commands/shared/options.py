@@ -9,7 +9,7 @@ import typer
 from collector.config.gateway import GatewayConfig
 from fivenines.clients.running import Running, find_running, running_in
 from fivenines.commands.shared.config_options import REGION, ConfigOption, RegionOption
-from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, fail, print_json, print_warnings
+from fivenines.commands.shared.output import FINDING, USAGE, JsonOption, exit_on, fail, print_json, print_warnings
 from fivenines.commands.shared.unapplied_edit import warn_of_unapplied_edit
 from fivenines.config import Config, ConfigError, load
 from fivenines.config.origin import NO_COMPONENT, Purpose
@@ -53,10 +53,8 @@ def load_config_or_exit(path: Path | None, state_dir: Path | None = None, purpos
 
 def parse_listen_option(text: str | None) -> ListenAddress | None:
     """Parse the value of ``--listen``, or exit with status 2."""
-    try:
+    with exit_on(ValueError, prefix="--listen"):
         return None if text is None else ListenAddress.parse(text)
-    except ValueError as error:
-        fail(f"--listen: {error}")
 
 
 def public_url(settings: GatewayConfig, address: ListenAddress) -> str:

@@ -12,7 +12,7 @@ from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.views import mute_text
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option, warn
-from fivenines.commands.shared.output import fail, print_json
+from fivenines.commands.shared.output import exit_on, fail, print_json
 from fivenines.commands.shared.time_forms import parse_time
 from fivenines_core.model.groups import with_members
 from fivenines_core.model.name_lists import split_names
@@ -74,18 +74,14 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
         else:
             hint = "Run the command once for each, or use a pattern such as zone=az[12]."
             fail(f"--scope names {key} twice: {scope[key]} and {value}. {hint}")
-    try:
+    with exit_on(ValueError, prefix="--scope"):
         return stored_scope(scope)
-    except ValueError as error:
-        fail(f"--scope: {error}")
 
 
 def with_group_members(scope: dict[str, str], client: AlarmEngineClient) -> dict[str, str]:
     """Return the scope with the present services of its group, if it names one."""
-    try:
+    with exit_on(ValueError, prefix="--scope"):
         return with_members(scope, client.groups()) if "group" in scope else scope
-    except ValueError as error:
-        fail(f"--scope: {error}")
 
 
 def format_scope(scope: dict[str, str]) -> str:

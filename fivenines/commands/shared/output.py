@@ -2,7 +2,8 @@
 
 import json
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from itertools import zip_longest
 from typing import Annotated, Any, NoReturn
 
@@ -18,6 +19,15 @@ def fail(message: str, status: int = USAGE) -> NoReturn:
     """Print ``message`` on standard error and exit with ``status``."""
     typer.echo(message, err=True)
     raise typer.Exit(status)
+
+
+@contextmanager
+def exit_on(*errors: type[Exception], prefix: str) -> Iterator[None]:
+    """If the block raises one of ``errors``, print ``prefix``, a colon and the error, and exit with status 2."""
+    try:
+        yield
+    except errors as error:
+        fail(f"{prefix}: {error}")
 
 
 def print_warnings(warnings: Iterable[str]) -> None:

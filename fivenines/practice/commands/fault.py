@@ -10,6 +10,7 @@ from pydantic import ValidationError
 from cluster.faults.fault import Fault, FaultKind, fields_of, places_of
 from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_argument
 from fivenines.commands.shared.options import ConfigOption, JsonOption, fail, load_instance_config, print_json
+from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.progress import spinner
 from fivenines.practice.demo.control import ControlError, NotRunning, describe_error
 from fivenines.practice.demo.region_faults import RegionFaults
@@ -149,8 +150,5 @@ def _describe(kind: FaultKind) -> dict[str, Any]:
 
 
 def _run(coroutine: Coroutine[Any, Any, T]) -> T:
-    try:
-        with spinner("waiting for the running components"):
-            return asyncio.run(coroutine)
-    except (NotRunning, ControlError) as error:
-        fail(f"fivenines fault: {error}")
+    with exit_on(NotRunning, ControlError, prefix="fivenines fault"), spinner("waiting for the running components"):
+        return asyncio.run(coroutine)
