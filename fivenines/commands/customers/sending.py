@@ -67,8 +67,7 @@ def send(
         fail("fivenines customers send: there is no mail server; add customer_mail to the configuration")
     with exit_on_error("customers send"):
         _print_plan(msgspec.structs.replace(listed, customers=tuple(going.values())), client)
-    if not yes:
-        confirm_or_exit("Send now?")
+    confirm_or_exit("Send now?", yes=yes)
     # With the digest, the alarm engine refuses to send if the reports are no longer those that were just shown.
     body = SendBody(operator_name(by), period, tuple(names or ()), listed.digest)
     with exit_on_error("customers send"), spinner("Storing the reports"):

@@ -61,8 +61,7 @@ def exclude_incident(client: AlarmEngineClient, incident: str, body: ExcludeBody
     if preview.is_open:
         typer.echo("The incident is still open. Downtime from now on will count.", err=as_json)
     print_public_text("Excluded", body.public_reason, as_json=as_json)
-    if not yes:
-        confirm_or_exit(f"Exclude it for {_whom(incident, body.services)}?")
+    confirm_or_exit(f"Exclude it for {_whom(incident, body.services)}?", yes=yes)
     response = client.exclude_incident(incident, body)
     done = f"{incident} is excluded for {_whom(incident, body.services)}."
     way_back = f"To take it back: {_undo_command(incident, body.services)}"
@@ -75,8 +74,7 @@ def undo_exclusion(client: AlarmEngineClient, incident: str, body: ExcludeBody, 
         fail("fivenines incidents exclude: --undo takes no --public-reason")
     preview = computed(lambda: client.preview_exclusion(incident, body.services, undo=True))
     typer.echo(preview_text(preview), err=as_json)
-    if not yes:
-        confirm_or_exit(f"Undo the exclusion for {_whom(incident, body.services)}?")
+    confirm_or_exit(f"Undo the exclusion for {_whom(incident, body.services)}?", yes=yes)
     response = client.update_incident(incident, "include", body.by, body.reason, body.services)
     done = f"The exclusion of {incident} is undone for {_whom(incident, body.services)}."
     print_outcome(response, preview, done, as_json=as_json)

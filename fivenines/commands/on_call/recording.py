@@ -58,8 +58,7 @@ def undo_recording(
     recorded = [each for each in client.recorded_times() if each.id == record_id]
     typer.echo("\n".join([*recorded_in_short(recorded, zone), preview_text(preview)]), err=as_json)
     whom = _whom(names or [each.service for each in recorded])
-    if not yes:
-        confirm_or_exit(f"Undo it for {whom}?")
+    confirm_or_exit(f"Undo it for {whom}?", yes=yes)
     response = client.undo_recording(record_id, by, names)
     print_outcome(response, preview, f"{record_id} is undone for {whom}.", as_json=as_json)
 
@@ -67,8 +66,9 @@ def undo_recording(
 def _confirm_and_record(
     client: AlarmEngineClient, body: RecordBody, preview: Preview, *, yes: bool, as_json: bool
 ) -> None:
-    if not yes:
-        confirm_or_exit(f"Record it as {body.kind} for {_whom(body.services) or 'all services that count requests'}?")
+    confirm_or_exit(
+        f"Record it as {body.kind} for {_whom(body.services) or 'all services that count requests'}?", yes=yes
+    )
     response = client.record_time(body)
     recorded = msgspec.convert(response, RecordedTimes).recorded
     names = body.services or [each.service for each in recorded if each.kind == body.kind]

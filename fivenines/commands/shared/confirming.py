@@ -9,8 +9,10 @@ from fivenines.commands.shared.output import fail
 YesOption = Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")]
 
 
-def confirm_or_exit(question: str) -> None:
-    """Ask on standard error, and exit with status 2 unless the answer is yes."""
+def confirm_or_exit(question: str, *, yes: bool) -> None:
+    """Ask on standard error, and exit with status 2 unless the answer is yes. ``--yes`` answers in advance."""
+    if yes:
+        return
     try:
         is_confirmed = typer.confirm(question, err=True)
     except typer.Abort:
