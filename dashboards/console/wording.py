@@ -9,12 +9,12 @@ from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model import formatting, uptime_wording
-from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_monitoring import Target
 
+NOTHING = "–"
 FULL_PERIOD_SECONDS = 29.5 * 86400
 """From this much measured time on, figures are said to cover 30 days."""
 OPERATIONS = {
