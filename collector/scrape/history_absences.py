@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 
-from collector.scrape.history_increases import Scrapes
+from collector.scrape.history_increases import estimated_starts
 from collector.scrape.history_samples import SeriesSamples, by_process, scrape_times
 from collector.scrape.series_tracker import Process
 from fivenines_core.model.spans import Span, clip, intersect, union
@@ -48,9 +48,10 @@ class Absences:
             yield first_at - HOLE_SECONDS_MAX, first_at
         if process not in self._in_later_ranges:
             yield last_at, last_at + HOLE_SECONDS_MAX
-        if np.any(np.diff(times) > UNSCRAPED_SECONDS_MIN):  # holes are rare, and restarts take time to find
-            scrapes = Scrapes(counters)
-            yield from ((scrapes.before(at), began_at) for at, began_at in scrapes.restarts.items())
+        # After a long hole, a restarted process may have higher counts than before. So no fall is needed to suspect one.
+        for index in np.flatnonzero(np.diff(times) > UNSCRAPED_SECONDS_MIN):
+            before, after = times[index : index + 2].tolist()
+            yield before, estimated_starts(counters, times, [after])[after]
 
 
 def unscraped(absences: Sequence[Span], failed_at: Iterable[float]) -> list[Span]:

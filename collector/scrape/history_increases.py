@@ -43,7 +43,7 @@ class Scrapes:
             for fall in falls
             if was_reset(fall.before, fall.after) and fall.since >= self.before(fall.at) - SAME_SCRAPE_SECONDS
         }
-        self.restarts = _estimated_starts(counters, self.times, restarts) if restarts else {}
+        self.restarts = estimated_starts(counters, self.times, restarts) if restarts else {}
         """For the first scrape after each restart, about when the process began."""
         # Without a fall there are no workers, and the samples need not be copied.
         self._of_workers = times_of_workers([counter.pairs() for counter in counters]) if falls else []
@@ -70,7 +70,7 @@ class Scrapes:
         return SeriesSamples(counter.labels, np.insert(own, places, missed), np.insert(counter.values, places, 0.0))
 
 
-def _estimated_starts(counters: Sequence[SeriesSamples], times: Floats, scrapes: Iterable[float]) -> dict[float, float]:
+def estimated_starts(counters: Sequence[SeriesSamples], times: Floats, scrapes: Iterable[float]) -> dict[float, float]:
     """Return when a process must have begun, to reach the counts of each of these scrapes at its usual rate.
 
     Without a usual rate, it is taken to have only just begun.

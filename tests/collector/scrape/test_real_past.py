@@ -347,6 +347,7 @@ ABSENT = {
     "since before the past": (scraped(outside(0.5, 3)), [(2, 3)]),
     "until now": (scraped(outside(3, 9)), [(3, 7)]),
     "before a restart": (scraped(outside(3, 6), restarted_at(5)), [(3, 5)]),
+    "before a restart that lowers no counter": (scraped(outside(2.5, 6.5), restarted_at(3.5)), [(2.5, 3.5)]),
     "in a hole that is counted": (scraped(outside(3, 6)), []),
     "during a reboot": (scraped(outside(3, 3.1), restarted_at(3.1)), []),
     "for one server of a pair": (
