@@ -58,7 +58,6 @@ class ZoneAdminClient:
         self._metrics_urls |= {router.name: router.metrics_url for router in topology.routers}
         self._metrics_urls |= {node.name: node.metrics_url for node in topology.nodes}
         self._headers = headers
-        self.count = len(self._urls)
 
     async def states(self) -> list[dict[str, Any] | None]:
         """Return ``GET /state`` of every zone, with None for a zone that does not respond."""

@@ -60,11 +60,6 @@ class AlarmEngineApi(Protocol):
 class ZoneAdminApi(Protocol):
     """The admin API of the store's zones, implemented by :class:`fivenines.practice.demo.zone_states.ZoneAdminClient`."""
 
-    @property
-    def count(self) -> int:
-        """The number of zones."""
-        ...
-
     async def states(self) -> list[dict[str, Any] | None]:
         """Return the state of every zone, or None for a zone that does not respond."""
         ...

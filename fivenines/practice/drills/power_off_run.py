@@ -239,7 +239,7 @@ class _PowerOffDrill:
         deadline = time.time() + self.scenario.expect.whole_within
         reported: dict[str, str] = {}
         while True:
-            missing = find_incomplete_groups(await self.zones.states(), self.zones.count)
+            missing = find_incomplete_groups(await self.zones.states())
             if not missing:
                 return {}, round(time.time() - since, 3)
             if time.time() > deadline:

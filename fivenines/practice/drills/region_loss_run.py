@@ -150,7 +150,7 @@ async def _wait_for_convergence(
     began = time.monotonic()
     for region in regions:
         while True:
-            incomplete_groups = find_incomplete_groups(await region.zones.states(), region.zones.count)
+            incomplete_groups = find_incomplete_groups(await region.zones.states())
             if not incomplete_groups and await writes.are_visible_in(region):
                 break
             if time.monotonic() - began > timeout_seconds:

@@ -5,7 +5,7 @@ for a healthy store before they start, and for its recovery afterwards.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 REPLICAS = 3
@@ -13,15 +13,15 @@ MAX_LAG = 50
 """The number of log entries by which a replica may lag while writes continue."""
 
 
-def find_incomplete_groups(states: Iterable[Mapping[str, Any] | None], zones: int) -> dict[str, str]:
+def find_incomplete_groups(states: Sequence[Mapping[str, Any] | None]) -> dict[str, str]:
     """Return the problem of each incomplete group; the result is empty if all are healthy.
 
     ``states`` holds each zone's response to ``GET /state``, or None if the zone did not respond.
     """
     responses = [state for state in states if state is not None]
     problems: dict[str, str] = {}
-    if len(responses) < zones:
-        problems["every group"] = f"{zones - len(responses)} zone(s) do not answer"
+    if None in states:
+        problems["every group"] = f"{states.count(None)} zone(s) do not answer"
     for state in responses:
         down = [node for node, node_state in state["nodes"].items() if not node_state["up"]]
         problems |= {f"groups on {node}": "the storage node is down" for node in down}

@@ -116,7 +116,7 @@ async def wait_until_steady(zones: ZoneAdminApi, alarm_engine: AlarmEngineApi, p
             if failed_before != _UNKNOWN_COUNT:
                 problem = "probes fail"
             failed_before = failed_probes
-        if problem is None and (missing := find_incomplete_groups(await zones.states(), zones.count)):
+        if problem is None and (missing := find_incomplete_groups(await zones.states())):
             problem = "; ".join(f"{group}: {why}" for group, why in list(missing.items())[:2])
         now = time.monotonic()
         steady_since = None if problem else (steady_since or now)

@@ -225,7 +225,6 @@ class _SimulatedZoneAdmin:
 
     def __init__(self, region: NetworkedRegion) -> None:
         self._region = region
-        self.count = len(region.topology.zones)
 
     async def states(self) -> list[dict[str, Any] | None]:
         """Return the state of every zone, or None for a zone that is down."""

@@ -151,11 +151,11 @@ def test_a_group_is_complete_with_three_current_storage_replicas_and_one_leader(
     reports: Any, why: dict[str, str]
 ) -> None:
     """What is missing is named by group."""
-    assert find_incomplete_groups(reports, zones=3) == why
+    assert find_incomplete_groups(reports) == why
 
 
 def test_a_silent_zone_and_a_stopped_node_are_not_complete() -> None:
-    assert "every group" in find_incomplete_groups([*states(*HEALTHY)[:2], None], zones=3)
+    assert "every group" in find_incomplete_groups([*states(*HEALTHY)[:2], None])
     down = states(*HEALTHY)
     down[1]["nodes"]["az2-node-1"]["up"] = False
-    assert find_incomplete_groups(down, zones=3) == {"groups on az2-node-1": "the storage node is down"}
+    assert find_incomplete_groups(down) == {"groups on az2-node-1": "the storage node is down"}
