@@ -12,7 +12,7 @@ from contextlib import AbstractAsyncContextManager
 from functools import partial
 from typing import Any, cast
 
-from prometheus_client import CollectorRegistry, Gauge, Metric, generate_latest
+from prometheus_client import CollectorRegistry, Gauge, generate_latest
 from prometheus_client.registry import Collector
 
 from cluster.api.http import serve_router
@@ -25,6 +25,8 @@ from cluster.node.node import StorageNode
 from cluster.process import Ports
 from cluster.routing.router import RouterBack
 from collector.scrape.exposition import NODE_FAMILY, START_TIME_METRIC
+from fivenines.practice.demo.zone_states import scrub_verdict
+from fivenines.practice.drills.figures import MetricsByServer
 from fivenines.practice.simulated_stack.fake_http import serve_http
 from fivenines.practice.simulated_store.network import SimulatedNetwork
 from fivenines.practice.simulated_store.networked_loop import NetworkedLoop
@@ -208,13 +210,13 @@ class NetworkedRegion(World):
             else:
                 await running.process.actions.remove(fault_id)
 
-    # --- zone state and metrics -------------------------------------------------------------------------------------
+    # --- ZoneAdminApi, for drills -------------------------------------------------------------------------------------
 
-    def states(self) -> list[dict[str, Any] | None]:
+    async def states(self) -> list[dict[str, Any] | None]:
         """Return each zone's response to ``GET /state``, or None for a zone that is down."""
         return [self._state(zone.name) for zone in self.topology.zones]
 
-    def metrics(self) -> dict[str, list[Metric]]:
+    async def metrics(self, names: tuple[str, ...]) -> MetricsByServer:  # noqa: ARG002 (there is no text to parse)
         """Return all metrics of the running routers, storage nodes and zones, except muted ones."""
         registries: dict[str, CollectorRegistry] = {}
         for zone, running in self.zones.items():
@@ -232,12 +234,17 @@ class NetworkedRegion(World):
         running = self.zones.get(router.zone)
         return running is not None and running.process.admin.unready() is None
 
-    async def scrub(self) -> dict[str, Any]:
-        """Compare the replicas of every partition now, and return the results by replication group."""
+    async def scrub(self) -> str:
+        """Compare the replicas of every partition now, and return ``clean`` or the problem."""
         results: dict[str, Any] = {}
         for running in list(self.zones.values()):
             results |= await running.process.admin.scrub()
-        return results
+        return scrub_verdict(results)
+
+    async def scrub_regions(self) -> list[dict[str, Any]]:
+        """Compare all global tables with the other regions now, and return the results."""
+        zones = list(self.zones.values())
+        return [comparison for zone in zones for comparison in await zone.process.admin.region_scrubs(now=True)]
 
     def _state(self, name: str) -> dict[str, Any] | None:
         running = self.zones.get(name)

@@ -31,9 +31,7 @@ from fivenines.practice.demo.fault_control import FaultControl
 from fivenines.practice.demo.mitigation import MitigationRefused, Mitigations, Order
 from fivenines.practice.demo.stack import with_default_hooks
 from fivenines.practice.demo.wiring import ACCESS_KEY_ID, resolve
-from fivenines.practice.demo.zone_states import scrub_verdict
 from fivenines.practice.drills.environment import DrillEnvironment
-from fivenines.practice.drills.figures import MetricsByServer
 from fivenines.practice.drills.store_client import TIMEOUT_SECONDS, DrillStoreClient
 from fivenines.practice.simulated_stack.alarm_engine import SimulatedAlarmEngine
 from fivenines.practice.simulated_stack.clients import SimulatedClients
@@ -175,7 +173,7 @@ class SimulatedStack:
         return DrillEnvironment(
             control=self.control,
             alarm_engine=self.alarm_engine,
-            zones=_SimulatedZoneAdmin(self.region),
+            zones=self.region,
             topology=self.topology,
             first_endpoint=self.config.cluster.endpoints[0],
             open_store_client=self._open_store_client,
@@ -218,27 +216,3 @@ class _SimulatedMitigations(Mitigations):
         if len(routers) > len(self._topology.routers) / 2:
             raise MitigationRefused("at most half of the routers may be taken out of the DNS")
         self._region.dns.admin.withdrawn = routers
-
-
-class _SimulatedZoneAdmin:
-    """The simulated :class:`fivenines.practice.drills.environment.ZoneAdminApi`."""
-
-    def __init__(self, region: NetworkedRegion) -> None:
-        self._region = region
-
-    async def states(self) -> list[dict[str, Any] | None]:
-        """Return the state of every zone, or None for a zone that is down."""
-        return self._region.states()
-
-    async def metrics(self, names: tuple[str, ...]) -> MetricsByServer:  # noqa: ARG002 (there is no text to parse)
-        """Return all metrics of every running server."""
-        return self._region.metrics()
-
-    async def scrub(self) -> str:
-        """Compare all replicas now, and return ``clean`` or the problem."""
-        return scrub_verdict(await self._region.scrub())
-
-    async def scrub_regions(self) -> list[dict[str, Any]]:
-        """Compare all global tables with the other regions now, and return the results."""
-        zones = list(self._region.zones.values())
-        return [comparison for zone in zones for comparison in await zone.process.admin.region_scrubs(now=True)]
