@@ -190,13 +190,8 @@ class AlarmEngineClient:
         pages: list[dict[str, Any]] = self._get(f"/v1/pages?since={since:.3f}")["pages"]
         return pages
 
-    def mitigations(self) -> list[dict[str, Any]]:
-        """Return the automatic mitigation actions of ``GET /v1/mitigations``, newest first."""
-        actions: list[dict[str, Any]] = self.mitigation()["actions"]
-        return actions
-
     def mitigation(self) -> dict[str, Any]:
-        """Return all of ``GET /v1/mitigations``: mode, hooks, decisions and actions."""
+        """Return ``GET /v1/mitigations``: mode, hooks, decisions and actions."""
         return self._get("/v1/mitigations")
 
     def fire_drills(self) -> dict[str, Any]:

@@ -52,10 +52,6 @@ class AlarmEngineApi(Protocol):
         """Return the response to ``GET /v1/mitigations``."""
         ...
 
-    def mitigations(self) -> list[dict[str, Any]]:
-        """Return the automatic mitigation actions, newest first."""
-        ...
-
 
 class ZoneAdminApi(Protocol):
     """The admin API of the store's zones, implemented by :class:`fivenines.practice.demo.zone_states.ZoneAdminClient`."""

@@ -74,7 +74,12 @@ class AlarmWatcher:
             for incident in alarm_engine.incidents_json("all", self._since)
             if incident["opened_at"] >= self._since
         ]
-        return alarm_engine.status_json(), incidents, alarm_engine.pages_json(self._since), alarm_engine.mitigations()
+        return (
+            alarm_engine.status_json(),
+            incidents,
+            alarm_engine.pages_json(self._since),
+            alarm_engine.mitigation()["actions"],
+        )
 
 
 def holds_up_drills(incident: dict[str, Any]) -> bool:

@@ -93,7 +93,3 @@ class SimulatedAlarmEngine:
     def mitigation(self) -> dict[str, Any]:
         """Return the response to ``GET /v1/mitigations``."""
         return self._engine.features.mitigator.view()
-
-    def mitigations(self) -> list[dict[str, Any]]:
-        """Return the automatic mitigation actions, newest first."""
-        return list(self.mitigation()["actions"])
