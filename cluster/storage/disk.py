@@ -15,7 +15,7 @@ import apsw
 
 from cluster.storage.database_files import DatabaseFiles, Vfs, fsync_directory, fsync_file
 
-__all__ = ["Disk", "DiskFaults", "RealDisk", "fsync_directory"]
+__all__ = ["Disk", "DiskFaults", "RealDisk", "fsync_directory", "set_aside"]
 
 _vfs_numbers = itertools.count(1)
 
@@ -95,13 +95,21 @@ class Disk(Protocol):
         """
         ...
 
-    def set_aside(self, name: str) -> str:
-        """Durably rename a closed, damaged database so that an operator can inspect it, and return the new name."""
-        ...
-
     def close(self) -> None:
         """Close the files. Database connections must be closed by whoever opened them."""
         ...
+
+
+def set_aside(disk: Disk, name: str) -> str:
+    """Durably rename a closed, damaged database so that an operator can inspect it, and return the new name."""
+    taken = set(disk.names(""))
+    candidates = (f"{name}.damaged-{number}" for number in itertools.count(1))
+    aside = next(candidate for candidate in candidates if candidate not in taken)
+    # Move the log first and the mark file last. After a crash in between, the mark shows that the log is missing.
+    for suffix in ("-wal", "", "-mark"):
+        if f"{name}{suffix}" in taken:
+            disk.rename(f"{name}{suffix}", f"{aside}{suffix}")
+    return aside
 
 
 class RealDisk:
@@ -262,17 +270,6 @@ class RealDisk:
             damaged_again, _ = files.damaged_pages(first, count)
             damaged &= damaged_again
         return damaged, more
-
-    def set_aside(self, name: str) -> str:
-        """See :class:`Disk`."""
-        taken = set(self.names(""))
-        candidates = (f"{name}.damaged-{number}" for number in itertools.count(1))
-        aside = next(candidate for candidate in candidates if candidate not in taken)
-        # Move the log first and the mark file last. After a crash in between, the mark shows that the log is missing.
-        for suffix in ("-wal", "", "-mark"):
-            if f"{name}{suffix}" in taken:
-                self.rename(f"{name}{suffix}", f"{aside}{suffix}")
-        return aside
 
     def close(self) -> None:
         """See :class:`Disk`."""

@@ -15,7 +15,7 @@ import msgspec
 
 from cluster.contract.store import Table
 from cluster.storage import number_order, system_rows
-from cluster.storage.disk import Disk
+from cluster.storage.disk import Disk, set_aside
 from cluster.storage.page_checksums import PAGE_BYTES, RESERVED_BYTES, stamped_page
 
 logger = logging.getLogger("cluster")
@@ -97,7 +97,7 @@ def open_table(disk: Disk, file: str) -> OpenedTable:
     except apsw.Error as error:
         logger.error("%s is damaged and set aside: %s", file, error)  # noqa: TRY400 (the reason is the whole story)
     hosted = _readable_groups(disk, file)
-    aside = disk.set_aside(file)
+    aside = set_aside(disk, file)
     db = _open(disk, file)
     for name, definition in hosted:
         db.execute(*hosting(name, definition))

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import apsw
 
-from cluster.storage.disk import Disk
+from cluster.storage.disk import Disk, set_aside
 from cluster.storage.group_commit import GroupCommit
 from cluster.storage.page_checksums import PageDamaged
 from cluster.storage.table import ItemTable, TableDamaged
@@ -91,5 +91,5 @@ class TableMaintenance:
         if self._items.damaged is not None:
             # If renaming the file fails, the damage is detected again later.
             with contextlib.suppress(OSError):
-                self._disk.set_aside(FILE)
+                set_aside(self._disk, FILE)
         self._disk.close()

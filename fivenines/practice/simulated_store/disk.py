@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import errno
-import itertools
 import os
 import random
 from collections.abc import Callable
@@ -193,16 +192,6 @@ class SimulatedDisk:
     def damaged_pages(self, name: str, first: int, count: int) -> tuple[set[int], bool]:
         """Return the damaged pages among ``count`` pages from ``first``, and whether more pages follow."""
         return self._databases[name].damaged_pages(first, count)
-
-    def set_aside(self, name: str) -> str:
-        """Rename a damaged database's files out of the way, and return the new name."""
-        taken = set(self.names(""))
-        candidates = (f"{name}.damaged-{number}" for number in itertools.count(1))
-        aside = next(candidate for candidate in candidates if candidate not in taken)
-        for suffix in ("-wal", "", "-mark"):
-            if f"{name}{suffix}" in taken:
-                self.rename(f"{name}{suffix}", f"{aside}{suffix}")
-        return aside
 
     def close(self) -> None:
         """Close all databases, and restore the power for the next node that uses the disk."""
