@@ -8,6 +8,7 @@ import errno
 import itertools
 import os
 import time
+from contextlib import closing
 from pathlib import Path
 from typing import Protocol
 
@@ -15,7 +16,7 @@ import apsw
 
 from cluster.storage.database_files import DatabaseFiles, Vfs, fsync_directory, fsync_file
 
-__all__ = ["Disk", "DiskFaults", "RealDisk", "fsync_directory", "set_aside"]
+__all__ = ["Disk", "DiskFaults", "RealDisk", "checkpoint_and_close", "fsync_directory", "set_aside"]
 
 _vfs_numbers = itertools.count(1)
 
@@ -110,6 +111,13 @@ def set_aside(disk: Disk, name: str) -> str:
         if f"{name}{suffix}" in taken:
             disk.rename(f"{name}{suffix}", f"{aside}{suffix}")
     return aside
+
+
+def checkpoint_and_close(connection: apsw.Connection) -> None:
+    """Run a passive checkpoint on a connection that was opened for it."""
+    with closing(connection):
+        connection.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
+        connection.execute("PRAGMA wal_checkpoint(PASSIVE)").fetchall()
 
 
 class RealDisk:
@@ -254,12 +262,7 @@ class RealDisk:
 
     def checkpoint(self, name: str) -> None:
         """See :class:`Disk`."""
-        connection = self._connect(name, apsw.SQLITE_OPEN_READWRITE)
-        try:
-            connection.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
-            connection.execute("PRAGMA wal_checkpoint(PASSIVE)").fetchall()
-        finally:
-            connection.close()
+        checkpoint_and_close(self._connect(name, apsw.SQLITE_OPEN_READWRITE))
 
     def damaged_pages(self, name: str, first: int, count: int) -> tuple[set[int], bool]:
         """See :class:`Disk`."""

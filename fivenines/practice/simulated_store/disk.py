@@ -10,7 +10,7 @@ from typing import TypeVar
 
 import apsw
 
-from cluster.storage.disk import DiskFaults
+from cluster.storage.disk import DiskFaults, checkpoint_and_close
 from fivenines.practice.simulated_store.memory_database import MemoryDatabase
 from fivenines.practice.simulated_store.memory_files import MemoryDirectory, MemoryFile
 
@@ -182,12 +182,7 @@ class SimulatedDisk:
 
     def checkpoint(self, name: str) -> None:
         """Run a passive checkpoint of a database's WAL."""
-        connection = self._databases[name].connect(apsw.SQLITE_OPEN_READWRITE)
-        try:
-            connection.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
-            connection.execute("PRAGMA wal_checkpoint(PASSIVE)").fetchall()
-        finally:
-            connection.close()
+        checkpoint_and_close(self._databases[name].connect(apsw.SQLITE_OPEN_READWRITE))
 
     def damaged_pages(self, name: str, first: int, count: int) -> tuple[set[int], bool]:
         """Return the damaged pages among ``count`` pages from ``first``, and whether more pages follow."""
