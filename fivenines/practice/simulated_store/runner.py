@@ -48,7 +48,9 @@ def run_recorded(
 ) -> Any:
     """Run ``main`` to completion in virtual time and return its result. The named ``loggers`` go into the trace."""
     with ExitStack() as stack:
-        stack.enter_context(_gc_disabled())
+        # Garbage collection would finalize abandoned generators at nondeterministic times.
+        gc.disable()
+        stack.callback(gc.enable)
         for logger_name in loggers:
             stack.enter_context(_logging_to(recorder, logger_name))
         runner = stack.enter_context(asyncio.Runner(loop_factory=loop_factory))
@@ -56,16 +58,6 @@ def run_recorded(
         recorder.now = loop.time
         loop.set_exception_handler(recorder.handle_exception)
         return runner.run(main())
-
-
-@contextmanager
-def _gc_disabled() -> Iterator[None]:
-    """Disable garbage collection, which would finalize abandoned generators at nondeterministic times."""
-    gc.disable()
-    try:
-        yield
-    finally:
-        gc.enable()
 
 
 @contextmanager
