@@ -210,17 +210,9 @@ def _assemble(config: Config, topology: Topology) -> Stack:
     supervisor = Supervisor(stack_components(config, topology), config.state_dir / RESOLVED, config.state_dir / "logs")
     headers = admin_headers(config)
     faults = FaultControl(config, topology, supervisor, headers)
-    stack = Stack(config, topology, supervisor, faults, Mitigations(topology, faults, headers))
-    tasks: set[asyncio.Task[None]] = set()
-
-    def resend_faults(name: str) -> None:
-        task = asyncio.create_task(faults.resend_faults(name))
-        tasks.add(task)
-        task.add_done_callback(tasks.discard)
-
     # A process that restarts has forgotten the faults that were sent to it.
-    supervisor.on_ready = resend_faults
-    return stack
+    supervisor.on_ready = faults.resend_faults
+    return Stack(config, topology, supervisor, faults, Mitigations(topology, faults, headers))
 
 
 async def _start(stack: Stack, progress: Progress) -> None:

@@ -12,7 +12,7 @@ import os
 import shutil
 import signal
 import time
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -68,7 +68,7 @@ class Supervisor:
 
     def __init__(self, components: tuple[ComponentSpec, ...], config_file: Path, logs_dir: Path) -> None:
         self.children = {component.name: ChildProcess(component) for component in components}
-        self.on_ready: Callable[[str], None] = lambda _name: None
+        self.on_ready: Callable[[str], Awaitable[None]] | None = None
         self._config_file = config_file
         self._logs_dir = logs_dir
         # Each child watches the read end, and stops when the write end closes because the supervisor has exited.
@@ -164,7 +164,8 @@ class Supervisor:
             child.refused = status == INSUFFICIENT_STORAGE
             if status == 200:
                 child.ready_at = time.time()
-                self.on_ready(child.spec.name)
+                if self.on_ready:
+                    await self.on_ready(child.spec.name)
                 return
             await asyncio.sleep(READY_POLL_SECONDS)
 
