@@ -12,6 +12,7 @@ import os
 import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -42,23 +43,16 @@ class StackFailed(Exception):
     """The stack did not become ready; the message names the component and its log file."""
 
 
+@dataclass
 class Stack:
     """A stack that has been started. ``config`` is the resolved configuration."""
 
-    def __init__(
-        self,
-        config: Config,
-        topology: Topology,
-        supervisor: Supervisor,
-        faults: FaultControl,
-        mitigations: Mitigations,
-    ) -> None:
-        self.config = config
-        self.mitigations = mitigations
-        self.topology = topology
-        self.supervisor = supervisor
-        self.faults = faults
-        self.started_at = time.time()
+    config: Config
+    topology: Topology
+    supervisor: Supervisor
+    faults: FaultControl
+    mitigations: Mitigations
+    started_at: float = field(default_factory=time.time)
 
     def state(self) -> dict[str, Any]:
         """Return the processes and addresses of the stack, as the body of the control socket's ``/state``."""
