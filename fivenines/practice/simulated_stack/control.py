@@ -5,7 +5,6 @@ restart, and those that must be notified so that they apply the fault themselves
 """
 
 import time
-from dataclasses import dataclass
 from itertools import count
 from typing import Any, Protocol
 
@@ -15,7 +14,8 @@ from cluster.faults.fault import Fault, FaultKind
 from cluster.zone.http import NotHere
 from fivenines.config import Config
 from fivenines.practice.demo.control import ControlError
-from fivenines.practice.demo.fault_routing import FaultPlan, FaultRefused, plan_fault
+from fivenines.practice.demo.fault_control import ActiveFault
+from fivenines.practice.demo.fault_routing import FaultRefused, plan_fault
 from fivenines.practice.simulated_stack.clients import SimulatedClients
 from fivenines.practice.simulated_stack.region import NetworkedRegion
 
@@ -30,15 +30,6 @@ class ProcessControl(Protocol):
     async def release(self, name: str) -> None:
         """Undo one :meth:`kill`, and restart the process if that was the last."""
         ...
-
-
-@dataclass(frozen=True, slots=True)
-class InjectedFault:
-    """An active fault, with the plan by which it was applied."""
-
-    id: str
-    fault: Fault
-    plan: FaultPlan
 
 
 class SimulatedControl:
@@ -59,10 +50,10 @@ class SimulatedControl:
     ) -> None:
         self._config, self._topology = config, topology
         self._processes, self._region, self._clients, self._canaries = processes, region, clients, canaries
-        self._active: dict[str, InjectedFault] = {}
+        self._active: dict[str, ActiveFault] = {}
         self._ids = count(1)
 
-    def active(self) -> list[InjectedFault]:
+    def active(self) -> list[ActiveFault]:
         """Return the active faults, oldest first."""
         return list(self._active.values())
 
@@ -88,7 +79,7 @@ class SimulatedControl:
         for name in fault_plan.restart:
             await self._region.restart_zone(_zone_of_process(name))
         if not fault_plan.restart:
-            self._active[fault_id] = InjectedFault(fault_id, fault, fault_plan)
+            self._active[fault_id] = ActiveFault(fault_id, fault, fault_plan, in_force_at=at, until=None)
         self._region.note("fault", f"{fault_id} {fault.kind} in force")
         return {"id": fault_id, "in_force_at": at}
 
