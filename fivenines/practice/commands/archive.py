@@ -10,7 +10,7 @@ import os
 import sys
 import time
 from datetime import UTC, datetime
-from typing import Annotated, Any, NoReturn
+from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import typer
@@ -34,6 +34,7 @@ from fivenines.commands.shared.options import (
     load_effective_config,
     print_json,
 )
+from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.times import format_time
 from fivenines.config import Config
@@ -248,10 +249,8 @@ def _format_time(at: float | None) -> str:
 
 
 def _open_archive(settings: Config, address: str | None) -> ObjectStore:
-    try:
+    with exit_on(ArchiveUnavailable, prefix="fivenines cluster archive"):
         object_store = open_address(address, settings.cluster.archive) if address else open_configured(settings.cluster)
-    except ArchiveUnavailable as error:
-        _fail_with(error)
     if object_store is None:
         fail("fivenines cluster archive: the archive is off (cluster.archive.store); give one with --archive")
     return object_store
@@ -281,13 +280,9 @@ def _run(coroutine: Any) -> Any:
         with spinner("working on the archive"):
             return asyncio.run(coroutine)
     except (ArchiveUnavailable, NotArchived, RestoreFailed) as error:
-        _fail_with(error)
+        fail(f"fivenines cluster archive: {error}")
     except Damage as damage:
         fail(f"fivenines cluster archive: {damage}; see: fivenines cluster archive verify", FINDING)
-
-
-def _fail_with(error: Exception) -> NoReturn:
-    fail(f"fivenines cluster archive: {error}")
 
 
 def _print_progress(text: str) -> None:
