@@ -175,11 +175,8 @@ async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[lis
     if offline:
         if not database_path(settings.collector.data_dir).exists():
             raise OSError(f"{database_path(settings.collector.data_dir)} does not exist: set collector.data_dir")
-        folder_source = FolderSource(settings.collector.data_dir, open_history(settings.collector))
-        try:
-            yield [folder_source]
-        finally:
-            folder_source.close()
+        with contextlib.closing(FolderSource(settings.collector.data_dir, open_history(settings.collector))) as source:
+            yield [source]
         return
     cfa = settings.cfa
     tls = collector_tls(cfa.collector_tls, *cfa.feed_urls)

@@ -7,6 +7,7 @@ ledger's five-minute counts.
 
 import itertools
 from collections.abc import AsyncIterator, Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -194,13 +195,10 @@ def fetch_incidents(client: AlarmEngineClient, since: float, until: float, renam
 
 def read_incidents(path: Path, since: float, renames: Renames) -> list[Incident]:
     """Return the incidents that were open at ``since`` or later, from the alarm engine's database."""
-    database = connect_read_only(path)
-    try:
+    with closing(connect_read_only(path)) as database:
         # There is no upper limit, because ``opened_at`` says nothing of a reopened incident's earlier episodes.
         rows = database.execute("SELECT body FROM incidents WHERE closed_at IS NULL OR closed_at >= ?", (since,))
         return [_incident_from(msgspec.json.decode(body), renames) for (body,) in rows]
-    finally:
-        database.close()
 
 
 def _incident_from(stored: dict[str, Any], renames: Renames) -> Incident:

@@ -30,12 +30,10 @@ def exclude_offline(folder: Path, body: bytes, *, at: float) -> int:
         ledger = Ledger(_require_ledger(folder))
     except (LedgerError, msgspec.DecodeError) as error:
         raise ValueError(str(error)) from error
-    try:
+    with closing(ledger):
         with ledger.transaction() as database:
             existing = read_exclusions(database)
         return ledger.exclude(build_exclusion(request, existing, at=at))
-    finally:
-        ledger.close()
 
 
 def repair_offline(folder: Path) -> rebuild.Rebuilt | None:
