@@ -141,7 +141,7 @@ class RetryPolicy:
     """The extra requests of one check on one host. An address of None stands for whichever is next in rotation."""
 
     def __init__(self, settings: RetrySettings) -> None:
-        self._settings = settings
+        self.settings = settings
         self._limit = _RateLimit(settings)
         default_retries = WRITING_RETRIES if settings.may_write else math.inf
         self._retries = default_retries if settings.retries is None else settings.retries
@@ -154,11 +154,6 @@ class RetryPolicy:
         self._planned_address: str | None = None
         self._is_rotating = False
         """True if the host name resolves to several addresses, which then share the planned probes."""
-
-    @property
-    def settings(self) -> RetrySettings:
-        """The settings that the policy was made with."""
-        return self._settings
 
     @property
     def is_idle(self) -> bool:
@@ -174,7 +169,7 @@ class RetryPolicy:
         spent = self._spent if self._retries < math.inf else 0
         # After a restart, a check that writes is probed at once only if ``result_at`` shows that it missed a planned
         # probe. A frequent one can simply wait for its next.
-        is_rare_write = self._settings.may_write and not self._is_planned_every(RECOVERY_SECONDS)
+        is_rare_write = self.settings.may_write and not self._is_planned_every(RECOVERY_SECONDS)
         if spent or self._outages or self._paused_until > at or is_rare_write:
             return RetryState(spent, self._paused_until, tuple(self._outages.items()), self._result_at)
         return None
@@ -186,7 +181,7 @@ class RetryPolicy:
         """
         self._spent, self._paused_until = state.spent, state.paused_until + shift
         self._result_at = state.result_at + shift
-        if self._settings.is_enabled:
+        if self.settings.is_enabled:
             self._outages = {address: outage.shifted(shift) for address, outage in state.outages}
 
     def repeat_unfinished(self, at: float) -> None:
@@ -230,7 +225,7 @@ class RetryPolicy:
             self._record_planned(address)
         address = self._match_outage(address, aimed_at)
         outage = self._outages.get(address)
-        max_unwatched_seconds = UNWATCHED_INTERVALS * self._settings.interval_seconds
+        max_unwatched_seconds = UNWATCHED_INTERVALS * self.settings.interval_seconds
         if is_bad and outage and started - max(outage.failed_at, outage.succeeded_at) > max_unwatched_seconds:
             del self._outages[address]
             outage = None
@@ -239,7 +234,7 @@ class RetryPolicy:
         if is_bad and (outage is None or is_during_recovery):
             self._begin_outage(address, started, ended)
             is_first_failure = outage is None
-            return is_first_failure and self._settings.is_enabled
+            return is_first_failure and self.settings.is_enabled
         if outage is not None:
             outage.record(started, is_bad=is_bad)
             if outage.is_over:
@@ -276,7 +271,7 @@ class RetryPolicy:
             return
         reserve = PAGE_RESERVE
         if trigger is Trigger.RELATED_CHECK:
-            if self._settings.may_write or at - self._related_request_at < RELATED_GAP_SECONDS:
+            if self.settings.may_write or at - self._related_request_at < RELATED_GAP_SECONDS:
                 return
             self._related_request_at = at
             reserve = RELATED_RESERVE
@@ -309,7 +304,7 @@ class RetryPolicy:
             if known in self._requests and self._requests[known].trigger in _INSTEAD_OF_PLANNED:
                 del self._requests[known]
         # If a check with one host name reaches another address than last time, the name resolves to several.
-        if address is not None and self._settings.address_count == 1:
+        if address is not None and self.settings.address_count == 1:
             self._is_rotating = self._planned_address not in (None, address)
             self._planned_address = address
 
@@ -325,11 +320,11 @@ class RetryPolicy:
         return address
 
     def _begin_outage(self, address: str | None, started: float, ended: float) -> None:
-        if not self._settings.is_enabled:
+        if not self.settings.is_enabled:
             return
         is_intermittent = self._outages.pop(address, None) is not None
         self._requests.pop(address, None)
-        if len(self._outages) >= max(MAX_RESOLVED_ADDRESSES, self._settings.address_count):
+        if len(self._outages) >= max(MAX_RESOLVED_ADDRESSES, self.settings.address_count):
             del self._outages[min(self._outages, key=lambda known: self._outages[known].failed_at)]
         self._outages[address] = Outage(
             began_at=started,
@@ -379,14 +374,14 @@ class RetryPolicy:
     def _outage_that_may_page(self) -> tuple[str | None, Outage | None]:
         """Return the first address that is down and still has a moment ahead at which it may page, with its outage."""
         for address, outage in self._outages.items():
-            if outage.is_down and self._next_page_moment(outage, self._settings.waits):
+            if outage.is_down and self._next_page_moment(outage, self.settings.waits):
                 return address, outage
         return None, None
 
     def _last_retry_at(self, outage: Outage) -> float:
         """Return when to spend the last of ``retries``: at a moment at which its failure would page."""
-        waits = self._settings.waits
-        if self._settings.interval_seconds > MINUTE_SECONDS:
+        waits = self.settings.waits
+        if self.settings.interval_seconds > MINUTE_SECONDS:
             # A rare check saves it for the longest wait, after which it can page whichever wait is in force.
             waits = (max(waits),)
         moment = self._next_page_moment(outage, waits)
@@ -398,7 +393,7 @@ class RetryPolicy:
         if not outage.is_confirmed and outage.probed_at <= outage.began_at:
             yield outage.retry_from, NO_RESERVE
         # The retry whose failure may page.
-        waits = (*self._settings.waits, RETURNING_OUTAGE_SECONDS)
+        waits = (*self.settings.waits, RETURNING_OUTAGE_SECONDS)
         if (moment := self._next_page_moment(outage, waits)) is not None:
             yield moment, NO_RESERVE
         if self._retries_left <= ESSENTIAL_RETRIES:
@@ -441,4 +436,4 @@ class RetryPolicy:
 
     def _is_planned_every(self, seconds: float) -> bool:
         """Return True if the planned probes alone reach each address at least this often."""
-        return not self._is_rotating and self._settings.interval_seconds <= seconds
+        return not self._is_rotating and self.settings.interval_seconds <= seconds
