@@ -100,11 +100,10 @@ def plan_storms(
 ) -> tuple[Storm, ...]:
     """Draw storms that all end within ``lasts`` seconds. ``zones`` maps each zone to its storage nodes."""
     rng = PortableRandom(seed)
-    names = tuple(zones)
     storms: list[Storm] = []
     at, misses = 0.0, 0
     while misses < MAX_OVERLONG_STORMS:
-        storm = _draw_storm(settings, names, zones, rng)
+        storm = _draw_storm(settings, zones, rng)
         if at + storm.pause + storm.lasts > lasts:
             misses += 1
             continue
@@ -113,12 +112,10 @@ def plan_storms(
     return tuple(storms)
 
 
-def _draw_storm(
-    settings: RandomPowerOffs, names: tuple[str, ...], zones: Mapping[str, tuple[str, ...]], rng: PortableRandom
-) -> Storm:
+def _draw_storm(settings: RandomPowerOffs, zones: Mapping[str, tuple[str, ...]], rng: PortableRandom) -> Storm:
     pause = rng.duration_in(settings.pause, favour_short=True)
     kind = settings.of[rng.below(len(settings.of))]
-    zone = names[rng.below(len(names))]
+    zone = list(zones)[rng.below(len(zones))]
     if kind == "zone":
         return Storm(pause, (PowerOff("zone", zone, 0.0, rng.duration_in(settings.lasts)),))
     nodes = list(zones[zone])
