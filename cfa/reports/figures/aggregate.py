@@ -54,7 +54,7 @@ class IntervalAggregator:
     by an exclusion are counted separately and left out. Server counts are taken from routers only, because storage
     nodes count the same requests again. Arrays have an entry for each of ``starts``.
 
-    * ``starts``, ``excluded``: the report's intervals, and those to leave out entirely.
+    * ``starts``: the report's intervals.
     * ``running``: the interval that has not ended, if any.
     * ``scopes``: the main result, the counts by scope and interval.
     * ``cells``: the intervals in which canaries probed, by (zone, check) and operation.
@@ -63,9 +63,8 @@ class IntervalAggregator:
     * ``left_out``: by scope kind, the number of names that :meth:`select_worst_names` did not select.
     """
 
-    def __init__(self, starts: range, now: float, excluded: frozenset[int] = frozenset()) -> None:
+    def __init__(self, starts: range, now: float) -> None:
         self.starts = starts
-        self.excluded: Mask = np.isin(starts, list(excluded))
         self.running: Mask = np.array(starts) + starts.step > now
         no_intervals = partial(self.any_of, ())
         self.scopes: dict[ScopeKey, ScopeCounts] = defaultdict(partial(ScopeCounts, len(starts)))
@@ -164,13 +163,13 @@ class IntervalAggregator:
         """Return the intervals in which exclusions removed all of the region's counts."""
         removed = self.any_of(mask for key, mask in self.exclusion_starts.items() if key.kind == "region")
         counted = self.any_of(counts.has_data for key, counts in self.scopes.items() if key.kind == "region")
-        return self.excluded | (removed & ~counted)
+        return removed & ~counted
 
     def excluded_intervals_of(self, key: ScopeKey) -> Mask:
         """Return the intervals in which exclusions removed all of one scope's counts."""
         if key not in self.exclusion_starts:
-            return self.excluded
-        return self.excluded | (self.exclusion_starts[key] & ~self.scopes[key].has_data)
+            return self.any_of(())
+        return self.exclusion_starts[key] & ~self.scopes[key].has_data
 
     def due(self, has_data: Mask) -> Mask:
         """Return the intervals that should have data by now, given those that have some.

@@ -276,7 +276,7 @@ def _count_based_figure(
     key: ScopeKey, aggregator: IntervalAggregator, objective: float, view: View
 ) -> AvailabilityFigure:
     counts = aggregator.scopes[key].by_interval()
-    rows = np.flatnonzero(counts.has_data & ~aggregator.excluded)
+    rows = np.flatnonzero(counts.has_data)
     bad = (counts.bad - counts.unanswered if view == "requests" else counts.bad)[rows]
     measured = request_availability(int(counts.good[rows].sum()), int(bad.sum()))
     scope_verdict = verdict(measured, objective)

@@ -24,12 +24,11 @@ def build_report(
     incidents: Sequence[ReportedIncident] | None = (),
     *,
     now: float,
-    excluded: frozenset[int] = frozenset(),
     record: UptimeRecord | None = None,
 ) -> Report:
     """Build the report of a period from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
     period = week if isinstance(week, Period) else Period.parse(week)
-    aggregator = IntervalAggregator(period.starts_before(now), now, excluded)
+    aggregator = IntervalAggregator(period.starts_before(now), now)
     rows = tuple(intervals)
     bins = ReportBins(period, aggregator.starts.stop)
     cells, tables, latency = (sum_rows(kind, rows) for kind in ("cells", "tables", "latency"))

@@ -86,8 +86,8 @@ def test_an_untrusted_hosts_results_are_left_out_but_listed_in_the_provenance() 
 
 
 def test_excluded_intervals_are_in_neither_view() -> None:
-    rows = [row(0, {SUCCESS: 100}), row(1, {FAULT: 100})]
-    report = build_report(TERMS, WEEK, rows, now=NOW, excluded=frozenset({WEEK.start + 300}))
+    rows = [row(0, {SUCCESS: 100}), msgspec.structs.replace(row(1, {FAULT: 100}), excluded=True)]
+    report = build_report(TERMS, WEEK, rows, now=NOW)
     assert (figure(report, "canary", "sla").ratio, figure(report, "canary", "sla").intervals) == (1.0, 2015)
     assert figure(report, "canary", "customer").bad == 0
     assert report.excluded_intervals == 1
