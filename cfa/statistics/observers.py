@@ -99,16 +99,13 @@ class ObserverTrust:
             host=host, zone=self.zones.get(host, ""), since=at, reasons=(LONE_OBSERVER,), itself=False
         )
 
-    def readmit(self, cube: Cube, rows: Rows, at: float) -> list[str]:
-        """Trust contradicted hosts again once they have gone long enough without a failure, and return their names."""
-        readmitted = []
+    def readmit(self, cube: Cube, rows: Rows, at: float) -> None:
+        """Trust contradicted hosts again once they have gone long enough without a failure."""
         for host in [h for h, r in self.untrusted.items() if not r.itself]:
             host_rows = rows.compress(cube.node_mask(cube.node_index(("observer", (host,))), rows["place"]))
             recent = host_rows.compress(host_rows["received"] >= at - TRUST_AGAIN_SECONDS)
             if not recent["bad"].any() and int(recent["good"].sum()) >= TRUST_AGAIN_SUCCESSES:
                 self._restore_trust(host, at)
-                readmitted.append(host)
-        return readmitted
 
     def _restore_trust(self, host: str, at: float) -> None:
         del self.untrusted[host]

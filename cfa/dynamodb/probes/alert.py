@@ -219,11 +219,11 @@ class ProbeAlert(msgspec.Struct, kw_only=True):
 
     def count_new_rows(
         self, cube: Cube, rows: Rows, failures: list[FailedAttempt], others: Collection[Explanation] = ()
-    ) -> bool:
-        """Count the new rows in this alert's scope that ``others`` do not explain; return whether any had failures."""
+    ) -> None:
+        """Count the new rows in this alert's scope that ``others`` do not explain."""
         new = rows[int(np.searchsorted(rows["sequence"], self.tally.sequence, side="right")) :]
         if not len(new):
-            return False
+            return
         mask = scope_mask(cube, new["place"], self.node, self.connection, self.side) & ~explained_by(others, new, cube)
         before = self.tally.failures
         for row in new[mask]:
@@ -234,7 +234,6 @@ class ProbeAlert(msgspec.Struct, kw_only=True):
         self.tally.sequence = int(new["sequence"][-1])
         if self.tally.failures > before:
             self._record_failure_details(new[mask], failures)
-        return self.tally.failures > before
 
     def _record_failure_details(self, counted: Rows, failures: list[FailedAttempt]) -> None:
         """Record the reasons, phases and examples of the failures in the rows just counted, and of no others."""
