@@ -62,7 +62,6 @@ class SdkEvent:
     client_id: str
     level: Level
     at: float
-    api: str
     operation: OperationClass
     host: str
     outcome: Outcome
@@ -133,7 +132,6 @@ def _attempt_event(event: _RawEvent) -> SdkEvent:
         client_id=event.ClientId,
         level=Level.ATTEMPT,
         at=event.Timestamp / 1000,
-        api=event.Api,
         operation=operation_of(event.Api),
         host=event.Fqdn[:255],
         outcome=outcome,
@@ -152,7 +150,6 @@ def _call_event(event: _RawEvent) -> SdkEvent:
         client_id=event.ClientId,
         level=Level.CALL,
         at=event.Timestamp / 1000,
-        api=event.Api,
         operation=operation_of(event.Api),
         host="",
         outcome=outcome,
