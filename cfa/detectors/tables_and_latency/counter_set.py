@@ -197,12 +197,11 @@ class CounterSet:
                 # series that are not evaluated have row -1, the spare element after the last row
                 np.add.at(self._pending_counts(slot, kind), rows, increment.values.astype(np.int64, copy=False))
 
-    def add(self, received_at: float, at: int, row: int, kind: int, count: int) -> None:
-        """Add ``count`` requests of one kind (good, bad or excluded) to one row, for callers without bulk entries."""
-        self._pending_counts(self._advance_to_slot(received_at, at), kind)[row] += count
+    def add(self, received_at: float, at: int, rows: int | Rows, kind: int, counts: int | Counts) -> None:
+        """Add requests of one kind (good, bad or excluded) to one row, or to several different rows.
 
-    def add_rows(self, received_at: float, at: int, rows: Rows, kind: int, counts: Counts) -> None:
-        """Like :meth:`add`, for several different rows."""
+        It is for callers without bulk entries.
+        """
         self._pending_counts(self._advance_to_slot(received_at, at), kind)[rows] += counts
 
     def _pending_counts(self, slot: int, kind: int) -> Counts:

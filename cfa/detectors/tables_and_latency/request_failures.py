@@ -202,7 +202,7 @@ class RequestFailureDetector:
             self.counter_set.reserve()
             counted_subjects = np.fromiter(map(subjects.get, counts), np.int64)
             rows = row_of(counted_subjects, SIDES.index(series.operation.side))
-            self.counter_set.add_rows(at, parts.at, rows, KIND_OF[outcome], np.fromiter(counts.values(), np.int64))
+            self.counter_set.add(at, parts.at, rows, KIND_OF[outcome], np.fromiter(counts.values(), np.int64))
             # This detector has incidents about parts only if an older release has left them open.
             if outcome.is_bad and self.inherited.open:
                 for part, count in counts.items():
