@@ -49,7 +49,7 @@ DETAILED_SERVICES_MAX = 50
 """A page on demand passes through the alarm engine's memory, so only the worst services get details."""
 
 
-async def _load_and_compute(order: Order) -> tuple[Report, float]:
+async def load_and_compute(order: Order) -> tuple[Report, float]:
     """Compute the report from the configured collectors, and return it with the end of the counts that it needed."""
     counters = await fetch_counters(order.config, order.period.starts_before(order.now))
     async with open_collectors(order.config) as ledgers:
@@ -64,14 +64,14 @@ async def _load_exclusions(order: Order) -> list[LedgerExclusion]:
 
 def as_json(order: Order, extra_fields: dict[str, object]) -> None:
     """Print the ``Output`` of the report as JSON, with ``extra_fields`` added."""
-    report, read_until = asyncio.run(_load_and_compute(order))
+    report, read_until = asyncio.run(load_and_compute(order))
     body = msgspec.json.encode(to_document(report) | extra_fields)
     sys.stdout.buffer.write(msgspec.msgpack.encode(Output(body, read_until)))
 
 
 def as_html(order: Order) -> None:
     """Print the ``Output`` of the report's page."""
-    report, read_until = asyncio.run(_load_and_compute(order))
+    report, read_until = asyncio.run(load_and_compute(order))
     body = render(report, max_services=DETAILED_SERVICES_MAX).encode()
     sys.stdout.buffer.write(msgspec.msgpack.encode(Output(body, read_until)))
 
@@ -82,7 +82,7 @@ def publish(order: Order, folder: Path) -> None:
     page = f"{order.period.name}/fivenines-{edition_name(order.period.name, order.report.key)}.html"
     link = "" if order.report.public else f"{order.config.console_url.rstrip('/')}/reports/{page}"
     exclusions = asyncio.run(_load_exclusions(order))
-    report, _ = asyncio.run(_load_and_compute(order))
+    report, _ = asyncio.run(load_and_compute(order))
     save_baseline(folder, order, exclusions, report)
     save_edition(order.report, report, folder, link, logo_file=order.config.supplier.logo_file)
 
