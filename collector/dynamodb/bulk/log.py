@@ -136,14 +136,11 @@ class CounterLog:
         if self.segments:
             os.truncate(self.segments[-1].path, self.segments[-1].size)
 
-    def drop(self, *, before: int, keep_bytes: int) -> int:
-        """Delete the oldest segments below ``before`` while the log exceeds ``keep_bytes``; return how many."""
-        deleted = 0
+    def drop(self, *, before: int, keep_bytes: int) -> None:
+        """Delete the oldest segments below ``before`` while the log exceeds ``keep_bytes``."""
         while len(self.segments) > 1 and self.segments[0].number < before and self.size > keep_bytes:
             self.segments[0].path.unlink(missing_ok=True)
             self.segments = self.segments[1:]
-            deleted += 1
-        return deleted
 
     # --- the feed -----------------------------------------------------------------------------------------------------------------
 

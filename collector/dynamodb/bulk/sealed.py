@@ -131,16 +131,13 @@ class SealedIntervals:
                 self._metadata.popitem(last=False)
         return self._metadata[path]
 
-    def forget(self, before: float) -> int:
-        """Delete the intervals that began before this time; return the number of files deleted."""
-        deleted = 0
+    def forget(self, before: float) -> None:
+        """Delete the intervals that began before this time."""
         for path in self._folder.glob("*.parquet"):
             match = SEALED_NAME.fullmatch(path.name)
             if match and int(match[1]) < before:
                 path.unlink(missing_ok=True)
                 self.newest.pop(int(match[1]), None)
-                deleted += 1
-        return deleted
 
 
 def build_arrow_table(

@@ -122,12 +122,11 @@ class SenderRegistry:
         self.by_name[sender.host, sender.boot] = sender
         self.map_entries += len(sender.ids)
 
-    def forget(self, before: float) -> int:
-        """Forget the senders idle since ``before``, whose resent batches would be too old anyway; return how many."""
+    def forget(self, before: float) -> None:
+        """Forget the senders idle since ``before``, whose resent batches would be too old anyway."""
         old = [name for name, sender in self.by_name.items() if sender.last_at < before]
         for name in old:
             self.map_entries -= len(self.by_name.pop(name).ids)
-        return len(old)
 
 
 def record_sequence(sender: TrackedSender, number: int) -> None:
