@@ -62,16 +62,16 @@ class Committer:
         self._lock = asyncio.Lock()
         self._has_recalled_open_incidents = False
 
-    async def commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit] = Commit) -> int:
-        """Commit events together with the state from ``build_state``, and return the number of new notifications.
+    async def commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit] = Commit) -> None:
+        """Commit events together with the state from ``build_state``.
 
         ``build_state`` returns whatever else the caller wants saved in the same transaction, such as a snapshot. The
         default returns an empty ``Commit``.
         """
         async with self._lock:
-            return await self._commit(events, build_state)
+            await self._commit(events, build_state)
 
-    async def decide(self, decide: Decide, *, since: float | None = None) -> int:
+    async def decide(self, decide: Decide, *, since: float | None = None) -> None:
         """Commit the events that ``decide`` derives from the open incidents, plus those closed after ``since``."""
         async with self._lock:
             # ``run`` runs a query on the database's thread. ``poll`` does too, but reuses a result if nothing changed.
@@ -80,9 +80,8 @@ class Committer:
             else:
                 incidents = await self._database.run(self._database.incidents, since)
             events = decide(incidents)
-            if not events:
-                return 0
-            return await self._commit(events, build_state=Commit)
+            if events:
+                await self._commit(events, build_state=Commit)
 
     async def commit_due(self, overdue: Sequence[Notification]) -> None:
         """Commit the reminders and escalations that have become due, and the fallbacks for ``overdue`` notifications.
@@ -105,7 +104,7 @@ class Committer:
         """
         return self._monotonic() + self._clock_offset
 
-    async def _commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit]) -> int:
+    async def _commit(self, events: Sequence[IncidentEvent], build_state: Callable[[], Commit]) -> None:
         for event in events:
             _log_event(event)
         await self._try_twice(partial(self._recall, [event.incident.id for event in events]))
@@ -115,7 +114,7 @@ class Committer:
             notifications += self._plan(event)
         changed_incidents = tuple((event.at, event.incident) for event in events)
         commit = replace(state, incidents=state.incidents + changed_incidents, notifications=tuple(notifications))
-        return await self._write(commit)
+        await self._write(commit)
 
     def _plan(self, event: IncidentEvent) -> Sequence[Notification]:
         """Return the notifications for an event. An exception is reported, and does not affect other incidents.
@@ -168,8 +167,8 @@ class Committer:
                 raise
         self._has_recalled_open_incidents = True
 
-    async def _write(self, commit: Commit) -> int:
-        """Write a commit, and return the number of new notifications."""
+    async def _write(self, commit: Commit) -> None:
+        """Write a commit, and wake the outbox if it has new notifications."""
         try:
             new_count = await self._try_twice(partial(self._write_until_stored, commit))
         except BaseException:
@@ -185,7 +184,6 @@ class Committer:
                 self.added[notification.origin] += 1
         if new_count:
             self.wake()
-        return new_count
 
     async def _write_until_stored(self, commit: Commit) -> int:
         """Write a commit, retrying while the database is unavailable, and return the number of new notifications."""
