@@ -168,7 +168,4 @@ def _decode_with_checksum(data: bytes, kind: type[T]) -> T:
     body = memoryview(data)[:-4]
     if len(data) < 4 or zlib.crc32(body) != int.from_bytes(data[-4:], "little"):
         raise ValueError("its checksum is wrong")
-    try:
-        return msgspec.msgpack.decode(body, type=kind)
-    except msgspec.DecodeError as error:
-        raise ValueError(str(error)) from error
+    return msgspec.msgpack.decode(body, type=kind)
