@@ -131,7 +131,7 @@ class CounterLog:
         segment.size = offset
 
     def repair(self) -> None:
-        """Truncate whatever a failed :meth:`append` left in the newest segment."""
+        """Close the newest segment, and truncate whatever a failed :meth:`append` left in it."""
         self.close()
         if self.segments:
             os.truncate(self.segments[-1].path, self.segments[-1].size)

@@ -104,7 +104,6 @@ class CounterStorage:
     def recover(self) -> None:
         """Truncate what was not durable after an error, and reload the state; raises ``OSError`` if that fails too."""
         self.log.repair()
-        self.log.close()
         self.sealing.clear()
         self._load()
 
