@@ -126,10 +126,8 @@ class OutboxRows:
         )
         return [_decode_pending(row) for row in rows]
 
-    def mark_delivered(self, numbers: Iterable[int] | int, now: float, remark: str | None = None) -> None:
+    def mark_delivered(self, numbers: Iterable[int], now: float, remark: str | None = None) -> None:
         """Mark notifications as accepted by their destination. ``remark`` records a problem despite the success."""
-        if isinstance(numbers, int):
-            numbers = [numbers]
         rows = [(now, remark, number) for number in numbers]
         with transaction(self._db):
             self._db.executemany(

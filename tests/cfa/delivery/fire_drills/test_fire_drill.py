@@ -87,7 +87,7 @@ class World:
             await self.drills.poll()
             for name in taking:
                 for one in self.database.waiting(name):
-                    self.database.mark_delivered(one.number, self.now + 0.5)
+                    self.database.mark_delivered([one.number], self.now + 0.5)
             self.now += 1
 
     def real(self, event: str = "trigger") -> None:
