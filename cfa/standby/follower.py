@@ -48,6 +48,8 @@ class ReplicationClient:
         self._started_at = monotonic()
         self.synced_at: float | None = None
         """Monotonic time at which the peer last responded and had nothing newer left to send."""
+        self.is_peer_active = False
+        """Whether the peer was the active engine at that time."""
         self.problem: str | None = None
 
     def ready_to_lead(self, timeout_seconds: float) -> bool:
@@ -93,6 +95,7 @@ class ReplicationClient:
                 changes = await self._fetch_more(changes, after=0)
             await self._fetch_and_apply(changes, full_copy=True)
         self.synced_at = self._monotonic()
+        self.is_peer_active = changes.active
 
     async def _fetch_and_apply(self, changes: Changes, *, full_copy: bool) -> None:
         """Fetch all remaining changes, then apply them in one transaction.

@@ -273,13 +273,16 @@ class PairMember(Collector):
         return str(own_url.with_user(None).with_host(peer_host))
 
     def _build_heartbeat(self, follower: ReplicationClient) -> HeartbeatSender | None:
-        """Build the standby's own heartbeat. It stops when replication stalls, so that an external monitor notices."""
+        """Build the standby's own heartbeat. It stops when replication stalls, so that an external monitor notices.
+
+        It also stops while the peer is a standby too, as when no collector grants the lease, since nobody can page then.
+        """
         if self._config.heartbeat is None:
             return None
 
         def alive() -> bool:
             lag = follower.lag_seconds
-            return lag is not None and lag < MAX_LAG_SECONDS
+            return follower.is_peer_active and lag is not None and lag < MAX_LAG_SECONDS
 
         return HeartbeatSender(
             self._config.heartbeat, alive, {"region": self._config.region, "judgement": self._pair.name}
