@@ -19,7 +19,7 @@ from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
 from fivenines.practice.drills.store_client import DrillStoreClient, create_session
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="kills", ci=True)]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="kills")]
 NEW = Path(__file__).parents[2]
 FIRST_RELEASE = "bb358b5"
 SETTINGS = {

@@ -15,7 +15,7 @@ ALL_FAULTS = delivery.FAULTS | evidence.FAULTS | downtime.FAULTS | follow_ups.FA
 ALL_FAULTS |= covering.FAULTS | words.FAULTS | traffic.FAULTS
 
 
-@pytest.mark.proof(part="sharpness", ci=True)
+@pytest.mark.proof(part="sharpness")
 @pytest.mark.parametrize("name", ALL_FAULTS)
 def test_a_planted_fault_is_found(name):
     """``test_saved.py`` shows that the same world passes without the fault."""

@@ -83,4 +83,4 @@ SLOW_FAULTS = {
         "if part not in list(self.dead_parts)",
     ): hours.a_dead_tenant_updates_the_ticket_once,
 }
-"""These show only after an hour, which is too long for CI. Each has the script that finds it."""
+"""These show only after an hour. Each has the script that finds it."""
