@@ -1,9 +1,8 @@
-# fivenines: everything on a fresh machine with Python 3.11 or newer and make. Nothing is installed outside .venv.
+# fivenines: everything on a fresh machine with Python 3.15 or newer and make. Nothing is installed outside .venv.
 # `make help` lists the targets.
 
-# The system's own first: distributions build it with profile-guided optimisation, and a plain build needs half as long again for the same.
-PYTHON ?= $(shell for p in /usr/bin/python3 python3.13 python3.12 python3.11 python3; do \
-	if command -v $$p >/dev/null 2>&1 && $$p -c 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then echo $$p; break; fi; done)
+IS_SUPPORTED := -c 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 15))' 2>/dev/null
+PYTHON ?= $(shell for p in python3.15 python3; do if $$p $(IS_SUPPORTED); then echo $$p; break; fi; done)
 BIN := .venv/bin
 PYTEST := $(BIN)/python -m pytest -q
 # A test that hangs fails after ten minutes, with the stack of every thread. A simulated proof may rightly take longer.
@@ -16,7 +15,7 @@ SECONDS ?= 600
 # Images for containers often forbid it; then each of the stack's processes would compile every module again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help install up test coverage test-slow test-peers test-stack wheel prove simulate fuzz lint lint-source bench docs pictures lock clean check-python
+.PHONY: help install up test coverage test-slow test-peers test-stack wheel prove simulate fuzz lint lint-source bench docs pictures lock clean new-venv
 .DEFAULT_GOAL := help
 
 help:  ## this list
@@ -84,25 +83,29 @@ pictures: .venv/dev.ok  ## redraw docs/pictures from sample data (NAME=… for o
 
 lock:  ## update the pinned dependencies in requirements/
 	$(BIN)/pip install --quiet uv
-	$(BIN)/uv pip compile --quiet --upgrade pyproject.toml --group build --group dev --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/dev.txt
+	$(BIN)/uv pip compile --quiet --upgrade pyproject.toml --group build --group dev --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.15 -o requirements/dev.txt
 	@# What runs is what was tested: the same versions.
-	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/run.txt
-	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --extra grpc --extra postgres --extra redis --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/image.txt
-	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt requirements/canary.in --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/canary.txt
-	$(BIN)/uv pip compile --quiet --upgrade --group docs --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/docs.txt
-	$(BIN)/uv pip compile --quiet --upgrade --group openapi --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/openapi.txt
+	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.15 -o requirements/run.txt
+	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt pyproject.toml --extra grpc --extra postgres --extra redis --group build --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.15 -o requirements/image.txt
+	$(BIN)/uv pip compile --quiet --upgrade --constraint requirements/dev.txt requirements/canary.in --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.15 -o requirements/canary.txt
+	$(BIN)/uv pip compile --quiet --upgrade --group docs --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.15 -o requirements/docs.txt
+	$(BIN)/uv pip compile --quiet --upgrade --group openapi --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.15 -o requirements/openapi.txt
 
 clean:  ## remove the virtual environment, the built manual and the embedded stack's state
 	rm -rf .venv build .fivenines
 
-check-python:
-	@test -n "$(PYTHON)" || { echo "fivenines needs Python 3.11 or newer with venv. Debian: apt-get install python3 python3-venv; macOS: brew install python" >&2; exit 2; }
-
-.venv/bin/python: | check-python
+new-venv:
+	@"$(PYTHON)" $(IS_SUPPORTED) || { echo "fivenines needs Python 3.15 or newer with venv; see docs/guide/install.md. If it is not on the PATH, add PYTHON=/path/to/python3.15" >&2; exit 2; }
+	@test ! -e .venv/run.ok || echo "replacing .venv, whose Python is too old or gone; install your extras again, and restart fivenines" >&2
 	@echo "making .venv with $(PYTHON)" >&2
-	@$(PYTHON) -m venv .venv
+	@"$(PYTHON)" -m venv --clear .venv
 
-.venv/run.ok: requirements/run.txt pyproject.toml fivenines_core/model/release.py | .venv/bin/python
+# An earlier release may have made .venv with a Python that pyproject.toml no longer allows.
+.venv/python.ok: pyproject.toml
+	@$(BIN)/python $(IS_SUPPORTED) || $(MAKE) --no-print-directory new-venv
+	@touch $@
+
+.venv/run.ok: requirements/run.txt pyproject.toml fivenines_core/model/release.py .venv/python.ok
 	@echo "installing dependencies into .venv (once)" >&2
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements/run.txt
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-build-isolation --no-deps -e .
@@ -114,7 +117,7 @@ check-python:
 	@touch $@
 
 # Each generator has an environment of its own, so that its dependencies never decide the product's.
-.venv/docs.ok .venv/openapi.ok: .venv/%.ok: requirements/%.txt | .venv/bin/python
+.venv/docs.ok .venv/openapi.ok: .venv/%.ok: requirements/%.txt .venv/python.ok
 	@echo "installing $< into .venv/$* (once)" >&2
 	@$(BIN)/python -m venv --clear --without-pip .venv/$*
 	@$(BIN)/python -m pip --python .venv/$*/bin/python install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<

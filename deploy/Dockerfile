@@ -3,7 +3,7 @@
 # docs/guide/containers.md shows how to run them.
 
 # What both images share.
-FROM python:3.13-slim AS common
+FROM python:3.15-slim AS common
 # As process 1, tini reaps the orphans that command checks leave.
 RUN apt-get update && apt-get install --yes --no-install-recommends tini && apt-get clean && rm -rf /var/lib/apt/lists/*
 COPY requirements/canary.txt /opt/fivenines/requirements/

@@ -38,7 +38,7 @@ def test_the_workflow_tests_the_oldest_and_the_newest_python():
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     versions = re.findall(r"Python :: (3\.\d+)", " ".join(project["classifiers"]))
     assert project["requires-python"] == f">={versions[0]}"
-    assert read_jobs()["test"]["strategy"]["matrix"]["python"] == [versions[0], versions[-1]]
+    assert read_jobs()["test"]["strategy"]["matrix"]["python"] == sorted({versions[0], versions[-1]})
 
 
 @pytest.mark.peer("bash")

@@ -24,15 +24,13 @@ jobs:
         stages: [lint docs, wheel, simulated-proofs]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    env:
-      PYTHON: python3.11
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - run: .ci/run ${{ matrix.stages }}
 
   test:
@@ -40,7 +38,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        python: ["3.11", "3.15"]  # the oldest and the newest that pyproject.toml names
+        python: ["3.15"]  # the oldest and the newest that pyproject.toml names
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     env:
@@ -57,8 +55,6 @@ jobs:
   coverage:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
-    env:
-      PYTHON: python3.15  # since 3.14, measuring branches costs little time
     steps:
       - uses: actions/checkout@v6
         with:
@@ -89,11 +85,12 @@ jobs:
       options: --privileged --init --shm-size 1g
     env:
       LANG: C.UTF-8
+      PYTHON: /opt/python/bin/python3.15
     steps:
       - name: Install what the checkout and .ci/run need
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends bzip2 ca-certificates curl git make openssl procps python3 python3-venv systemd tzdata xz-utils
+          apt-get install --yes --no-install-recommends bzip2 ca-certificates curl git make openssl procps systemd tzdata xz-utils
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
@@ -102,9 +99,11 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - name: Install Python, because that of Debian 12 is too old
+        run: micromamba create --yes --prefix /opt/python --channel conda-forge python=3.15
       - uses: actions/setup-node@v6
         with:
-          node-version: 20  # Debian 12 has 18, which is too old for the AWS SDK in the tests
+          node-version: 26
       - run: .ci/run ${{ matrix.stages }}
 
   image:

@@ -61,6 +61,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
 
       # Everything is built before anything is published, so that a failed build leaves no half of a release.
       - name: Build the wheel

@@ -9,9 +9,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from tests.dashboards.peers import program
+
 CACHE = Path.home() / ".cache" / "fivenines" / "deployed"
-# Its Python is 3.13, like that of the Dockerfile's base.
 SUITE = "trixie"
+# Debian's own Python is 3.13, on which the last release runs. The one that fivenines needs comes from conda-forge.
+PYTHON = "python=3.15"
 PACKAGES = "ca-certificates,dbus,make,netbase,python3,python3-venv,systemd,tzdata"
 # The authorities that this machine trusts, inside the folder. pip needs them behind a company's package cache.
 HOST_AUTHORITIES = "/etc/host-ca.crt"
@@ -27,8 +30,8 @@ def locked(name: str) -> Iterator[None]:
 
 
 def debian_folder() -> Path:
-    """The cached folder, made on first use, which needs root and debootstrap. Copy it before changing anything."""
-    digest = hashlib.sha256(PACKAGES.encode()).hexdigest()[:8]
+    """The cached folder, made on first use, which needs root, debootstrap and micromamba. Do not change it."""
+    digest = hashlib.sha256(f"{PACKAGES} {PYTHON}".encode()).hexdigest()[:8]
     folder = CACHE / f"debian-{SUITE}-{digest}"
     with locked("debian"):
         if not folder.exists():
@@ -46,4 +49,16 @@ def _bootstrap(folder: Path) -> None:
     subprocess.run(command, check=True)
     for package in (unfinished / "var/cache/apt/archives").glob("*.deb"):
         package.unlink()
+    _add_python(unfinished)
     unfinished.rename(folder)
+
+
+def _add_python(folder: Path) -> None:
+    """Install `python3.15`, which trusts the system's authorities as a package of Debian would."""
+    prefix = folder / "opt/python"
+    create = [program("micromamba"), "create", "--yes", "--quiet", "--always-copy", "--channel", "conda-forge"]
+    subprocess.run([*create, "--prefix", prefix, "--relocate-prefix", "/opt/python", PYTHON], check=True)
+    (folder / "usr/bin/python3.15").symlink_to("/opt/python/bin/python3.15")
+    authorities = prefix / "ssl/cert.pem"
+    authorities.unlink()
+    authorities.symlink_to("/etc/ssl/certs/ca-certificates.crt")

@@ -18,14 +18,12 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
 from tests.dashboards.peers import missing, program
 from tests.deployed.debian import locked
-
-T = TypeVar("T")
 
 # What a test's containers, volumes and networks must be named like, so that they are removed from Docker afterwards.
 PREFIX = "fivenines"
@@ -96,7 +94,7 @@ def _output(result: subprocess.CompletedProcess[str]) -> str:
     return result.stdout.strip()
 
 
-def wait_for(what: str, condition: Callable[[], T], seconds: float = 240) -> T:
+def wait_for[T](what: str, condition: Callable[[], T], seconds: float = 240) -> T:
     """The first result of the condition that is true."""
     deadline = time.monotonic() + seconds
     while not (result := condition()):

@@ -5,6 +5,7 @@ With FIVENINES_REUSE_IMAGES=1, the images that were built last are used even if 
 
 import hashlib
 import os
+import re
 import shutil
 import tempfile
 from collections.abc import Iterator
@@ -18,7 +19,7 @@ from tests.deployed.debian import HOST_AUTHORITIES, debian_folder, locked
 from tests.deployed.engine import Engine, builder, has_docker, own_limits
 
 ROOT = Path(__file__).parents[2]
-OFFICIAL_BASE = "python:3.13-slim"
+OFFICIAL_BASE = "python:3.15-slim"
 LAST_RELEASE = "177161be"
 BUILD_SECONDS = 1800
 
@@ -30,7 +31,7 @@ BASE_DOCKERFILE = f"""
 FROM scratch
 ADD debian.tar /
 ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin PIP_CERT={HOST_AUTHORITIES}
-RUN python3 -m venv /usr/local
+RUN python3.15 -m venv /usr/local
 """
 
 
@@ -91,7 +92,9 @@ def _empty_context() -> Iterator[Engine]:
 def _copy_inputs(context: Path) -> None:
     """Copy the Dockerfile and the files that it reads, so that no other change causes a build."""
     sources = ["deploy/Dockerfile", "deploy/Dockerfile.dockerignore"]
-    for line in (ROOT / "deploy/Dockerfile").read_text().splitlines():
+    dockerfile = (ROOT / "deploy/Dockerfile").read_text()
+    assert OFFICIAL_BASE in dockerfile, "the Dockerfile has a new base"
+    for line in dockerfile.splitlines():
         if line.startswith("COPY ") and "--from" not in line:
             sources += line.split()[1:-1]
     for source in sources:
@@ -110,9 +113,10 @@ def _image(machine: Engine, name: str, command: str) -> str:
         assert _has(machine, latest), f"FIVENINES_REUSE_IMAGES is set, but {latest} has not been built"
         return latest
     dockerfile = machine.folder / "deploy/Dockerfile"
-    text = dockerfile.read_text()
-    assert OFFICIAL_BASE in text, "the Dockerfile has a new base"
-    dockerfile.write_text(text.replace(OFFICIAL_BASE, base_image()))
+    # The last release names an older Python, but also runs on this one.
+    text, bases = re.subn(r"python:3\.\d+-slim", base_image(), dockerfile.read_text())
+    assert bases == 1, "the Dockerfile has a new base"
+    dockerfile.write_text(text)
     tag = f"{repository}:{_digest(machine.folder)}"
     with locked("images"):  # one at a time, since they share layers
         if not _has(machine, tag):

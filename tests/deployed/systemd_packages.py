@@ -14,15 +14,15 @@ from tests.end_to_end.machines import ROOT
 NEW_SHELL = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root"}
 LOCK = "requirements/run.txt"
 INSTALL_DEPENDENCIES = f"""
-python3 -m venv /opt/fivenines/.venv
+python3 -m venv /srv/old
+/srv/old/bin/pip download --quiet --cert {HOST_AUTHORITIES} --dest /srv/wheels --requirement /srv/old.txt
+python3.15 -m venv /opt/fivenines/.venv
 PATH=/opt/fivenines/.venv/bin:$PATH
-for lock in /srv/*.txt; do
-    pip download --quiet --cert {HOST_AUTHORITIES} --dest /srv/wheels --requirement $lock
-done
+pip download --quiet --cert {HOST_AUTHORITIES} --dest /srv/wheels --requirement /srv/new.txt
 pip config --global set global.no-index true
 pip config --global set global.find-links /srv/wheels
 pip install --quiet --requirement /srv/new.txt
-rm -rf /root/.cache
+rm -rf /root/.cache /srv/old
 """
 
 
