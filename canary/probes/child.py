@@ -12,6 +12,7 @@ import json
 import socket
 import sys
 import threading
+from annotationlib import Format
 from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
@@ -102,7 +103,8 @@ def _load(name: str, path: str, source: bytes) -> Probe:
     if not inspect.iscoroutinefunction(function):
         raise ValueError(f"probe {name!r} is not an async function; write `async def`, or start a script with `run`")
     try:
-        inspect.signature(function).bind(None)
+        # Its annotations may use names that are imported only for a type checker.
+        inspect.signature(function, annotation_format=Format.FORWARDREF).bind(None)
     except TypeError:
         raise ValueError(f"probe {name!r} must take one argument, the context") from None
     return function

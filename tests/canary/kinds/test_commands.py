@@ -271,3 +271,9 @@ def test_a_function_that_cannot_run_is_a_configuration_problem(name, source, rem
     script("a.py", source)
     with pytest.raises(ValueError, match=remedy):
         check_with(python=name).prepare()
+
+
+@pytest.mark.slow
+def test_a_function_may_be_annotated_with_a_name_that_only_a_type_checker_imports():
+    script("a.py", "async def f(context: ProbeContext) -> None: ...")
+    check_with(python="a.py:f").prepare()
