@@ -21,7 +21,7 @@ class Chain:
     again: float
 
     @classmethod
-    def independent(cls, share: float) -> "Chain":
+    def independent(cls, share: float) -> Chain:
         """Every probe by itself."""
         return cls(share=share, again=share)
 

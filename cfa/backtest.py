@@ -151,7 +151,7 @@ class Backtest:
                     self._page_counts[incident.id, alert.service] = alert.pages
                     self._alert_pages.append(_AlertPage(incident, alert.service, event.at))
 
-    def result(self, recorded: Sequence[Incident], current: "Backtest | None" = None) -> BacktestResult:
+    def result(self, recorded: Sequence[Incident], current: Backtest | None = None) -> BacktestResult:
         """Compare the pages so far with the recorded incidents.
 
         ``current`` is the replay of the current policy, if this one is of another. It tells which failures paged in an

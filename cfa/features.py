@@ -71,7 +71,7 @@ class Features:
     store_name: str
     clock: Callable[[], float]
     permit: Callable[[], float]
-    call_hook: "CallHook | None"
+    call_hook: CallHook | None
     operators: OperatorApi
     terms: TermsHistory
     stack: AsyncExitStack
@@ -149,7 +149,7 @@ class Features:
     # --- deployments ---
 
     @cached_property
-    def gate(self) -> "GateApi":
+    def gate(self) -> GateApi:
         """The deployment gate."""
         from cfa.deployments.gate.routes import GateApi
 
@@ -162,7 +162,7 @@ class Features:
         return bool(config.mitigation.hooks or self.call_hook) or (config.data_dir / MITIGATION_JOURNAL).exists()
 
     @cached_property
-    def mitigator(self) -> "Mitigator":
+    def mitigator(self) -> Mitigator:
         """Automatic mitigation."""
         from cfa.deployments.mitigation import hooks
         from cfa.deployments.mitigation.mitigator import Journal, Mitigator
@@ -191,7 +191,7 @@ class Features:
     # --- fire drills ---
 
     @cached_property
-    def _drills(self) -> "FireDrillRunner":
+    def _drills(self) -> FireDrillRunner:
         from cfa.delivery.fire_drills.runner import FireDrillRunner
 
         config = self.engine.config
@@ -215,7 +215,7 @@ class Features:
     # --- reports ---
 
     @cached_property
-    def _reports(self) -> "ReportsApi":
+    def _reports(self) -> ReportsApi:
         from cfa.reports.routes import ReportsApi
 
         api = ReportsApi(self.engine.config, self.database, self.uptime, self.clock)
@@ -234,7 +234,7 @@ class Features:
     # --- customers and exclusions ---
 
     @cached_property
-    def _customers(self) -> "Customers":
+    def _customers(self) -> Customers:
         from cfa.customers.service import Customers
 
         return Customers(
@@ -242,7 +242,7 @@ class Features:
         )
 
     @cached_property
-    def _mail_account(self) -> "MailAccount | None":
+    def _mail_account(self) -> MailAccount | None:
         if self.engine.config.customer_mail_server is None:
             return None
         from cfa.delivery.customer_mail.account import MailAccount
@@ -289,19 +289,19 @@ class Features:
         return any(incident.is_about_drafts for incident in await database.run(database.open_incidents))
 
     @cached_property
-    def _exclusions(self) -> "ExclusionsApi":
+    def _exclusions(self) -> ExclusionsApi:
         from cfa.excluding.routes import ExclusionsApi
 
         return ExclusionsApi(self.engine, self.uptime, self.operators, self._computer)
 
     @cached_property
-    def _recording(self) -> "RecordingApi":
+    def _recording(self) -> RecordingApi:
         from cfa.excluding.recording_routes import RecordingApi
 
         return RecordingApi(self.engine, self.uptime, self.operators, self._computer)
 
     @cached_property
-    def _computer(self) -> "Computer":
+    def _computer(self) -> Computer:
         from cfa.excluding.computing import Computer
 
         def was_sent(customer: str, period: str) -> bool:
@@ -312,7 +312,7 @@ class Features:
     # --- subscriptions by mail ---
 
     @cached_property
-    def _subscriptions(self) -> "Subscriptions":
+    def _subscriptions(self) -> Subscriptions:
         from cfa.customers.subscriptions.service import Subscriptions
 
         return Subscriptions(self.engine, self.database, self.status_pages, self._mail_account)
@@ -329,7 +329,7 @@ class Features:
     # --- request counters of tables ---
 
     @cached_property
-    def _tables(self) -> "TablesApi":
+    def _tables(self) -> TablesApi:
         """Queries of the evaluator's counters. The counter pipeline replaces them with queries of its own."""
         from cfa.detectors.tables_and_latency.routes import TablesApi
 

@@ -147,7 +147,7 @@ class Ports:
     internal_problems: Callable[[Engine, EngineDatabase, Committer, AsyncExitStack], dict[str, Work]] = (
         look_after_engine
     )
-    call_hook: "CallHook | None" = None
+    call_hook: CallHook | None = None
     clock: Callable[[], float] = time.time
     monotonic: Callable[[], float] = time.monotonic
 
@@ -196,7 +196,7 @@ async def _run_active(
     database: EngineDatabase,
     ports: Ports,
     ready: asyncio.Event | None,
-    pair: "PairMember | None" = None,
+    pair: PairMember | None = None,
 ) -> None:
     async with AsyncExitStack() as stack:
         stack.enter_context(handing_over())  # in a pair, an engine also ends while its component goes on
@@ -214,7 +214,7 @@ async def _run_active(
 
 @asynccontextmanager
 async def build(
-    config: CfaConfig, database: EngineDatabase, ports: Ports, pair: "PairMember | None" = None
+    config: CfaConfig, database: EngineDatabase, ports: Ports, pair: PairMember | None = None
 ) -> AsyncIterator[AlarmEngine]:
     """Build the alarm engine from stored state. ``pair`` is given if the engine is part of an active/standby pair."""
     config = await with_generated_pages(config, database)
@@ -336,7 +336,7 @@ def _build_heartbeat(config: CfaConfig, engine: Engine, can_reach_nobody: Callab
     )
 
 
-def _wire_pair(pair: "PairMember", engine: Engine, app: web.Application, registry: CollectorRegistry) -> None:
+def _wire_pair(pair: PairMember, engine: Engine, app: web.Application, registry: CollectorRegistry) -> None:
     pair.add_routes(app.router)
     registry.register(pair)
     pair.is_healthy = engine.can_save

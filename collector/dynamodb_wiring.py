@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collector.ledger.writer import LedgerWriter
 
 
-def build_sdk_listener(context: "ReceiverContext", writer: "LedgerWriter", ledger: "Ledger") -> "CsmListener":
+def build_sdk_listener(context: ReceiverContext, writer: LedgerWriter, ledger: Ledger) -> CsmListener:
     """Return the UDP server for the events of AWS SDKs' client-side monitoring (CSM).
 
     ``ledger`` says which customers were sending events before the last restart.
@@ -31,7 +31,7 @@ def build_sdk_listener(context: "ReceiverContext", writer: "LedgerWriter", ledge
     return CsmListener(context, BatchSubmitter(writer, CSM, clock=context.clock), ledger.read_last_activity(CSM))
 
 
-def audit_bulk_counters(data_dir: Path, audit: "Audit", senders: "Senders") -> None:
+def audit_bulk_counters(data_dir: Path, audit: Audit, senders: Senders) -> None:
     """Check the bulk counters in a collector's folder, if it has any."""
     from collector.dynamodb.bulk.audit import audit_counters
 

@@ -58,7 +58,7 @@ class Collector:
     metrics: Metrics
     ledger: Ledger
     writer: LedgerWriter
-    history: "History | None"
+    history: History | None
     reader: LedgerReader
     confirmations: ConfirmationApi
     clients: ClientReceivers
@@ -195,7 +195,7 @@ def _build_maintenance(
     ledger: Ledger,
     writer: LedgerWriter,
     *,
-    history: "History | None",
+    history: History | None,
     metrics: Metrics,
 ) -> list[Task]:
     """Return the background tasks that look after the stored data and its disk."""
@@ -211,7 +211,7 @@ def _build_maintenance(
     return tasks
 
 
-def _open_history_if_enabled(config: CollectorConfig) -> "History | None":
+def _open_history_if_enabled(config: CollectorConfig) -> History | None:
     """Open the history if it is enabled. It is imported late, because the Parquet library takes 30 MB of memory."""
     if not config.history.enabled:
         return None

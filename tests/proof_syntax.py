@@ -34,7 +34,7 @@ def summarize_files(contents: dict[Path, bytes]) -> dict[Path, Summary]:
     """Return the summary of each file. Only those that have changed since the last call are parsed."""
     try:
         cached = json.loads(CACHE.read_bytes())
-    except (FileNotFoundError, ValueError):  # a run may have been stopped while it wrote
+    except FileNotFoundError, ValueError:  # a run may have been stopped while it wrote
         cached = {}
     summaries = {}
     entries = {}
@@ -52,7 +52,7 @@ def summarize(path: Path, content: bytes) -> Summary:
     """Return the summary of a file. One that is not valid Python counts by its text."""
     try:
         tree = ast.parse(content)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return Summary(hashlib.sha256(content).hexdigest(), names=[], reads_source=False)
     syntax = ast.dump(tree).encode()
     if content.startswith(b"#!"):  # this comment chooses the interpreter

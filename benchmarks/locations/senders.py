@@ -71,7 +71,7 @@ class Sender:
         try:
             async with asyncio.timeout(POST_TIMEOUT_SECONDS), self._session.post("/v1/batches", data=body) as response:
                 text = await response.text()
-        except (aiohttp.ClientError, OSError):
+        except aiohttp.ClientError, OSError:
             return False
         if response.status not in (200, 503):
             raise ValueError(f"the centre refused a batch of {self.location.name}: {text}")

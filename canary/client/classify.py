@@ -140,7 +140,7 @@ def error_type(body: bytes) -> tuple[str, str]:
     """Return the error's short type (after ``#``, before ``:``) and message as SDKs read them, or empty strings."""
     try:
         document = msgspec.json.decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return "", ""
     if not isinstance(document, dict):
         return "", ""

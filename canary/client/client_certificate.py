@@ -96,7 +96,7 @@ async def _is_refused(sock: socket.socket, settings: ConnectionSettings, host: s
         await drive(tls.do_handshake)
         if _CERTIFICATE_REQUEST in received and tls.version() == "TLSv1.3":
             await asyncio.wait_for(drive(tls.read), refusal_wait_seconds(monotonic() - began))
-    except (ssl.SSLError, ConnectionError):
+    except ssl.SSLError, ConnectionError:
         return _CERTIFICATE_REQUEST in received and _NEW_SESSION_TICKET not in received
     return False
 

@@ -1,9 +1,11 @@
 """Encode DNS queries and parse DNS responses, using dnspython (pure)."""
 
-# ruff: noqa: PLC0415 - dnspython takes 3 MB, which most canaries do not need
-
 from dataclasses import dataclass
 from functools import lru_cache
+
+lazy import dns.exception
+lazy import dns.message
+lazy import dns.rdatatype
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,8 +19,6 @@ class DnsResponse:
 
 @lru_cache(maxsize=256)
 def _template(name: str, kind: str) -> bytes:
-    import dns.message
-
     return dns.message.make_query(name, kind, use_edns=False).to_wire()[2:]
 
 
@@ -38,13 +38,9 @@ def is_response_to(wire: bytes, query: bytes) -> bool:
 
 @lru_cache(maxsize=256)
 def _parse(wire: bytes) -> DnsResponse | None:
-    import dns.exception
-    import dns.message
-    import dns.rdatatype
-
     try:
         message = dns.message.from_wire(b"\0\0" + wire, ignore_trailing=True)
-    except (dns.exception.DNSException, ValueError):
+    except dns.exception.DNSException, ValueError:
         return None
     addresses = []
     services: dict[int, list[tuple[str, int]]] = {}

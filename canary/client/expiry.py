@@ -33,7 +33,7 @@ def read_chain(ssl_object: ssl.SSLObject | None) -> Chain:
         return ()
     host = ssl_object.server_hostname or ""
     try:
-        # Python 3.13 has a public method too, but it returns DER, which the standard library cannot parse.
+        # There is a public method too, but it returns DER, which the standard library cannot parse.
         return _parse_chain(tuple(ssl_object._sslobj.get_verified_chain() or ()), host)  # type: ignore[attr-defined]
     except AttributeError:  # a Python without this private interface still shows the server's own certificate
         info = ssl_object.getpeercert()

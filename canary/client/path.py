@@ -101,7 +101,7 @@ class PathMap:
     def _router(self, peer: str) -> str | None:
         return self._router_by_address.get(peer) or self._router_by_address.get(_ip(peer))
 
-    def continue_from(self, previous: "PathMap") -> None:
+    def continue_from(self, previous: PathMap) -> None:
         """Keep the addresses that checks have seen, so that a reload does not put their results under another name."""
         self._day = previous._day
         for check, seen in previous._addresses_today.items():

@@ -7,7 +7,7 @@ import ssl
 from collections.abc import AsyncIterator, Callable, Hashable
 from functools import lru_cache
 from time import monotonic, time
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from canary.client.attempt import HttpClient
 from canary.client.connection import open_stream
@@ -33,9 +33,6 @@ class Closeable(Protocol):
         """Release them."""
 
 
-T = TypeVar("T", bound=Closeable)
-
-
 class HostTools:
     """The clients and resources that the checks of one canary host share.
 
@@ -53,7 +50,7 @@ class HostTools:
         self.http = HttpClient(resolver, network, self._pool, None, self.deadlines)
         self._resources: dict[Hashable, Any] = {}
 
-    def resource(self, key: Hashable, create: Callable[[], T]) -> T:
+    def resource[T: Closeable](self, key: Hashable, create: Callable[[], T]) -> T:
         """Return the object kept under ``key`` between probes, creating it at first use. It is closed with the host."""
         if key not in self._resources:
             self._resources[key] = create()

@@ -5,6 +5,9 @@ import base64
 import re
 import socket
 
+lazy from python_socks import ProxyError, ProxyType
+lazy from python_socks.async_.asyncio import Proxy as SocksClient
+
 from canary.client.trace import AttemptFailed
 from canary.config import EndpointConfig
 from canary.config.connection import ProxySettings, ProxyUrl, parse_proxy
@@ -92,9 +95,6 @@ class Proxy:
             raise self.failure(_status_reason(status), f"HTTP {status}")
 
     async def _socks_tunnel(self, sock: socket.socket, host: str, port: int) -> None:
-        from python_socks import ProxyError, ProxyType  # noqa: PLC0415 -- only checks with such a proxy need it
-        from python_socks.async_.asyncio import Proxy as SocksClient  # noqa: PLC0415
-
         url = self.url
         client = SocksClient(
             ProxyType.SOCKS5,

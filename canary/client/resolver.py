@@ -46,7 +46,7 @@ class Resolver(asyncio.DatagramProtocol):
         """Each pending query and the future for its response, by the query's id."""
         self._domains = {f".{_normalize_name(domain)}": Resolver(other) for domain, other in (domains or {}).items()}
 
-    def for_name(self, name: str) -> "Resolver":
+    def for_name(self, name: str) -> Resolver:
         """Return the resolver of the most specific domain that contains ``name``, or this one."""
         within = [domain for domain in self._domains if f".{_normalize_name(name)}".endswith(domain)]
         return self._domains[max(within, key=len)] if within else self
@@ -132,7 +132,7 @@ class Resolver(asyncio.DatagramProtocol):
         """Return the name's IPv6 addresses, or none if the query fails."""
         try:
             return (await self._query(name, "AAAA")).addresses
-        except (AttemptFailed, OSError):
+        except AttemptFailed, OSError:
             return ()
 
     async def _query(self, name: str, kind: str) -> dns_wire.DnsResponse:

@@ -61,7 +61,7 @@ def equal(actual: object, expected: object) -> bool:
     if isinstance(actual, bool) or isinstance(expected, bool):
         return actual is expected
     if isinstance(actual, list) and isinstance(expected, list):
-        return len(actual) == len(expected) and all(map(equal, actual, expected))
+        return len(actual) == len(expected) and all(map(equal, actual, expected, strict=True))
     if isinstance(actual, dict) and isinstance(expected, dict):
         return actual.keys() == expected.keys() and all(equal(actual[key], expected[key]) for key in actual)
     return actual == expected

@@ -11,7 +11,6 @@ because they are aimed at failures and would skew it (:attr:`~fivenines_core.wir
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 import msgspec
 
@@ -29,8 +28,6 @@ WATCH_GAP_SECONDS = 0.2
 """The minimum time between two probes of one watched cell."""
 MAX_WATCHED = 256
 
-T = TypeVar("T")
-
 
 class Budget:
     """A token bucket that starts full."""
@@ -40,7 +37,7 @@ class Budget:
         self._capacity = self._tokens = capacity
         self._filled_at: float | None = None
 
-    def spend(self, wanted: Sequence[T], at: float) -> Sequence[T]:
+    def spend[T](self, wanted: Sequence[T], at: float) -> Sequence[T]:
         """Return as many leading items as there are tokens at monotonic time ``at``, and spend those tokens."""
         if self._filled_at is not None:
             self._tokens = min(self._capacity, self._tokens + (at - self._filled_at) * self._rate)

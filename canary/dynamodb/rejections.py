@@ -6,7 +6,7 @@ accepts one again within that time at any address, the rejection counts as a fai
 canary is misconfigured, and the attempt counts as neither good nor bad.
 """
 
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from fivenines_core.wire.own_faults import HOST_FAULTS, OWN_FAULTS
 
@@ -15,10 +15,8 @@ LIST_TABLES = "DynamoDB_20120810.ListTables"
 KEY, TABLE = "key", "table"
 """The things that a store can reject or accept are these two, and each operation, which is named by its ``target``."""
 
-T = TypeVar("T")
 
-
-class _HeldAttempt(NamedTuple, Generic[T]):
+class _HeldAttempt[T](NamedTuple):
     at: float
     reason: str
     rejected: str
@@ -26,7 +24,7 @@ class _HeldAttempt(NamedTuple, Generic[T]):
     attempt: T
 
 
-class RejectionTracker(Generic[T]):
+class RejectionTracker[T]:
     """Holds one host's rejected attempts on one table until their cause is known.
 
     An attempt enters through :meth:`hold`. It leaves through :meth:`accepted` as the store's fault, or through

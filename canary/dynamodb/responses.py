@@ -97,7 +97,7 @@ def parse_batch_get(body: bytes, table: str, keys: Sequence[ItemKey]) -> dict[It
 def _table_entries(holder: object, table: str, field: str | None = None) -> list[Any]:
     try:
         entries = holder[table] if field is None else holder[table][field]  # type: ignore[index]  # checked by the except
-    except (KeyError, TypeError, IndexError):
+    except KeyError, TypeError, IndexError:
         entries = None
     if not isinstance(entries, list):
         raise BadItem(f"an answer without table {table}", "malformed_answer")

@@ -26,7 +26,7 @@ def signing_key(secret: str, day: str, region: str, service: str) -> bytes:
     return _hmac(_hmac(_hmac(key, region), service), "aws4_request")
 
 
-def _keyed_hash(key: bytes, pad: int) -> "hashlib._Hash":
+def _keyed_hash(key: bytes, pad: int) -> hashlib._Hash:
     """Return a SHA-256 that has consumed the key, with each byte XORed with ``pad``.
 
     HMAC is ``sha256((key ^ 0x5C) + sha256((key ^ 0x36) + message))`` (RFC 2104). The signer keeps the outer and the

@@ -10,15 +10,13 @@ import os
 import socket
 import time
 from pathlib import Path
-from typing import IO, TypeVar
+from typing import IO
 
 import msgspec
 
 from fivenines_core.io.durable_files import make_folder, replace_durably, replacing
 from fivenines_core.wire.assignment import Assignment, GatewayAddress
 from fivenines_core.wire.canary_report import UnusableCheck
-
-T = TypeVar("T")
 
 
 class JoinError(Exception):
@@ -49,7 +47,7 @@ class SavedClock(msgspec.Struct, frozen=True):
     boot: str
     booted_at: float
 
-    def is_close_to(self, other: "SavedClock") -> bool:
+    def is_close_to(self, other: SavedClock) -> bool:
         """Return True if both give the same time, within a second."""
         return max(abs(self.offset_seconds - other.offset_seconds), abs(self.booted_at - other.booted_at)) < 1.0
 
@@ -61,7 +59,7 @@ class LastContact(msgspec.Struct, frozen=True, kw_only=True):
     other_gateways: tuple[GatewayAddress, ...] = ()
     clock: SavedClock | None = None
 
-    def differs_from(self, saved: "LastContact") -> bool:
+    def differs_from(self, saved: LastContact) -> bool:
         """Return True if this is worth saving, which a clock's drift by less than a second is not."""
         if self.clock and saved.clock and self.clock.is_close_to(saved.clock):
             return (self.assignment, self.other_gateways) != (saved.assignment, saved.other_gateways)
@@ -164,10 +162,10 @@ class JoinedFolder:
         return f"{location}-canary-{identity.id}"
 
     @staticmethod
-    def _read(file: Path, kind: type[T]) -> T | None:
+    def _read[T](file: Path, kind: type[T]) -> T | None:
         try:
             return msgspec.json.decode(file.read_bytes(), type=kind)
-        except (FileNotFoundError, ValueError):
+        except FileNotFoundError, ValueError:
             return None
 
     @staticmethod

@@ -10,7 +10,7 @@ import os
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from pydantic import BaseModel
@@ -32,8 +32,6 @@ from fivenines_core.wire.canary_report import UnusableCheck
 
 UNREADABLE = "unreadable"
 """The digest of an assignment that this version cannot decode. It matches no other, so the centre opens a ticket."""
-
-_Target = TypeVar("_Target")
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +104,7 @@ class _Builder:
         else:
             self.settings |= settings
 
-    def usable(self, entries: dict[str, Any], build: Callable[[EntryReader, str], _Target]) -> Iterator[_Target]:
+    def usable[Target](self, entries: dict[str, Any], build: Callable[[EntryReader, str], Target]) -> Iterator[Target]:
         """Yield the checks or endpoints that can run."""
         for name, encoded in entries.items():
             if name in self._decided:

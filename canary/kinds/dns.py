@@ -1,7 +1,5 @@
 """The ``dns`` check: one query to one name server (shell)."""
 
-# ruff: noqa: PLC0415 - dnspython is imported on demand, because it takes 3 MB and most canaries do not need it
-
 import asyncio
 import random
 import socket
@@ -11,6 +9,11 @@ from typing import Annotated, Any, Literal, Self
 from urllib.parse import urlsplit
 
 from pydantic import Field, model_validator
+lazy import dns.exception
+lazy import dns.flags
+lazy import dns.message
+lazy import dns.resolver
+lazy import dns.reversename
 
 from canary.client.connection import open_stream, open_tcp
 from canary.client.dialer import choose_address, prepare_connection
@@ -69,8 +72,6 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
 
     @model_validator(mode="after")
     def _check_name(self) -> Self:
-        import dns.exception
-
         try:
             _ = self._message
         except dns.exception.DNSException as error:
@@ -102,10 +103,6 @@ class DnsCheck(DnsExpectations, IpSettings, SimpleKind):
     @cached_property
     def _message(self) -> bytes:
         """The encoded query without its first two bytes, the id, which each probe chooses anew."""
-        import dns.flags
-        import dns.message
-        import dns.reversename
-
         name = dns.reversename.from_address(self.query) if self.type == "PTR" and is_address(self.query) else self.query
         flags = dns.flags.RD if self.recursion else 0
         return dns.message.make_query(name, self.type, self.query_class, id=0, flags=flags).to_wire()[2:]
@@ -168,8 +165,6 @@ async def _exchange_udp(query: bytes, ip: str, port: int) -> bytes:
 
 
 def _system_name_server() -> str:
-    import dns.resolver
-
     try:
         return str(dns.resolver.get_default_resolver().nameservers[0])
     except dns.resolver.NoResolverConfiguration as error:

@@ -66,7 +66,7 @@ class PythonCheck(SimpleKind):
         return re.sub(r"[^A-Za-z0-9._-]", "-", f"{service}-{self.probe.rpartition(':')[2]}")[:MAX_NAME_CHARS]
 
     @cached_property
-    def function(self) -> "Function":
+    def function(self) -> Function:
         """The function, as its file was at first use. Raises ``ValueError`` with the remedy."""
         from canary.probes.function import function_of  # noqa: PLC0415 -- only for Python checks
         from canary.probes.process import Code  # noqa: PLC0415

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from itertools import pairwise, takewhile
 from re import _compiler, _parser  # type: ignore[attr-defined]  # no public module reads a pattern as re does
-from typing import Any, AnyStr, NamedTuple
+from typing import Any, NamedTuple
 
 _CHARACTERS = ("LITERAL", "NOT_LITERAL", "ANY", "IN")
 _REPEATS = ("MAX_REPEAT", "MIN_REPEAT", "POSSESSIVE_REPEAT")
@@ -49,7 +49,7 @@ class _Plan(NamedTuple):
     """How many occurrences of ``prefix`` can start within one of them: 2 for "abab". ``str.count`` misses overlaps."""
 
 
-def max_steps(pattern: AnyStr, text: AnyStr) -> float:
+def max_steps[Text: (bytes, str)](pattern: Text, text: Text) -> float:
     """Return the most steps that the search can take."""
     places = len(text) + 1
     plan = _plan(pattern, 1 << places.bit_length())  # rounded up, so that few plans are needed
@@ -70,7 +70,7 @@ def _plan(pattern: str | bytes, length: int) -> _Plan:
     try:
         parsed = _parser.parse(pattern)
         steps, nodes, flags = _sequence(parsed, length).steps, list(_flattened(parsed)), parsed.state.flags
-    except (OverflowError, RecursionError):
+    except OverflowError, RecursionError:
         return _Plan(math.inf)
     # "AT" is the parser's name for an anchor, such as ^ or $.
     anchor = str(nodes[0].arguments) if nodes and nodes[0].name == "AT" else ""

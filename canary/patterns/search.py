@@ -24,7 +24,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from time import monotonic
-from typing import AnyStr, NamedTuple
+from typing import NamedTuple
 
 from canary.patterns.cost import max_steps
 from canary.patterns.match import Match, PatternTooSlow, search_here
@@ -53,7 +53,7 @@ class _SlowPattern:
         since = self.running_since
         return max(self.seconds, 0.0 if since is None else now - since)
 
-    def timed(self, search: Callable[[], Match[AnyStr] | None]) -> Match[AnyStr] | None:
+    def timed[Text: (bytes, str)](self, search: Callable[[], Match[Text] | None]) -> Match[Text] | None:
         """Make a long search, and record its time even if no probe waits for it any more."""
         began = self.running_since = monotonic()
         try:
@@ -75,18 +75,20 @@ class _Helper:
         self._thread = ThreadPoolExecutor(1, "search for patterns")
         self._process: subprocess.Popen[bytes] | None = None
 
-    async def search(self, pattern: AnyStr, text: AnyStr, slow: _SlowPattern | None = None) -> Match[AnyStr] | None:
+    async def search[Text: (bytes, str)](
+        self, pattern: Text, text: Text, slow: _SlowPattern | None = None
+    ) -> Match[Text] | None:
         """Return the match. Raises ``TimeoutError`` if the search used up its time."""
         work = partial(self._exchange, pattern, text)
         return await asyncio.get_running_loop().run_in_executor(
             self._thread, partial(slow.timed, work) if slow else work
         )
 
-    def measure(self, pattern: AnyStr, text: AnyStr, slow: _SlowPattern) -> None:
+    def measure[Text: (bytes, str)](self, pattern: Text, text: Text, slow: _SlowPattern) -> None:
         """Queue a search that no probe waits for, to learn how long it takes."""
         self._thread.submit(slow.timed, partial(self._exchange, pattern, text))
 
-    def _exchange(self, pattern: AnyStr, text: AnyStr) -> Match[AnyStr] | None:
+    def _exchange[Text: (bytes, str)](self, pattern: Text, text: Text) -> Match[Text] | None:
         process = self._running_process()
         assert process.stdin is not None
         assert process.stdout is not None
@@ -123,7 +125,7 @@ class BoundedSearch(NamedTuple):
     check: str
     deadline: float
 
-    async def __call__(self, pattern: AnyStr, text: AnyStr, /) -> Match[AnyStr] | None:
+    async def __call__[Text: (bytes, str)](self, pattern: Text, text: Text, /) -> Match[Text] | None:
         """Return the first match. Raises :class:`PatternTooSlow`."""
         if (steps := max_steps(pattern, text)) <= TURN_STEPS:
             await take_turn(steps)

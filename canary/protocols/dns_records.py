@@ -1,21 +1,25 @@
 """The expectations on a DNS response: its code, its records, and patterns on them (pure)."""
 
-# ruff: noqa: PLC0415 - dnspython is imported on demand, because it takes 3 MB and most canaries do not need it
-
 import json
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Annotated, Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+lazy import dns.exception
+lazy import dns.message
+lazy import dns.name
+lazy import dns.rcode
+lazy import dns.rdata
+lazy import dns.rdataclass
+lazy import dns.rdatatype
+lazy from dns.message import Message
+lazy from dns.rrset import RRset
+lazy from dns.tokenizer import Token, Tokenizer
 
 from canary.config.checks import Pattern
 from canary.patterns.match import Search
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.settings import Frozen, Holds, Unset
-
-if TYPE_CHECKING:
-    from dns.message import Message
-    from dns.rrset import RRset
 
 Rcode = Literal["NOERROR", "NXDOMAIN", "SERVFAIL", "REFUSED", "FORMERR", "NOTIMP", "NOTAUTH"]
 _RCODE_REASONS = {"NXDOMAIN": "dns_nxdomain", "SERVFAIL": "dns_servfail", "REFUSED": "dns_refused"}
@@ -30,12 +34,9 @@ _EXAMPLES = {
 
 
 def _normalize_type(text: str) -> str:
-    import dns.exception
-    import dns.rdatatype
-
     try:
         number = dns.rdatatype.from_text(text)
-    except (dns.exception.DNSException, ValueError):
+    except dns.exception.DNSException, ValueError:
         number = dns.rdatatype.NONE
     if not number or (dns.rdatatype.is_metatype(number) and number != dns.rdatatype.ANY):
         raise ValueError(f"write a record type such as A, AAAA, CNAME, MX, NS, SOA or TXT, not {text!r}")
@@ -56,11 +57,8 @@ class RecordPatterns(Frozen):
     any: _Patterns = Field((), description="Each of these must match at least one record.")
     none: _Patterns = Field((), description="No record may match any of these.")
 
-    async def problem(self, section: "Sequence[RRset]", search: Search) -> str | None:
+    async def problem(self, section: Sequence[RRset], search: Search) -> str | None:
         """Describe the first pattern that the section violates."""
-        import dns.rdataclass
-        import dns.rdatatype
-
         records = [
             f"{rrset.name}\t{rrset.ttl}\t{dns.rdataclass.to_text(rrset.rdclass)}\t"
             f"{dns.rdatatype.to_text(rrset.rdtype)}\t{record}"
@@ -123,10 +121,6 @@ class DnsExpectations(Frozen):
 
     async def problem(self, wire: bytes, search: Search) -> tuple[str, str] | None:
         """Return the reason code and detail of the first unmet expectation, or None."""
-        import dns.exception
-        import dns.message
-        import dns.rcode
-
         try:
             message = dns.message.from_wire(wire, ignore_trailing=True, one_rr_per_rrset=True)
         except (dns.exception.DNSException, ValueError) as error:
@@ -137,9 +131,7 @@ class DnsExpectations(Frozen):
             return _RCODE_REASONS.get(rcode, "dns_wrong_rcode"), f"{rcode}, expected {' or '.join(accepted)}"
         return self._records_problem(message, rcode) or await self._patterns_problem(message, search)
 
-    def _records_problem(self, message: "Message", rcode: str) -> tuple[str, str] | None:
-        import dns.rdatatype
-
+    def _records_problem(self, message: Message, rcode: str) -> tuple[str, str] | None:
         rrsets = (rrset for rrset in message.answer if self.type in ("ANY", dns.rdatatype.to_text(rrset.rdtype)))
         records = [record.to_text() for rrset in rrsets for record in rrset]
         canonical_by_served_text = {text.lower(): self._canonical(text) or text.lower() for text in records}
@@ -160,7 +152,7 @@ class DnsExpectations(Frozen):
             return ("dns_too_few_answers" if actual else "dns_empty"), f"{len(actual)} answers, expected {minimum}"
         return None
 
-    async def _patterns_problem(self, message: "Message", search: Search) -> tuple[str, str] | None:
+    async def _patterns_problem(self, message: Message, search: Search) -> tuple[str, str] | None:
         for patterns, section, prefix in (
             (self.answers, message.answer, ""),
             (self.authority, message.authority, "authority: "),
@@ -172,17 +164,13 @@ class DnsExpectations(Frozen):
 
     def _canonical(self, text: str) -> str | None:
         """Normalize a record to one spelling, in lower case. Return None if it is no record of this type."""
-        import dns.exception
-        import dns.name
-        import dns.rdata
-
         if self.type == "ANY":
             return text.lower()
         try:
             if self.type in _TEXT_TYPES:
                 return _join_strings(text.strip()).lower()
             return str(dns.rdata.from_text("IN", self.type, text, dns.name.root, relativize=False)).lower()
-        except (dns.exception.DNSException, ValueError):
+        except dns.exception.DNSException, ValueError:
             return None
 
 
@@ -196,8 +184,6 @@ def _join_strings(text: str) -> str:
 
     For example, ``"v=spf1 " "-all"`` and the unquoted ``v=spf1 -all`` both become ``"v=spf1 -all"``.
     """
-    from dns.tokenizer import Token, Tokenizer
-
     is_quoted = text.lstrip("( \n").startswith('"')  # a zone file may put the strings in parentheses
     tokens = Tokenizer(text).get_remaining() if is_quoted else [Token(0, text)]
     joined = b"".join(token.unescape_to_bytes().value for token in tokens)

@@ -5,7 +5,7 @@ import contextlib
 import socket
 from collections.abc import Callable
 from time import monotonic
-from typing import Any, TypeVar
+from typing import Any
 
 from canary.client.probe import Probe
 from canary.client.tls import ssl_context
@@ -13,8 +13,6 @@ from canary.client.trace import Trace
 from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
 from fivenines_core.wire.categories import Phase
-
-P = TypeVar("P", bound=asyncio.BaseProtocol)
 
 
 class DriverConnections:
@@ -28,7 +26,7 @@ class DriverConnections:
         """Connect to one of the check's addresses."""
         return self._opened.enter_context(await probe.open_socket(check))
 
-    async def attach(
+    async def attach[P: asyncio.BaseProtocol](
         self, probe: Probe, sock: socket.socket, factory: Callable[[], P], **tls: Any
     ) -> tuple[asyncio.Transport, P]:
         """Start the protocol on the socket, which only the transport closes from now on."""
@@ -36,11 +34,11 @@ class DriverConnections:
         # Another probe that got the same descriptor number would then fail.
         sock = socket.socket(fileno=sock.detach())
         transport, protocol = await asyncio.get_running_loop().create_connection(factory, sock=sock, **tls)
-        self._opened.callback(_abort, transport)
+        self._opened.callback(transport.abort)
         probe.trace.phase = Phase.WAIT
         return transport, protocol
 
-    async def attach_with_tls(
+    async def attach_with_tls[P: asyncio.BaseProtocol](
         self, probe: Probe, sock: socket.socket, factory: Callable[[], P], settings: ConnectionSettings, name: str
     ) -> tuple[asyncio.Transport, P]:
         """Shake hands with the server called ``name``, then start the protocol."""
@@ -54,11 +52,6 @@ class DriverConnections:
     def close(self) -> None:
         """Close all connections at once."""
         self._opened.close()
-
-
-def _abort(transport: asyncio.Transport) -> None:
-    with contextlib.suppress(AttributeError):  # early Python 3.11 raises it for a TLS transport that is closed
-        transport.abort()
 
 
 def record_response_time(trace: Trace, began: float) -> None:

@@ -61,7 +61,7 @@ async def check_health(
             raise AttemptFailed("login_refused" if is_login else "grpc_error", detail) from error
         except StreamTerminatedError as error:
             raise AttemptFailed("connection_closed", f"{error}; check the port, and grpc:// or grpcs://") from error
-        except (AttemptFailed, OSError):
+        except AttemptFailed, OSError:
             raise
         except Exception as error:  # grpclib and h2 raise all kinds of errors for what is not gRPC
             raise AttemptFailed(

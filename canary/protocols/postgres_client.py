@@ -163,7 +163,7 @@ async def open_session(route: Route, login: Login) -> AsyncIterator[Session]:
     try:
         yield (session := Session(await _log_in(route, login)))
         record_response_time(trace, began)
-    except (AttemptFailed, OSError):
+    except AttemptFailed, OSError:
         raise
     except Exception as error:  # asyncpg raises all kinds of errors for what is not PostgreSQL
         trace.body = str(error).encode()

@@ -45,7 +45,7 @@ class SeriesCounter:
 
     __slots__ = ("_on_new_second", "_seconds", "series")
 
-    def __init__(self, series: Series, on_new_second: "Callable[[SeriesCounter], None]") -> None:
+    def __init__(self, series: Series, on_new_second: Callable[[SeriesCounter], None]) -> None:
         self.series = series
         self._on_new_second = on_new_second
         self._seconds: dict[int, _SecondCounts] = {}

@@ -76,7 +76,7 @@ class HttpTransport:
         try:
             await self._link.connect()
             return (await self._link.request("/ready", POST_TIMEOUT_SECONDS)).status == 200
-        except (OSError, MalformedHttp):
+        except OSError, MalformedHttp:
             return False
 
     async def close(self) -> None:

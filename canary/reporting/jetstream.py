@@ -9,9 +9,13 @@ import contextlib
 import logging
 import zlib
 from collections import Counter
-from typing import TYPE_CHECKING
 
 import msgspec
+lazy from nats.aio.client import Client
+lazy from nats.aio.msg import Msg
+lazy from nats.errors import ConnectionClosedError, Error, MaxPayloadError, NoRespondersError
+lazy from nats.js.client import JetStreamContext
+lazy from nats.js.errors import APIError, NoStreamResponseError
 
 from canary.config.transport import JetStreamConfig
 from canary.reporting.backlog import BoundBatch
@@ -21,11 +25,6 @@ from canary.reporting.transport import SendResult
 from fivenines_core.io.nats_access import connect, require_packages
 from fivenines_core.wire.codec import Batch, encode_batch
 from fivenines_core.wire.confirmation import SUBJECT, decode_confirmation_requests
-
-if TYPE_CHECKING:
-    from nats.aio.client import Client
-    from nats.aio.msg import Msg
-    from nats.js.client import JetStreamContext
 
 logger = logging.getLogger("canary")
 
@@ -67,9 +66,6 @@ class JetStreamTransport:
         return result
 
     async def _publish(self, batch: Batch, body: bytes) -> SendResult:
-        from nats.errors import Error, MaxPayloadError, NoRespondersError  # noqa: PLC0415 - an extra
-        from nats.js.errors import APIError, NoStreamResponseError  # noqa: PLC0415
-
         try:
             stream = await self._ensure_connection()
         except (Error, OSError) as error:
@@ -92,11 +88,9 @@ class JetStreamTransport:
 
     async def probe(self) -> bool:
         """Return True if a server can be reached."""
-        from nats.errors import Error  # noqa: PLC0415
-
         try:
             await self._ensure_connection()
-        except (Error, OSError):
+        except Error, OSError:
             return False
         return True
 
@@ -106,10 +100,8 @@ class JetStreamTransport:
             await self._client.close()
             self._client = None
 
-    async def _ensure_connection(self) -> "JetStreamContext":
+    async def _ensure_connection(self) -> JetStreamContext:
         """Return the JetStream context. Raise if disconnected, so that no batch is left in the client's own buffer."""
-        from nats.errors import ConnectionClosedError  # noqa: PLC0415
-
         if self._client is None or self._client.is_closed:
             async with asyncio.timeout(2 * CONNECT_TIMEOUT_SECONDS * len(self._config.servers)):
                 self._client = await connect(
@@ -132,8 +124,6 @@ class JetStreamConfirmationSource:
 
     async def run(self, on_request: RequestHandler) -> None:
         """Subscribe until cancelled, reconnecting after a lost connection."""
-        from nats.errors import Error  # noqa: PLC0415 - an extra
-
         while True:
             try:
                 await self._listen(on_request)
@@ -144,7 +134,7 @@ class JetStreamConfirmationSource:
     async def _listen(self, on_request: RequestHandler) -> None:
         closed = asyncio.Event()
 
-        async def on_message(message: "Msg") -> None:
+        async def on_message(message: Msg) -> None:
             with contextlib.suppress(ValueError):
                 for request in decode_confirmation_requests(message.data).asks:
                     on_request(request)

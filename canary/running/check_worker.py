@@ -285,7 +285,7 @@ class CheckWorker:
             await asyncio.wait(between)
 
 
-def _cut_short(slot: "ProbeSlot[asyncio.Task[None]]") -> None:
+def _cut_short(slot: ProbeSlot[asyncio.Task[None]]) -> None:
     """Cancel an evicted probe. It finds its slot without a holder, and so knows why."""
     task, slot.holder = slot.holder, None
     if task is not None:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from canary.dynamodb.zone_tables import ZoneTables as ZoneTables  # noqa: PLC0414 -- for others' annotations
 
 
-def zone_tables_class() -> "type[ZoneTables]":
+def zone_tables_class() -> type[ZoneTables]:
     """Return the class that probes the tables from one zone."""
     from canary.dynamodb.zone_tables import ZoneTables
 

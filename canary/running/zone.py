@@ -77,13 +77,13 @@ class Zone:
         for host in self.hosts:
             host.close()
 
-    def _build_tables(self, config: CanaryConfig) -> "dynamodb_wiring.ZoneTables | None":
+    def _build_tables(self, config: CanaryConfig) -> dynamodb_wiring.ZoneTables | None:
         if not config.endpoints:
             return None
         clock = Clock(utc_now=self._surroundings.utc_now)
         return dynamodb_wiring.zone_tables_class()(config, self._surroundings.all_hosts, self._metrics, clock)
 
-    async def _probe_tables(self, tables: "dynamodb_wiring.ZoneTables | None") -> None:
+    async def _probe_tables(self, tables: dynamodb_wiring.ZoneTables | None) -> None:
         if tables:
             await tables.run(self.hosts, on_probing=self._report_absence)
         else:

@@ -116,7 +116,7 @@ class CheckRetries:
         self._queued_at: dict[str, float] = {}
         """The time of each check's valid entry in the queue. Entries with another time are skipped."""
 
-    def continue_from(self, previous: "CheckRetries", unchanged: Container[str], at: float) -> None:
+    def continue_from(self, previous: CheckRetries, unchanged: Container[str], at: float) -> None:
         """Go on after a reload. A changed check keeps its outages too, because their end must still be confirmed."""
         for name in previous._policies.keys() & self._policies.keys():
             old, new = previous._policies[name], self._policies[name]

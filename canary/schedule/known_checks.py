@@ -38,7 +38,7 @@ def _fingerprint(check: Check) -> str:
 def _load(path: Path | None) -> _Record:
     try:
         return msgspec.json.decode(path.read_bytes(), type=_Record) if path else _Record()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return _Record()
 
 

@@ -10,17 +10,14 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Sequence
 from time import monotonic
-from typing import Generic, TypeVar
 
 from canary.schedule.burst_limit import BurstLimit
 from canary.schedule.schedule import Missed, Schedule, Tick
 
 AHEAD_SECONDS = 0.025
 
-P = TypeVar("P")
 
-
-class OpenLoop(Generic[P]):
+class OpenLoop[P]:
     """Runs a set of schedules.
 
     ``prepare`` builds the probe for a tick, or returns None to skip it. ``start`` starts it when it is due. ``missed``
@@ -70,7 +67,7 @@ class OpenLoop(Generic[P]):
             self._run_due(self._stopped.get_loop(), self._stopped)
         return now + AHEAD_SECONDS
 
-    def _run_due(self, loop: asyncio.AbstractEventLoop, stopped: "asyncio.Future[None]") -> None:
+    def _run_due(self, loop: asyncio.AbstractEventLoop, stopped: asyncio.Future[None]) -> None:
         """Start the due probes and set the timer for the next. A callback costs half as much as a sleeping task."""
         if stopped.done():  # cancelled just now, when this callback was already due
             return

@@ -5,15 +5,12 @@ is still probed and can page. A probe of any other check takes the place of a sl
 """
 
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 SLOW_SECONDS = 0.5
 MIN_RESERVED_FILES = 112
 MIN_CAPACITY = 8
 SLOW_CHECKS_RATIO = 7 / 8
 """The part of the capacity that slow checks may fill."""
-
-T = TypeVar("T")
 
 
 def probe_capacity(file_limit: int, *, pooled_connections: int, host_count: int) -> int:
@@ -23,7 +20,7 @@ def probe_capacity(file_limit: int, *, pooled_connections: int, host_count: int)
 
 
 @dataclass(slots=True, eq=False)
-class ProbeSlot(Generic[T]):
+class ProbeSlot[T]:
     """The files held by one probe of ``check``. ``holder`` is for the caller's use."""
 
     check: str
@@ -32,7 +29,7 @@ class ProbeSlot(Generic[T]):
     holder: T | None = None
 
 
-class ProbeSlots(Generic[T]):
+class ProbeSlots[T]:
     """The waiting probes of one host, which together hold at most ``capacity`` files."""
 
     def __init__(self, capacity: int) -> None:

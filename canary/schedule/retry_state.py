@@ -75,7 +75,7 @@ class Outage(msgspec.Struct):
             self.retry_from = at
             self.extra_count = max(0, self.extra_count - 1)
 
-    def shifted(self, seconds: float) -> "Outage":
+    def shifted(self, seconds: float) -> Outage:
         """Return a copy with all times moved. They are the fields whose names end in ``_at`` or ``_from``."""
         times = {name: getattr(self, name) for name in self.__struct_fields__ if name.endswith(("_at", "_from"))}
         return msgspec.structs.replace(self, **{name: at + seconds for name, at in times.items() if at is not None})

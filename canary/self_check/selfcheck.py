@@ -315,7 +315,7 @@ class SelfCheckRunner:
             peer_time = float(msgspec.json.decode(response.body)["at"])
         except ConnectionError:
             return EchoResult.REFUSED, None
-        except (OSError, MalformedHttp, ValueError, TypeError, KeyError):
+        except OSError, MalformedHttp, ValueError, TypeError, KeyError:
             return EchoResult.SILENT, None
         self._responding.add(host)
         return EchoResult.ANSWERED, (self._clock.wall(middle) - peer_time) * 1000

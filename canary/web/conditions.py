@@ -233,7 +233,7 @@ def _parse_value(text: str) -> object:
     try:
         # ``parse_constant`` keeps NaN and Infinity as words.
         return json.loads(text, parse_constant=str, parse_float=_finite)
-    except (json.JSONDecodeError, RecursionError):
+    except json.JSONDecodeError, RecursionError:
         pass
     if text.startswith("[") and not text.endswith("]"):
         raise ValueError(f"the list {text} does not end; quote the whole condition, since YAML splits it at a comma")

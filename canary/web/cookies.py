@@ -99,7 +99,7 @@ def _expiry(attributes: dict[str, str], now: float) -> float:
         return now + float(max_age)
     try:
         date = parsedate_to_datetime(attributes.get("expires", ""))
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return float("inf")
     return date.replace(tzinfo=date.tzinfo or UTC).timestamp()
 

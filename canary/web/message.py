@@ -30,11 +30,11 @@ class Message:
         """Return the value of the header with this lower-case name."""
         return _header(self.headers, name)
 
-    def with_headers(self, headers: Mapping[str, str]) -> "Message":
+    def with_headers(self, headers: Mapping[str, str]) -> Message:
         """Return the request with these headers in place of any of the same name."""
         return replace(self, headers=merge_headers(self.headers, headers))
 
-    def without_credentials(self) -> "Message":
+    def without_credentials(self) -> Message:
         """Return the request for another origin. Any header may hold a key, so only well-known ones stay."""
         return replace(self, headers={k: v for k, v in self.headers.items() if _HARMLESS_HEADERS.fullmatch(k)})
 

@@ -101,7 +101,7 @@ class Step(HttpRequest):
         """Return all settings that may hold placeholders, as one text."""
         return json.dumps(self.model_dump(include=_TEMPLATED))
 
-    def within(self, journey: ClientSettings, url: str) -> "Step":
+    def within(self, journey: ClientSettings, url: str) -> Step:
         """Return the step with this URL, and with the journey's settings where it has none of its own."""
         own_settings = set(self.model_fields_set)
         if self.has_login:

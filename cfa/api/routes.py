@@ -9,7 +9,7 @@ import ssl
 import time
 from collections import Counter
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
@@ -58,8 +58,6 @@ STATUS_CACHE_SECONDS = 0.25
 ONLY_IN_MEMORY = (
     "The alarm engine cannot write to its disk. If it restarts before it can, your latest changes are lost."
 )
-
-HealthT = TypeVar("HealthT", bound=Health)
 
 
 def build_access(config: CfaConfig) -> AccessPolicy:
@@ -205,7 +203,7 @@ class Api:
         )
         return self._with_health(status)
 
-    def _with_health(self, body: HealthT) -> HealthT:
+    def _with_health[HealthT: Health](self, body: HealthT) -> HealthT:
         """Fill in what the evaluator does not know: the state of the feeds, the deliveries and the background tasks."""
         reason = self._reason_not_ready()
         return replace(

@@ -29,7 +29,7 @@ class Rule(Frozen):
     short_seconds: Window = Field(alias="short")
 
     @model_validator(mode="after")
-    def _check_windows(self) -> "Rule":
+    def _check_windows(self) -> Rule:
         if not self.short_seconds < self.long_seconds <= LONGEST_SECONDS:
             raise ValueError("short must be less than long, and that at most 30d")
         if self.short_seconds % 10 or self.short_seconds < 60:

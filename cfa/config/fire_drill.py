@@ -53,7 +53,7 @@ class FireDrill(Frozen):
     )
 
     @model_validator(mode="after")
-    def _check_open_seconds(self) -> "FireDrill":
+    def _check_open_seconds(self) -> FireDrill:
         if self.open_seconds < self.objective_seconds:
             raise ValueError(
                 "open_seconds must be at least objective_seconds: otherwise a drill would end before its page could be late"

@@ -105,9 +105,9 @@ def _groups(hours: str) -> list[_DaysAndTimes]:
     if _is_time(words[-1]):
         if _is_time(words[0]):
             runs.insert(0, [])
-        return list(map(_DaysAndTimes, runs[::2], runs[1::2]))
+        return list(map(_DaysAndTimes, runs[::2], runs[1::2], strict=True))
     if _is_time(words[0]):
-        return list(map(_DaysAndTimes, runs[1::2], runs[::2]))
+        return list(map(_DaysAndTimes, runs[1::2], runs[::2], strict=True))
     if len(runs) == 1:
         return [_DaysAndTimes(words, ["0-24"])]
     for word in runs[-1]:

@@ -132,7 +132,7 @@ class PageThresholds:
     sustained_seconds: float | None = None
     storage_sustained_seconds: float | None = None
 
-    def sustained(self, kind: "ScopePolicy", allowed: float) -> float:
+    def sustained(self, kind: ScopePolicy, allowed: float) -> float:
         """Return how long a failure of this kind must last before it pages, at p0 ``allowed``."""
         faster = self.storage_sustained_seconds if kind.storage else self.sustained_seconds
         seconds = kind.sustained_seconds if faster is None else min(kind.sustained_seconds, faster)

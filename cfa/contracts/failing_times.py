@@ -64,7 +64,7 @@ def failures_in(evidence: UptimeEvidence, counting: Counting, time: CountedTime)
     starts, ends = np.array(times, float).T
     failed = minutes.failed_in(starts, ends).tolist()
     has_hit_everybody = (overlap_seconds(of_everybody, starts, ends) > 0).tolist()
-    return list(map(Failures, starts.tolist(), ends.tolist(), failed, has_hit_everybody))
+    return list(map(Failures, starts.tolist(), ends.tolist(), failed, has_hit_everybody, strict=True))
 
 
 def _bad_minutes(evidence: UptimeEvidence, counting: Counting) -> _BadMinutes:

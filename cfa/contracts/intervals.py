@@ -63,7 +63,7 @@ class FailedSeconds(NamedTuple):
     measured: Array
 
     @classmethod
-    def of(cls, downtime: Downtime, grid: Grid) -> "FailedSeconds":
+    def of(cls, downtime: Downtime, grid: Grid) -> FailedSeconds:
         """Return some downtime by the rows of a grid. That of each stretch is spread evenly over it."""
         total = downtime.seconds_in(*grid)
         if not downtime.estimated_seconds:

@@ -1,6 +1,7 @@
 """Pack a customer's report, so that a thousand fit in memory and years of them in the database (pure)."""
 
 import zlib
+from compression import zstd
 from dataclasses import replace
 
 import msgspec
@@ -8,7 +9,7 @@ import msgspec
 from cfa.reports.model.public_fields import from_document, to_document
 from cfa.reports.model.report import Report
 from fivenines_core.wire.api_customers import CustomerRow, SentVersion
-from fivenines_core.wire.compression import compress, is_compressed, zstd
+from fivenines_core.wire.compression import compress, is_compressed
 
 
 class Draft(msgspec.Struct, frozen=True):

@@ -54,7 +54,7 @@ class SentReport(msgspec.Struct, frozen=True):
         """True if the ``baseline`` is that of the present rules."""
         return self.baseline is not None and self.rules == RULES_VERSION
 
-    def with_baseline(self, baseline: Stated) -> "SentReport":
+    def with_baseline(self, baseline: Stated) -> SentReport:
         """Return a copy with the figures that the present rules give."""
         return replace(self, baseline=baseline, rules=RULES_VERSION)
 

@@ -83,7 +83,7 @@ def _take_failures_as_known(evaluator: EvaluatorState) -> None:
 
 
 def _to_alerts(
-    evaluator: EvaluatorState, old: "ProbeAlert", incident: Incident, failures: dict[AttemptPath, int]
+    evaluator: EvaluatorState, old: ProbeAlert, incident: Incident, failures: dict[AttemptPath, int]
 ) -> list[Alert]:
     """Return one new alert for each service in ``failures``, and record those failures in the detector for checks.
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cfa.statistics.objective import Objective
 
 
-def table_probe_detector_class() -> "type[TableProbeDetector]":
+def table_probe_detector_class() -> type[TableProbeDetector]:
     """Return the class of the detector for failed probes of tables."""
     from cfa.dynamodb.probes.table_probes import TableProbeDetector
 
@@ -28,11 +28,11 @@ def table_probe_detector_class() -> "type[TableProbeDetector]":
 
 async def open_counter_pipeline(
     config: CfaConfig,
-    objective: "Objective",
-    database: "EngineDatabase",
-    collector: "CollectorClient",
-    committer: "Committer",
-) -> "CounterPipeline":
+    objective: Objective,
+    database: EngineDatabase,
+    collector: CollectorClient,
+    committer: Committer,
+) -> CounterPipeline:
     """Return the second loop, which evaluates the bulk counters of very many tables, restored from its checkpoint."""
     from cfa.dynamodb.bulk.runner import CounterPipeline
     from cfa.dynamodb.bulk.source import CountersSource

@@ -170,11 +170,11 @@ class EvaluatorState:
         return {name: detector for name, detector in detectors.items() if detector is not None}
 
     @property
-    def counter_detectors(self) -> list["RequestFailureDetector"]:
+    def counter_detectors(self) -> list[RequestFailureDetector]:
         """Those of ``counters`` and ``slow`` that exist."""
         return [detector for detector in (self.counters, self.slow) if detector is not None]
 
-    def require_traffic(self) -> "TrafficDetector":
+    def require_traffic(self) -> TrafficDetector:
         """Return ``traffic``, which is created if need be."""
         if self.traffic is None:
             from cfa.detectors.traffic.detector import TrafficDetector  # noqa: PLC0415
@@ -195,7 +195,7 @@ class EvaluatorState:
         """Return the incident that an older release has open for a part such as ``api/acme``, if there is one."""
         return self.counters.paged_before_upgrade(resource) if self.counters else None
 
-    def require_store_probes(self) -> "TableProbeDetector":
+    def require_store_probes(self) -> TableProbeDetector:
         """Return ``store_probes``, which is created if need be."""
         if self.store_probes is None:
             self.store_probes = table_probe_detector_class()(
@@ -210,7 +210,7 @@ class EvaluatorState:
             )
         return self.store_probes
 
-    def require_counters(self) -> "RequestFailureDetector":
+    def require_counters(self) -> RequestFailureDetector:
         """Return ``counters``, which is created if need be."""
         if self.counters is None:
             from cfa.detectors.tables_and_latency.request_failures import RequestFailureDetector  # noqa: PLC0415

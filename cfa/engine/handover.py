@@ -95,7 +95,7 @@ def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:
     return events
 
 
-def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: str, found: _Found, at: float) -> None:
+def _tick_service(state: EvaluatorState, traffic: TrafficDetector, service: str, found: _Found, at: float) -> None:
     """Judge a service's traffic, tell its alerts, and add what fails to ``found``."""
     alerts = state.alerts
     if not state.config.inventory.has_traffic_alert(service):
@@ -136,7 +136,7 @@ def _tick_service(state: EvaluatorState, traffic: "TrafficDetector", service: st
     traffic.tidy_up(service, at)
 
 
-def _known_of_service(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> KnownOfService:
+def _known_of_service(state: EvaluatorState, traffic: TrafficDetector, service: str, at: float) -> KnownOfService:
     """Return what the detector needs to know of a service's alerts. A lookup that raises gives an empty answer."""
     alerts = state.alerts
     callers = alerts.traffic.callers[service]
@@ -152,7 +152,7 @@ def _known_of_service(state: EvaluatorState, traffic: "TrafficDetector", service
     )
 
 
-def _record_stops(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> None:
+def _record_stops(state: EvaluatorState, traffic: TrafficDetector, service: str, at: float) -> None:
     """Tell the uptime record when all of a service's requests have stopped, whether that pages or gets a ticket."""
     stops = traffic.state().services[service].stops
     current = [
@@ -163,7 +163,7 @@ def _record_stops(state: EvaluatorState, traffic: "TrafficDetector", service: st
     state.recorder.watched.follow_stops(service, current, at)
 
 
-def _absent_callers(state: EvaluatorState, traffic: "TrafficDetector", service: str, at: float) -> list[str]:
+def _absent_callers(state: EvaluatorState, traffic: TrafficDetector, service: str, at: float) -> list[str]:
     """Return the services that need this one, and may make no requests, because they are down or get none."""
     alerts = state.alerts
     return [
@@ -173,7 +173,7 @@ def _absent_callers(state: EvaluatorState, traffic: "TrafficDetector", service: 
     ]
 
 
-def _add_to_cost(state: EvaluatorState, traffic: "TrafficDetector", service: str) -> None:
+def _add_to_cost(state: EvaluatorState, traffic: TrafficDetector, service: str) -> None:
     """Add the new counts to the alert's *meters*, which measure the downtime of the service and of its worst parts.
 
     A meter also needs the times since its start (``origin``) in which the service's requests could be read.
@@ -184,7 +184,7 @@ def _add_to_cost(state: EvaluatorState, traffic: "TrafficDetector", service: str
         joint.measure(probed, traffic.arriving_counts(service, probed), readable)
 
 
-def _start_meters(state: EvaluatorState, traffic: "TrafficDetector", service: str, joint: JointRule) -> None:
+def _start_meters(state: EvaluatorState, traffic: TrafficDetector, service: str, joint: JointRule) -> None:
     """Start the meters that an alert lacks, with the counts that the detector has judged so far."""
     ended_at = joint.alert.ended_at if joint.alert else None  # set for an outage that was learned late
     until = ended_at or inf

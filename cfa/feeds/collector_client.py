@@ -7,7 +7,6 @@ import ssl
 from collections.abc import Callable
 from http import HTTPStatus
 from pathlib import Path
-from typing import TypeVar
 
 import aiohttp
 import msgspec
@@ -28,7 +27,6 @@ LEDGER_TIMEOUT_SECONDS = 120.0
 CONNECT_SECONDS = 2.0
 MAX_RESPONSE_BYTES = 256 * 1024 * 1024
 
-T = TypeVar("T")
 _decode_internal_problems = msgspec.json.Decoder(list[InternalProblem]).decode
 
 
@@ -101,7 +99,9 @@ class CollectorClient:
         )
         return _decode_body(INTERNAL_PROBLEMS_PATH, _decode_internal_problems, body)
 
-    async def fetch(self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]) -> T:
+    async def fetch[T](
+        self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]
+    ) -> T:
         """GET ``path`` and decode the response in a thread; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
         return await asyncio.to_thread(_decode_body, path, decode, await self._get(path, query, deadline_seconds))
 
@@ -126,7 +126,7 @@ class CollectorClient:
         return body
 
 
-def _decode_body(path: str, decode: Callable[[bytes], T], body: bytes) -> T:
+def _decode_body[T](path: str, decode: Callable[[bytes], T], body: bytes) -> T:
     try:
         return decode(body)
     except (WireError, msgspec.DecodeError, ValueError) as error:

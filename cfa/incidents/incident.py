@@ -132,7 +132,7 @@ class Incident(IncidentRecord):
         return [span for episode in self.episodes for span in outages_in(episode, service)]
 
     @property
-    def episodes(self) -> tuple["Episode | Incident", ...]:
+    def episodes(self) -> tuple[Episode | Incident, ...]:
         """The earlier episodes, and then the incident itself as the latest."""
         return (*self.earlier, self)
 

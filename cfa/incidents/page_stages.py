@@ -7,9 +7,6 @@ paces the messages, and a pager rings only once for one failure.
 
 from collections.abc import Mapping
 from enum import Enum, auto
-from typing import TypeVar
-
-Rule = TypeVar("Rule")
 
 
 class PageStage(Enum):
@@ -42,6 +39,6 @@ class PageStage(Enum):
     """The service fails again soon after its recovery, and has not stayed down yet."""
 
 
-def in_order(rules: Mapping[PageStage, Rule]) -> list[tuple[PageStage, Rule]]:
+def in_order[Rule](rules: Mapping[PageStage, Rule]) -> list[tuple[PageStage, Rule]]:
     """Return some stages with their rules, in the order of the list."""
     return [(stage, rules[stage]) for stage in PageStage if stage in rules]

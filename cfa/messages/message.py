@@ -34,7 +34,7 @@ class MessageContext:
         query = f"?services={names}" if 0 < len(names) <= MAX_QUERY_CHARS else ""
         return f"{home}incidents/{incident_id}{query}" if self.is_stored else home
 
-    def link(self, label: str, incident_id: str, services: tuple[str, ...] = ()) -> "Link":
+    def link(self, label: str, incident_id: str, services: tuple[str, ...] = ()) -> Link:
         """Return the link to :meth:`incident_url`."""
         return Link(label if self.is_stored else "Console", self.incident_url(incident_id, services))
 

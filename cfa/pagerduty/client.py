@@ -5,7 +5,6 @@ import math
 import time
 from collections.abc import Callable, Collection, Mapping
 from http import HTTPStatus
-from typing import TypeVar
 from urllib.parse import quote
 
 import msgspec
@@ -30,8 +29,6 @@ _HEADERS = {
     "Content-Type": "application/json",  # the API requires it even without a body
     "User-Agent": "fivenines",
 }
-
-T = TypeVar("T")
 
 
 class PagerDutyClient:
@@ -91,7 +88,7 @@ class PagerDutyClient:
         reply = await self._get(f"/incidents/{quote(incident.id, safe='')}/alerts", {"alert_key": key}, AlertList)
         return not reply.destinations().isdisjoint(names)
 
-    async def _get(self, path: str, query: Mapping[str, str], shape: type[T]) -> T:
+    async def _get[T](self, path: str, query: Mapping[str, str], shape: type[T]) -> T:
         if self._monotonic() < self._paused_until:
             raise DeliveryFailed("the rate limit of the API key is used up")
         api_key = self._read_api_key()

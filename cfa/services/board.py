@@ -41,7 +41,7 @@ def build_board(
     calculator: UptimeCalculator | None = None,
     *,
     only: str | None = None,
-) -> "ServiceBoard":
+) -> ServiceBoard:
     """Advance the evaluator's windows to ``at``, update the catalogue, and return a board of all services or ``only`` one.
 
     Without a ``calculator``, uptime comes from the evaluator's own record alone.

@@ -43,7 +43,7 @@ def counts_in_window(counts: Counts, window: int, number: int) -> WindowCounts:
     return _with_availability(*counts[window, number].tolist())
 
 
-def series_counts(counter_set: "CounterSet") -> Counts:
+def series_counts(counter_set: CounterSet) -> Counts:
     """Return good and bad request counts, reads plus writes, indexed by ``[window, series]``.
 
     A series is one resource as counted by one source: the servers or the clients.
@@ -77,7 +77,7 @@ def probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
     return _sum_by_service(by_scope, owners, len(catalogue.numbers))
 
 
-def counter_counts(counter_set: "CounterSet", catalogue: ServiceCatalogue) -> tuple[Counts, Counts]:
+def counter_counts(counter_set: CounterSet, catalogue: ServiceCatalogue) -> tuple[Counts, Counts]:
     """Return each service's request counts from servers, and those from clients."""
     counts = series_counts(counter_set)
     owners = np.array(catalogue.of_series, np.int64)
@@ -109,7 +109,7 @@ class ServiceCounts(NamedTuple):
     """The services that have only their traffic now, whether or not they once had checks."""
 
 
-def _only_counted(evaluator: "Evaluator", catalogue: ServiceCatalogue, probes: Counts) -> list[int]:
+def _only_counted(evaluator: Evaluator, catalogue: ServiceCatalogue, probes: Counts) -> list[int]:
     services = evaluator.config.inventory.services.values()
     names = [each.name for each in services if each.part_labels and not each.checks and not each.has_tables]
     numbers = [catalogue.numbers[name] for name in names if name in catalogue.numbers]
@@ -117,7 +117,7 @@ def _only_counted(evaluator: "Evaluator", catalogue: ServiceCatalogue, probes: C
     return [number for number in numbers if not probes[SHORTEST, number].any()]
 
 
-def service_counts(evaluator: "Evaluator", catalogue: ServiceCatalogue) -> ServiceCounts:
+def service_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> ServiceCounts:
     """Return the counts of every service in the catalogue."""
     probes = probe_counts(evaluator.statistics.windows.sums, catalogue)
     if evaluator.counters:

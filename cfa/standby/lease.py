@@ -135,7 +135,7 @@ class Lease:
                     logger.warning("%s did not grant the lease: HTTP %d", url, response.status)
                     return None
                 return msgspec.json.decode(await response.read(), type=_Grant)
-        except (TimeoutError, aiohttp.ClientError, OSError, msgspec.DecodeError):
+        except TimeoutError, aiohttp.ClientError, OSError, msgspec.DecodeError:
             return None
 
     async def close(self) -> None:

@@ -96,7 +96,7 @@ class PairMember(Collector):
         return self._lease.remaining()
 
     async def run(
-        self, work: Callable[["PairMember"], Coroutine[Any, Any, None]], ready: asyncio.Event | None = None
+        self, work: Callable[[PairMember], Coroutine[Any, Any, None]], ready: asyncio.Event | None = None
     ) -> None:
         """Alternate between standby and active until cancelled. ``work`` runs the engine while it is active."""
         try:
@@ -147,7 +147,7 @@ class PairMember(Collector):
         self._note_namesake(is_taken=self._lease.is_name_taken)
         return follower.ready_to_lead(TAKEOVER_WAIT_LEASES * self._pair.lease_seconds) and await self._lease.acquire()
 
-    async def _lead(self, work: Callable[["PairMember"], Coroutine[Any, Any, None]]) -> None:
+    async def _lead(self, work: Callable[[PairMember], Coroutine[Any, Any, None]]) -> None:
         """Run as the active engine until the lease is lost."""
         await self._database.run(self._database.become_primary, self._lease.epoch)
         self._is_leader = True
@@ -181,7 +181,7 @@ class PairMember(Collector):
         try:
             after = int(request.query["after"])
             wait = float(request.query.get("wait", "0"))
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             return web.json_response(
                 {"error": "after must be the number of a change, and wait a number of seconds"}, status=400
             )

@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any, NamedTuple, ParamSpec, Self, TypeVar
+from typing import Any, NamedTuple, Self
 
 import msgspec
 
@@ -86,9 +86,6 @@ _LATER_INDEXES = """
 CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;
 CREATE INDEX IF NOT EXISTS incidents_over ON incidents (COALESCE(closed_at, 9e18));
 """
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class _PolledResult(NamedTuple):
@@ -168,13 +165,13 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         """The number of times that the database was damaged, and may have lost rows."""
         return self._file.repairs
 
-    async def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    async def run[**P, T](self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run one of this database's methods on its thread. If the file fails, it runs again on the copy in memory."""
         return await asyncio.get_running_loop().run_in_executor(
             self._thread, self._call, partial(work, *args, **kwargs)
         )
 
-    async def run_on_disk(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    async def run_on_disk[**P, T](self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Like :meth:`run`, for one transaction that must outlast a restart.
 
         It never runs on the copy in memory, but raises :class:`NotStoredError` and has then changed nothing.
@@ -188,7 +185,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
 
         return await self.run(on_disk)
 
-    async def poll(self, query: Callable[..., T], *args: float) -> T:
+    async def poll[T](self, query: Callable[..., T], *args: float) -> T:
         """Like :meth:`run`, for a query that is repeated all the time. The caller must not modify the result.
 
         While nothing has been written, the previous result is returned without waking the thread.
@@ -208,7 +205,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         """Return a value that changes with every write, and whenever the connection is replaced."""
         return self._db, self._db.total_changes
 
-    def _call(self, work: Callable[[], T], retries: int = 2) -> T:
+    def _call[T](self, work: Callable[[], T], retries: int = 2) -> T:
         """Do some work, and repeat it on a working database if the storage fails."""
         self._file.write_back()
         self._db = self._file.db  # writing back, like recovering, may replace the connection

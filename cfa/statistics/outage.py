@@ -32,7 +32,7 @@ def seconds_to_detect(requests: NDArray[np.int64], failures: NDArray[np.int64] |
     count = requests[window, np.arange(requests.shape[1])]
     with np.errstate(divide="ignore", invalid="ignore"):
         seconds_per_request = np.maximum(SECONDS[window + 1] / count, SECONDS[window] / enough)
-    return np.where(count > 0, failures * seconds_per_request, np.nan)
+    return np.asarray(np.where(count > 0, failures * seconds_per_request, np.nan))
 
 
 def to_json_seconds(seconds: float) -> int | None:

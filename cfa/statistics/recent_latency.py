@@ -52,7 +52,7 @@ class RecentLatency:
         return sums
 
 
-def _row_for(rows: "array[int]", start: int, bucket: int) -> int:
+def _row_for(rows: array[int], start: int, bucket: int) -> int:
     """Return the position of a step's row for a bucket. If it is not among the latest rows, append an empty one."""
     position = len(rows) - _ROW_WIDTH
     while position >= 0 and rows[position + _START] >= start:

@@ -186,12 +186,12 @@ class VersionHistory:
             self.services.setdefault(service, {})[VersionObserver(*observer)] = array("q", cells.tobytes())
 
 
-def _position(cells: "array[int]", slot: int) -> int:
+def _position(cells: array[int], slot: int) -> int:
     """Return the index in ``cells`` of the first cell at or after ``slot``."""
     return bisect_left(cells, slot * COLUMNS << _COUNT_BITS)
 
 
-def _add(cells: "array[int]", cell: int, count: int) -> None:
+def _add(cells: array[int], cell: int, count: int) -> None:
     """Add to the count of a cell, which is inserted if it is new. A count stops at ``_MAX_COUNT``."""
     if count <= 0:
         return

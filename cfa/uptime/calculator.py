@@ -86,7 +86,7 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
         """Return a job's runs on time and all its runs in these whole days, or None if none is recorded."""
         return self.job_runs[job].between(start, end) if job in self.job_runs else None
 
-    def with_outages(self, outages: Iterable[RecordedOutage]) -> "UptimeRecord":
+    def with_outages(self, outages: Iterable[RecordedOutage]) -> UptimeRecord:
         """Return a copy with these outages added. If an id is already on record, the recorded outage is kept."""
         added: dict[str, dict[str, RecordedOutage]] = {}
         for outage in outages:
@@ -94,7 +94,7 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
         changed = {service: by_id | self.outages.get(service, {}) for service, by_id in added.items()}
         return msgspec.structs.replace(self, outages=self.outages | changed)
 
-    def with_failing_times(self, times: Iterable[FailingTime]) -> "UptimeRecord":
+    def with_failing_times(self, times: Iterable[FailingTime]) -> UptimeRecord:
         """Return a record with a copy of its failing times, and with those of ``times`` that it lacks."""
         by_service = {service: dict(by_id) for service, by_id in self.failing_times.items()}
         for time in times:

@@ -39,7 +39,7 @@ class UptimeEvidence:
     explanations: Sequence[RecordedTime] = ()
     """The public reasons that operators have given for its outages in some times. No figure depends on them."""
 
-    def with_recorded(self, downtime: Sequence[RecordedTime]) -> "UptimeEvidence":
+    def with_recorded(self, downtime: Sequence[RecordedTime]) -> UptimeEvidence:
         """Return the evidence with some downtime that operators have recorded. It takes the place of any estimate."""
         if not downtime:
             return self
@@ -69,7 +69,7 @@ class UptimeEvidence:
             masks += masks_of(excuse, self.outages, self.failing_times)
         return masks
 
-    def common(self) -> "UptimeEvidence | None":
+    def common(self) -> UptimeEvidence | None:
         """Return a copy without the excuses of single parts, or None if there are no such excuses.
 
         One customer must not learn of work on another.

@@ -31,11 +31,11 @@ class Gaps(NamedTuple):
     left_out: Sequence[Span] = ()
 
     @classmethod
-    def united(cls, several: Iterable["Gaps"]) -> "Gaps":
+    def united(cls, several: Iterable[Gaps]) -> Gaps:
         """Return the times that are a gap in any of these, such as those of several services."""
         return cls(*(union(span for spans in field for span in spans) for field in zip(*several, strict=True)))
 
-    def within(self, times: Sequence[Span]) -> "Gaps":
+    def within(self, times: Sequence[Span]) -> Gaps:
         """Return the pieces that lie in some times, without slivers.
 
         A piece that was cut off a gap needs a whole interval. Otherwise an outage that is known to the second, or that

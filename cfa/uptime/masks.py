@@ -18,7 +18,7 @@ class Mask(NamedTuple):
     scope: tuple[tuple[str, str], ...] = ()
     part: str | None = None
 
-    def until(self, at: float) -> "Mask":
+    def until(self, at: float) -> Mask:
         """Return a copy that ends at this time at the latest."""
         return self._replace(end=min(self.end, at))
 

@@ -240,7 +240,7 @@ class PartCalculator:
     def uptimes(self) -> Iterator[PartUptime]:
         """Yield the figures of all parts, which are computed a few at a time."""
         for batch in self._batches():
-            yield from map(self._uptime_by, timelines_of(list(batch.values())), batch)
+            yield from map(self._uptime_by, timelines_of(list(batch.values())), batch, strict=True)
 
     def _batches(self) -> Iterator[dict[str, UptimeEvidence]]:
         batch: dict[str, UptimeEvidence] = {}

@@ -25,7 +25,7 @@ class Piece(NamedTuple):
         """True if it does not count against the uptime."""
         return self.excuse is not None
 
-    def cut_to(self, spans: Iterable[Span]) -> "list[Piece]":
+    def cut_to(self, spans: Iterable[Span]) -> list[Piece]:
         """Return a copy of this piece for each span, with that span's start and end."""
         return [Piece(Stretch(start, end, self.stretch.share), self.outage, self.excuse) for start, end in spans]
 

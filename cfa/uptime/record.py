@@ -75,7 +75,7 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
         """Its downtime."""
         return sum(stretch.seconds for stretch in self.stretches)
 
-    def overlaps(self, other: "RecordedOutage") -> bool:
+    def overlaps(self, other: RecordedOutage) -> bool:
         """Return whether both went on at some moment."""
         return self.started_at < other.ended_at and other.started_at < self.ended_at
 

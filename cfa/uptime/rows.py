@@ -60,12 +60,12 @@ class DowntimeRow:
     failed_requests: int = 0
     public_reason: str = ""
 
-    def as_recorded(self, record: RecordedTime) -> "DowntimeRow":
+    def as_recorded(self, record: RecordedTime) -> DowntimeRow:
         """Return the row as that of an operator's record."""
         summary = f"recorded by {record.by}: {record.reason}"
         return replace(self, kind="recorded", summary=summary, public_reason=record.public_reason, seen_by=())
 
-    def explained_by(self, records: Iterable[RecordedTime]) -> "DowntimeRow":
+    def explained_by(self, records: Iterable[RecordedTime]) -> DowntimeRow:
         """Return the row with the public reasons of the records in its time added, each on a line."""
         during = [each.public_reason for each in records if each.start < self.ended_at and self.began_at < each.end]
         if not during:
@@ -81,7 +81,7 @@ class Seconds(NamedTuple):
     excluded: float
 
     @classmethod
-    def of(cls, by_stage: Iterable[float], pieces: Iterable[Piece] = (), digits: int = 6) -> "Seconds":
+    def of(cls, by_stage: Iterable[float], pieces: Iterable[Piece] = (), digits: int = 6) -> Seconds:
         """Split downtime by how it is excused, given its seconds in the three stages and its checks' ``pieces``.
 
         Stages of 100, 70 and 60 seconds give 60 unexcused, 30 planned and 10 excluded. Each piece adds to one of these.

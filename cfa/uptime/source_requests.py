@@ -91,7 +91,7 @@ class SourceRequests:
         return self._results[key]
 
     @staticmethod
-    def charge_together(wanted: Iterable[tuple["SourceRequests", Sequence[Mask]]]) -> None:
+    def charge_together(wanted: Iterable[tuple[SourceRequests, Sequence[Mask]]]) -> None:
         """Work out what :meth:`charged` will return for some sources and masks. That is quicker than one by one."""
         keys = dict.fromkeys((source, source._key(masks)) for source, masks in wanted)
         all_inputs = [source._downtime_inputs(list(key)) for source, key in keys]

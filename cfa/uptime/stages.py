@@ -5,15 +5,13 @@ An excuse is worth the difference that it makes. If the stages cost 100, 70 and 
 """
 
 from collections.abc import Callable, Sequence
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 
-Cost = TypeVar("Cost")
 
-
-class Stages(NamedTuple, Generic[Cost]):
+class Stages[Cost](NamedTuple):
     """The cost of all downtime, of that outside planned work, and of that without any excuse."""
 
     everything: Cost
@@ -21,7 +19,7 @@ class Stages(NamedTuple, Generic[Cost]):
     unexcused: Cost
 
 
-def stages_of(evidence: UptimeEvidence, cost_with: Callable[[Sequence[Excuse]], Cost]) -> Stages[Cost]:
+def stages_of[Cost](evidence: UptimeEvidence, cost_with: Callable[[Sequence[Excuse]], Cost]) -> Stages[Cost]:
     """Return the three stages. One that has no further excuses is the same object as the one before."""
     work = evidence.planned_work
     has_exclusions = len(work) < len(evidence.excuses)
@@ -31,7 +29,7 @@ def stages_of(evidence: UptimeEvidence, cost_with: Callable[[Sequence[Excuse]], 
     return Stages(everything, unplanned, unexcused)
 
 
-def remembered(cost_with: Callable[[Sequence[Excuse]], Cost]) -> Callable[[Sequence[Excuse]], Cost]:
+def remembered[Cost](cost_with: Callable[[Sequence[Excuse]], Cost]) -> Callable[[Sequence[Excuse]], Cost]:
     """Return a function that works out the cost only once for the same excuses of some evidence."""
     known: dict[tuple[int, ...], Cost] = {}
 

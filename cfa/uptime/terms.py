@@ -6,7 +6,6 @@ A period is judged by the *terms* that held at its end. For the time before the 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from math import inf, nextafter
-from typing import TypeVar
 
 import msgspec
 from msgspec import structs
@@ -43,7 +42,6 @@ class CustomerTerms(msgspec.Struct, frozen=True, tag="customer"):
 
 
 Terms = GeneralTerms | ServiceTerms | CustomerTerms
-T = TypeVar("T", GeneralTerms, ServiceTerms, CustomerTerms)
 
 
 class TermsHistory:
@@ -138,9 +136,9 @@ class TermsHistory:
         return history[0].since if history else inf
 
 
-def _in_force(history: Sequence[T], end: float) -> T:
+def _in_force[T: (GeneralTerms, ServiceTerms, CustomerTerms)](history: Sequence[T], end: float) -> T:
     return next((terms for terms in reversed(history) if terms.since < end), history[0])
 
 
-def _is_new(terms: T, history: Sequence[T]) -> bool:
+def _is_new[T: (GeneralTerms, ServiceTerms, CustomerTerms)](terms: T, history: Sequence[T]) -> bool:
     return not history or structs.replace(history[-1], since=terms.since) != terms

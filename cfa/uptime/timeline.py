@@ -86,7 +86,7 @@ class ExclusionRow:
     """If ``service`` combines several services or parts, those that it applies to."""
 
     @classmethod
-    def of(cls, service: str, exclusion: Excuse, times: Sequence[Span], seconds: float) -> "ExclusionRow":
+    def of(cls, service: str, exclusion: Excuse, times: Sequence[Span], seconds: float) -> ExclusionRow:
         """Return the row of an exclusion that takes so many ``seconds`` out of these ``times``."""
         assert exclusion.note is not None
         return cls(
@@ -309,7 +309,7 @@ def timelines_of(several: Sequence[UptimeEvidence]) -> Iterator[Timeline]:
             masks = evidence.masks_of(excuses)
             wanted += [(source, masks) for source in evidence.requests]
     SourceRequests.charge_together(wanted)
-    return map(Timeline, several, pieces_of_each(several))
+    return map(Timeline, several, pieces_of_each(several), strict=True)
 
 
 def _excluded_times(masked: Sequence[Span], before: Downtime, after: Downtime) -> list[Span]:

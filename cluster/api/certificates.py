@@ -109,7 +109,7 @@ def _ensure_authority(path: Path, common_name: str, now: datetime) -> Authority:
         # Keep the authority only if it will outlast a certificate that it signs today.
         if _same_key(certificate, key) and certificate.not_valid_after_utc > now + timedelta(days=_LEAF_DAYS):
             return Authority(certificate, key)
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         logger.info("certificate=%s is missing or damaged; making another", path.name)
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])

@@ -112,18 +112,18 @@ class Connections:
         self.heads = KnownHeads()
         self._reserved_bytes: dict[Connection, int] = {}
 
-    def accept(self, endpoint: str) -> "Connection":
+    def accept(self, endpoint: str) -> Connection:
         """Return a protocol for a connection to ``endpoint``'s address."""
         return Connection(self, endpoint)
 
-    def reserve(self, connection: "Connection", size: int) -> bool:
+    def reserve(self, connection: Connection, size: int) -> bool:
         """Reserve memory for a large body. Return False if all large bodies together would exceed the limit."""
         if sum(self._reserved_bytes.values()) + size > self.limits.large_bodies_bytes:
             return False
         self._reserved_bytes[connection] = size
         return True
 
-    def release(self, connection: "Connection") -> None:
+    def release(self, connection: Connection) -> None:
         """Release the memory that the connection reserved."""
         if self._reserved_bytes:
             self._reserved_bytes.pop(connection, None)
@@ -233,7 +233,7 @@ class Connection(asyncio.Protocol):
         self._received += len(data)
         try:
             self._parser.feed_data(data)
-        except (httptools.HttpParserError, httptools.HttpParserUpgrade, UnicodeDecodeError):
+        except httptools.HttpParserError, httptools.HttpParserUpgrade, UnicodeDecodeError:
             if not self._closing:
                 self._refuse("malformed")
             return

@@ -17,7 +17,7 @@ class Deadlines:
         self._timer_is_set = False
         self._loop: asyncio.AbstractEventLoop | None = None
 
-    def begin(self, seconds: float) -> "asyncio.Task[object]":
+    def begin(self, seconds: float) -> asyncio.Task[object]:
         """Give the current task a deadline, and return the task. The caller must pass it to :meth:`end`."""
         if self._loop is None:
             self._loop = asyncio.get_running_loop()
@@ -30,12 +30,12 @@ class Deadlines:
             loop.call_later(_CHECK_SECONDS, self._cancel_overdue, loop)
         return task
 
-    def end(self, task: "asyncio.Task[object]") -> None:
+    def end(self, task: asyncio.Task[object]) -> None:
         """Remove the task's deadline."""
         self._deadlines.pop(task, None)
         self._cancelled.discard(task)
 
-    def ran_out(self, task: "asyncio.Task[object]") -> bool:
+    def ran_out(self, task: asyncio.Task[object]) -> bool:
         """Return True, and withdraw the cancellation, if this deadline alone cancelled ``task``."""
         # ``uncancel`` returns how many cancellations remain, such as one from a shutdown.
         return task in self._cancelled and task.uncancel() <= 0

@@ -104,7 +104,7 @@ class FastPath:
         try:
             parsed = decode(body)
             self._authenticate(request)
-        except (ApiError, msgspec.MsgspecError, UnicodeDecodeError):
+        except ApiError, msgspec.MsgspecError, UnicodeDecodeError:
             return None  # the general path serves the request, or reports its error
         return parsed
 
@@ -137,7 +137,7 @@ class FastPath:
         self._seen.arrived(in_flight.id, request.headers.get("amz-sdk-invocation-id", ""), now)
         self._store.begin_put(table, key, item, then=in_flight.written)
 
-    def answered(self, in_flight: "_InFlight", outcome: str, status: int, error: str) -> None:
+    def answered(self, in_flight: _InFlight, outcome: str, status: int, error: str) -> None:
         """Record a finished request in the metrics and among the recent requests. ``error`` is "" on success."""
         took = time.perf_counter() - in_flight.started
         host = in_flight.request.headers.get("host", "").partition(":")[0]
@@ -145,17 +145,17 @@ class FastPath:
         self._metrics.answered(in_flight.table, in_flight.kind, endpoint, outcome, took)
         self._seen.answered(in_flight.id, status, error, took)
 
-    def withdraw(self, in_flight: "_InFlight") -> None:
+    def withdraw(self, in_flight: _InFlight) -> None:
         """Forget a request that falls back. The general path will record it again."""
         self._seen.withdraw(in_flight.id)
 
-    def refused(self, in_flight: "_InFlight", error: StoreError) -> bytes:
+    def refused(self, in_flight: _InFlight, error: StoreError) -> bytes:
         """Count a failed request, and return its encoded response."""
         api_error, response = self._refusal(in_flight.request, in_flight.table, error, in_flight.id)
         self.answered(in_flight, api_error.meaning.outcome.value, api_error.meaning.status, api_error.name)
         return response.wire(keep=True)
 
-    def succeeded(self, in_flight: "_InFlight", body: bytes, via: Via) -> bytes:
+    def succeeded(self, in_flight: _InFlight, body: bytes, via: Via) -> bytes:
         """Count a successful request, and return its encoded response."""
         self.answered(in_flight, "success", 200, "")
         headers = self._via_headers.get(via)

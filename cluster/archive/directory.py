@@ -7,15 +7,12 @@ import os
 import secrets
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 from cluster.archive.store import LIST_KEYS, ArchiveUnavailable
 from cluster.storage.disk import fsync_directory
 
 DRAFTS = ".drafts"
 """The folder of temporary files. Those left by a crash may be removed at any time."""
-
-T = TypeVar("T")
 
 
 class DirectoryStore:
@@ -44,7 +41,7 @@ class DirectoryStore:
         """See :class:`cluster.archive.store.ObjectStore`."""
         await self._do(lambda: self._path(key).unlink(missing_ok=True))
 
-    async def _do(self, work: Callable[[], T]) -> T:
+    async def _do[T](self, work: Callable[[], T]) -> T:
         try:
             return await asyncio.to_thread(work)
         except OSError as error:

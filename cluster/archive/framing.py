@@ -25,7 +25,7 @@ def seal(header: bytes, records: Iterable[bytes]) -> bytes:
     framed = [header, *records]
     assert all(framed), "an empty record would look like the end"
     # Put each record's length and checksum in front of it.
-    marks = map(_RECORD.pack, map(len, framed), map(zlib.crc32, framed))
+    marks = map(_RECORD.pack, map(len, framed), map(zlib.crc32, framed), strict=True)
     marked = itertools.chain.from_iterable(zip(marks, framed, strict=True))
     content = b"".join((MAGIC, *marked, _RECORD.pack(0, len(framed) - 1)))
     return content + hashlib.sha256(content).digest()

@@ -6,7 +6,7 @@ It runs the archive agent, says up to which log sequence number (LSN) each log m
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from cluster.archive import backlog
 from cluster.archive.agent import ArchiveAgent, ArchiveView, Counts
@@ -23,7 +23,6 @@ from cluster.replication.messages import Entry
 from cluster.replication.replica import Replica
 from cluster.storage.worker import Worker
 
-T = TypeVar("T")
 Rows = Callable[[str], tuple[int, tuple[Row, ...]] | None]
 """Returns a group's applied LSN and all its rows on this node, or None for a replica that keeps only the log."""
 
@@ -192,7 +191,7 @@ class NodeArchive:
             await self._worker.run(lambda: found.fold(entries, until))
         return found
 
-    async def in_worker(self, work: Callable[[], T]) -> T:
+    async def in_worker[T](self, work: Callable[[], T]) -> T:
         """Run slow work in the archive's worker, off the event loop."""
         return await self._worker.run(work)
 

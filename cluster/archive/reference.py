@@ -51,7 +51,7 @@ class Reference:
     """True if the requested end was reached. Otherwise the archive ends at ``lsn``."""
 
     @classmethod
-    def of(cls, snapshot: Snapshot) -> "Reference":
+    def of(cls, snapshot: Snapshot) -> Reference:
         """Start from the rows of a snapshot."""
         rows = {(row.hash, row.partition_key, row.sort_key): row for row in snapshot.rows}
         return cls(snapshot.place.group, snapshot.place, snapshot.lsn, snapshot.at, rows)

@@ -13,7 +13,7 @@ import base64
 import hashlib
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster.archive.store import LIST_KEYS, ArchiveUnavailable
 
@@ -32,8 +32,6 @@ _REMEDY = (
     "the archive needs a store that honours 'If-None-Match: *' on PUT;"
     " upgrade it, or set cluster.archive.store to directory, and start the node again"
 )
-
-T = TypeVar("T")
 
 
 def make_client(*, endpoint_url: str | None, region: str | None, credentials_file: Path | None) -> Any:
@@ -118,7 +116,7 @@ class S3Store:
         """See :class:`cluster.archive.store.ObjectStore`."""
         await self._do(lambda: self._client.delete_object(Bucket=self._bucket, Key=self._prefix + key))
 
-    async def _do(self, work: Callable[[], T], *, nothing_when: frozenset[str] = frozenset()) -> T | None:
+    async def _do[T](self, work: Callable[[], T], *, nothing_when: frozenset[str] = frozenset()) -> T | None:
         """Run a boto3 call in a thread. Return None if it fails with one of the error codes in ``nothing_when``."""
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 

@@ -264,7 +264,7 @@ class ClusterConfig(Frozen):
             return (self.region,)
         return tuple(name for name in self.regions if name != self.witness or table.global_mode == "strong")
 
-    def in_region(self, name: str) -> "ClusterConfig":
+    def in_region(self, name: str) -> ClusterConfig:
         """Return one region's configuration. ``region`` keeps its folders; others get ``regions/NAME/`` beside them."""
         if name not in self.region_names:
             raise ValueError(f"No region '{name}'. Configured: {', '.join(self.region_names)}.")

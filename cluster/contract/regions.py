@@ -21,7 +21,7 @@ class Version(msgspec.Struct, frozen=True, order=True, array_like=True):
     microseconds: int = 0
     region: str = ""
 
-    def successor(self, at: float, region: str) -> "Version":
+    def successor(self, at: float, region: str) -> Version:
         """Return the version of a write at ``at`` (UTC seconds): higher than this one, even if the clock is behind."""
         return Version(max(int(at * 1e6), self.microseconds + 1), region)
 
@@ -45,7 +45,7 @@ class Copy(msgspec.Struct, frozen=True, array_like=True):
     body: bytes | None = None
 
     @classmethod
-    def of(cls, version: Version, body: bytes | None, writes: tuple[Version, ...] = ()) -> "Copy":
+    def of(cls, version: Version, body: bytes | None, writes: tuple[Version, ...] = ()) -> Copy:
         """Return a copy of ``body``, stamped with ``version`` and its checksum."""
         return cls(Stamp(version, zlib.crc32(body or b""), writes), body)
 

@@ -218,7 +218,7 @@ class IndexRange(msgspec.Struct, frozen=True, kw_only=True):
     strong: bool = False
     whole: bool = False
 
-    def after(self, key: bytes) -> "IndexRange":
+    def after(self, key: bytes) -> IndexRange:
         """Return the range that remains to be read after ``key``."""
         if self.forward:
             return msgspec.structs.replace(self, lower=key + b"\x00")
@@ -398,13 +398,13 @@ class Store(Protocol):
         ...
 
     def begin_put(
-        self, table: Table, key: ItemKey, item: Item, *, then: "Callable[[Via | StoreError | None], None]"
+        self, table: Table, key: ItemKey, item: Item, *, then: Callable[[Via | StoreError | None], None]
     ) -> None:
         """Start an unconditional PutItem that returns no item. ``then`` is called as in :meth:`begin_read`."""
         ...
 
     def begin_read(
-        self, table: Table, key: ItemKey, *, strong: bool, then: "Callable[[ReadAnswer | StoreError | None], None]"
+        self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[ReadAnswer | StoreError | None], None]
     ) -> None:
         """Start a read on the fast path, which needs no asyncio task.
 

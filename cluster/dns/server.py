@@ -62,7 +62,7 @@ class Responder:
         query_id, query = wire[:2], wire[2:]
         try:
             known = self._known_answer(query, tuple(admin.answers().items()), admin.withdrawn, turn, tcp=tcp)
-        except (dns.exception.DNSException, ValueError, IndexError, struct.error):
+        except dns.exception.DNSException, ValueError, IndexError, struct.error:
             self.refused("malformed")
             return None
         if known is None:
@@ -134,7 +134,7 @@ class _Tcp:
                     idle_timeout.reschedule(asyncio.get_running_loop().time() + _TCP_IDLE_SECONDS)
                     if not await self._serve_query(reader, writer):
                         return
-        except (TimeoutError, ConnectionError, asyncio.IncompleteReadError):
+        except TimeoutError, ConnectionError, asyncio.IncompleteReadError:
             return
         finally:
             self._open -= 1

@@ -11,12 +11,10 @@ proposer learns whether another has finished its write.
 import asyncio
 import itertools
 from collections.abc import Callable
-from typing import TypeVar
 
 from cluster.contract.regions import Accept, Copy, Merge, Peek, Prepare, Regions, Result, Step, Version
 from cluster.contract.store import ErrorKind, ItemKey, Replication, StoreError
 
-T = TypeVar("T")
 MAJORITY = 2
 REMEMBERED_WRITES = 8
 """How many ballots of its latest writes a copy lists."""
@@ -56,7 +54,7 @@ class Proposer:
         # The write in progress has not finished. Settle it with a round that leaves the item unchanged.
         return await self.change(lambda body: (body, body), self._highest, yields=False)
 
-    async def change(
+    async def change[T](
         self, function: Callable[[bytes | None], tuple[bytes | None, T]], above: Version, *, yields: bool = True
     ) -> T:
         """Change the item at most once. ``function`` maps the current item to the new item and an answer.

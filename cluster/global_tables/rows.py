@@ -12,7 +12,6 @@ position) as the item, an empty partition key, and a sort key that begins with a
 """
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from msgspec.msgpack import decode, encode
 
@@ -24,7 +23,6 @@ from cluster.global_tables.state import Acceptor, State
 from cluster.storage.records import Change
 from cluster.storage.system_rows import beside, item_beside
 
-T = TypeVar("T")
 STAMP = b"V"
 ACCEPTOR = b"A"
 _OUTBOXES = b"01234"  # the configuration allows at most five regions
@@ -46,7 +44,7 @@ def lock_of(place: Position) -> ItemKey:
     return ItemKey(partition_key, sort_key)
 
 
-def value_at(get: Get, place: Position, value_type: type[T]) -> T | None:
+def value_at[T](get: Get, place: Position, value_type: type[T]) -> T | None:
     """Read and decode the system row at ``place``, or return None if there is none."""
     ring_position, _partition_key, sort_key = place
     body = get(ring_position, ItemKey(b"", sort_key))

@@ -439,7 +439,6 @@ class StorageNode:
                 if isinstance(answer, Routes) and answer.tables is not None:
                     self.keeping.attempt(partial(self._take_routes, answer.version, answer.tables))
             self._routes_changed.clear()
-            # Not wait_for: in Python 3.11 it swallows a cancellation that comes just when the event does.
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(ROUTES_SECONDS):
                     await self._routes_changed.wait()

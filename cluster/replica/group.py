@@ -285,7 +285,7 @@ class HostedGroup:
         return await future
 
 
-def _future() -> "tuple[asyncio.Future[Decision], Callable[[Decision], None]]":
+def _future() -> tuple[asyncio.Future[Decision], Callable[[Decision], None]]:
     """Return a future for a decision, and the callback that resolves it."""
     future: asyncio.Future[Decision] = asyncio.get_running_loop().create_future()
     return future, lambda decision: None if future.done() else future.set_result(decision)

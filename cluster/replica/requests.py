@@ -162,7 +162,7 @@ class Requests:
             if not self._intents.empty and body.strong and self._group.leads() and self._intents.locks(body.key):
                 return None
             answer = self._read(body)
-        except (CorruptItem, TableDamaged):
+        except CorruptItem, TableDamaged:
             return None
         # This is a shortcut for ``_record``. Keys are sampled only while the partition is *hot*, that is, throttling.
         if type(answer) is ItemIs and not self.read_heat.hot:
@@ -287,7 +287,7 @@ class Requests:
             return False
         try:
             payload = self._prepare_overwrite(body)
-        except (CorruptItem, TableDamaged, StoreError):
+        except CorruptItem, TableDamaged, StoreError:
             self.locks.release(body.key)
             return False
 

@@ -9,7 +9,7 @@ with its kind.
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from itertools import takewhile
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -20,7 +20,6 @@ from cluster.storage.records import Change
 from cluster.storage.system_rows import beside, item_beside
 from cluster.transactions import intents, records
 
-T = TypeVar("T")
 _SORT_KEY: Final = 2
 """The index of the sort key in a place."""
 _UNRESOLVED = "the outcome of a transaction on the item is not known yet"
@@ -82,7 +81,7 @@ class TransactionRows:
         if self._since is not None and self._since.pop(place, None) is not None:
             self._since[place] = self._clock()
 
-    def read(self, place: Position, kind: type[T]) -> T | None:
+    def read[T](self, place: Position, kind: type[T]) -> T | None:
         """Return the row decoded as ``kind``, or None if there is none. Raise :class:`CorruptItem` if it is damaged."""
         if place not in self.places():
             return None

@@ -4,9 +4,6 @@ Any two majorities share a member; everything in Paxos rests on that (Lamport, "
 """
 
 from collections.abc import Iterable
-from typing import TypeVar
-
-T = TypeVar("T", int, float)
 
 
 def majority(members: int) -> int:
@@ -14,7 +11,7 @@ def majority(members: int) -> int:
     return members // 2 + 1
 
 
-def reached(values: Iterable[T], members: int) -> T:
+def reached[T: (int, float)](values: Iterable[T], members: int) -> T:
     """Return the highest value that a quorum has reached, given one value for each member.
 
     If three members have stored the log up to 9, 7 and 4, a quorum has it up to 7. Likewise, given the send time of the

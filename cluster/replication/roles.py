@@ -15,7 +15,6 @@ class Past(StrEnum):
 
 
 NO_PAST, SOUND, LOST = Past
-"""Aliases for speed: in Python 3.11, looking up an Enum member takes 0.1 µs, and each message needs several."""
 
 
 class Kept(StrEnum):

@@ -10,7 +10,7 @@ A coordinator has no durable state. If it dies, the leaders that hold its intent
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from cluster.config.topology import key_hash
 from cluster.contract.messages import (
@@ -56,7 +56,6 @@ from cluster.routing.leaders import Answered, item_in, refuse
 from cluster.routing.redirects import PartitionSplit
 from cluster.transactions import records
 
-T = TypeVar("T")
 READ_TRIES = 3
 """How often a read that conflicts with a write is tried before the client gets the conflict."""
 
@@ -109,7 +108,7 @@ class Coordinator:
         try:
             _all_agree(shares, answers, IntentsPrepared)
             _check_size(votes)
-        except (StoreError, TransactionCancelled, InvalidWrite):
+        except StoreError, TransactionCancelled, InvalidWrite:
             # Only this coordinator could commit, so the intents need not wait for the record.
             await asyncio.gather(self._abort(attempt), self.finish(attempt, votes, ()))
             raise
@@ -246,11 +245,11 @@ def _shares(places: _Places) -> list[_Share]:
     return list(shares.values())
 
 
-def _part(values: Sequence[T], share: _Share) -> tuple[T, ...]:
+def _part[T](values: Sequence[T], share: _Share) -> tuple[T, ...]:
     return tuple(values[number] for number in share.numbers)
 
 
-def _expect(answer: Answered, kind: type[T]) -> T:
+def _expect[T](answer: Answered, kind: type[T]) -> T:
     if isinstance(answer.body, WriteInvalid):
         raise InvalidWrite(answer.body.message)
     if not isinstance(answer.body, kind):
@@ -258,7 +257,7 @@ def _expect(answer: Answered, kind: type[T]) -> T:
     return answer.body
 
 
-def _all_agree(shares: Sequence[_Share], answers: Sequence[Answered], kind: type[T]) -> list[T]:
+def _all_agree[T](shares: Sequence[_Share], answers: Sequence[Answered], kind: type[T]) -> list[T]:
     """Return the responses if all are of ``kind``, and raise otherwise.
 
     A failure takes precedence over a cancellation, whose reasons would be incomplete.

@@ -38,7 +38,7 @@ class _Source:
         self.more = True
         self.via = Via()
 
-    def __lt__(self, other: "_Source") -> bool:
+    def __lt__(self, other: _Source) -> bool:
         return (self.rows[0].key < other.rows[0].key) is self._wanted.forward
 
     async def fill(self, *, merged_rows: int = 0, merged_bytes: int = 0) -> None:

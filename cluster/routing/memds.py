@@ -107,7 +107,6 @@ class MemDs:
             while True:
                 self._routes_changed.clear()
                 await self._poll()
-                # Not wait_for: in Python 3.11 it swallows a cancellation that comes just when the event does.
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(POLL_SECONDS):
                         await self._routes_changed.wait()

@@ -2,12 +2,10 @@
 
 import functools
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from cluster.contract.store import ErrorKind, Partition, StoreError, Table, Via
 from cluster.control import lineage
-
-Method = TypeVar("Method", bound=Callable[..., Coroutine[Any, Any, Any]])
 
 
 class PartitionSplit(StoreError):
@@ -22,7 +20,7 @@ class PartitionSplit(StoreError):
         return lineage.rerouted(table, self._partition.id, self._successors)
 
 
-def follows_splits(method: Method) -> Method:
+def follows_splits[Method: Callable[..., Coroutine[Any, Any, Any]]](method: Method) -> Method:
     """Decorate a method whose first argument is a table, so that it is retried after a split.
 
     The retries end, because each leads to smaller partitions.

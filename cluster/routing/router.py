@@ -173,7 +173,7 @@ class RouterBack:
         try:
             async with asyncio.timeout(DESCRIBE_SECONDS):
                 found = await self.read(self._catalogue, catalogue.item_key(name), strong=True)
-        except (StoreError, TimeoutError):
+        except StoreError, TimeoutError:
             return cached
         if found.item is None:
             return None

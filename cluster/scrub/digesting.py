@@ -84,7 +84,7 @@ class _Reading:
 class _DigestJob:
     lsn: int
     reading: _Reading
-    task: "asyncio.Task[DigestIs | None]"
+    task: asyncio.Task[DigestIs | None]
 
 
 class Digests:

@@ -6,7 +6,7 @@ differs, and finally single rows.
 
 import asyncio
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster.contract.messages import (
     Body,
@@ -25,8 +25,6 @@ from cluster.replica.group import HostedGroup
 from cluster.replication.membership import storage
 from cluster.scrub.digesting import Digests
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
-
-T = TypeVar("T")
 
 SILENT_SECONDS = 2.0
 """A member is skipped if it has been silent this much longer than the one heard most recently.
@@ -91,7 +89,7 @@ class Replicas:
                 return prints
             after = (prints[-1].hash, prints[-1].partition_key, prints[-1].sort_key)
 
-    async def _ask_all(self, group: HostedGroup, ask: Callable[[str], Coroutine[Any, Any, T]]) -> dict[str, T]:
+    async def _ask_all[T](self, group: HostedGroup, ask: Callable[[str], Coroutine[Any, Any, T]]) -> dict[str, T]:
         nodes = self._responsive(group)
         return dict(zip(nodes, await asyncio.gather(*map(ask, nodes)), strict=True))
 
@@ -100,7 +98,7 @@ class Replicas:
             return await self.answer(question, asyncio.get_running_loop().time() + seconds)
         try:
             return await self._hub.ask(self._node, node, question, timeout_seconds=seconds)
-        except (Unreachable, NoAnswer):
+        except Unreachable, NoAnswer:
             return None
 
     async def answer(self, question: WhatDigest | WhatPrints | WhatRow, until: float) -> Body:

@@ -11,13 +11,10 @@ import errno
 import logging
 from collections.abc import Callable
 from functools import partial
-from typing import TypeVar
 
 from cluster.storage.records import WalRecord
 from cluster.storage.wal import Wal
 from cluster.storage.worker import Worker
-
-T = TypeVar("T")
 
 logger = logging.getLogger("cluster")
 
@@ -208,7 +205,7 @@ class GroupCommit:
                 self.failing = None
                 return seconds
 
-    async def in_worker(self, work: Callable[[], T]) -> T:
+    async def in_worker[T](self, work: Callable[[], T]) -> T:
         """Run other blocking disk work in the log's worker thread, after the work that is already queued there."""
         return await self._worker.run(work)
 

@@ -20,7 +20,7 @@ files share them.
 
 import struct
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Buffer, Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -265,13 +265,14 @@ class PageLayer:
         stored = page if len(page) < PAGE_BYTES or sound_page(page, 1) else self.header
         return stored[offset : offset + amount]
 
-    def xWrite(self, data: bytes, offset: int) -> None:  # noqa: N802 (SQLite's name)
+    def xWrite(self, buffer: Buffer, offset: int) -> None:  # noqa: N802 (SQLite's name)
         """See apsw.VFSFile."""
+        data = bytes(buffer)
         if len(data) != PAGE_BYTES or offset % PAGE_BYTES:
             raise apsw.IOError(f"{len(data)} bytes at {offset} are not a page")
         if self._mark_error is not None:
             raise apsw.IOError(f"there is no mark of this checkpoint: {self._mark_error}")
-        self.raw_write(stamped_page(bytes(data), offset // PAGE_BYTES + 1), offset)
+        self.raw_write(stamped_page(data, offset // PAGE_BYTES + 1), offset)
 
     def about_to_copy(self, op: int) -> None:
         """Write the mark if the file control ``op`` announces a checkpoint. Call this for every file control.
@@ -324,13 +325,14 @@ class LogLayer:
             return data
         return data[:-RESERVED_BYTES] + _BLANK_CHECKSUM if sound_frame(data) else bytes(amount)
 
-    def xWrite(self, data: bytes, offset: int) -> None:  # noqa: N802 (SQLite's name)
+    def xWrite(self, buffer: Buffer, offset: int) -> None:  # noqa: N802 (SQLite's name)
         """Write to the log (see apsw.VFSFile).
 
         SQLite writes a frame's header and its page in two calls. Our checksum covers both, so the first is held until
         the second arrives. The file format (sqlite.org/fileformat2.html, §4.1) does not fix their order: up to SQLite
         3.54 the header comes first, and since 3.55 the page.
         """
+        data = bytes(buffer)
         if not offset:
             # The log restarts. Always replace the mark, so that the old one is not applied to the new frames.
             self.keep_mark(mark_of_new_log(data))

@@ -13,7 +13,7 @@ the sort key. Rows are sorted by it (*ring order*). SQLite's integers are signed
 import itertools
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import apsw
 import msgspec
@@ -34,7 +34,6 @@ from cluster.storage.table_file import FILE, RESERVE_NUMBER, TableDamaged, hosti
 
 __all__ = ["PAGE_BYTES", "CorruptItem", "ItemTable", "Page", "TableDamaged"]
 
-T = TypeVar("T")
 
 VERIFY_PAGES = 1024
 SWEPT_ROWS = 4000
@@ -273,12 +272,12 @@ class ItemTable:
         except DAMAGE as error:
             raise self._mark_damaged(error) from error
 
-    def _flush_and_read(self, read: Callable[[Any], T]) -> T:
+    def _flush_and_read[T](self, read: Callable[[Any], T]) -> T:
         """Flush the buffer first, so that ``read`` sees every applied change."""
         self._flush()
         return self._read(read)
 
-    def _read(self, read: Callable[[Any], T]) -> T:
+    def _read[T](self, read: Callable[[Any], T]) -> T:
         if self.damaged is not None:
             raise TableDamaged(self.damaged)
         try:

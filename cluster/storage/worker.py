@@ -5,17 +5,15 @@ import contextlib
 import threading
 from collections.abc import Callable
 from queue import SimpleQueue
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import msgspec
-
-T = TypeVar("T")
 
 
 class Worker(Protocol):
     """Runs blocking work for one node, in the order of the calls, off the event loop."""
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         """Run ``work`` after all earlier work, and return its result or raise its exception."""
         ...
 
@@ -32,7 +30,7 @@ class ThreadWorker:
         self._name = name
         self._thread: threading.Thread | None = None
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         """See :class:`Worker`."""
         loop = asyncio.get_running_loop()
         future: asyncio.Future[T] = loop.create_future()
@@ -56,7 +54,7 @@ class ThreadWorker:
 class _Job(msgspec.Struct):
     work: Callable[[], Any]
     loop: asyncio.AbstractEventLoop
-    future: "asyncio.Future[Any]"
+    future: asyncio.Future[Any]
 
     def do(self) -> None:
         """Run the work in the worker thread, unless it was cancelled, and pass the result to the event loop."""

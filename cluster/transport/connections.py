@@ -46,9 +46,9 @@ class Link(asyncio.Protocol):
         zone: str,
         secret: bytes,
         dials: bool,
-        opened: Callable[["Link"], bool],
+        opened: Callable[[Link], bool],
         received: Callable[[Frame], None],
-        closed: Callable[["Link", str], None],
+        closed: Callable[[Link, str], None],
     ) -> None:
         self._zone, self._secret, self._dials = zone, secret, dials
         self._opened, self._received, self._closed = opened, received, closed

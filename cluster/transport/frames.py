@@ -24,11 +24,7 @@ class BadFrame(Exception):
 
 
 class FrameKind:
-    """The kinds of frame. ``TELL`` is a one-way message, ``ASK`` a request, and ``ANSWER`` its response.
-
-    These are plain integers because each frame's kind is tested several times, and looking up an Enum member takes 0.1
-    µs (Python 3.11).
-    """
+    """The kinds of frame. ``TELL`` is a one-way message, ``ASK`` a request, and ``ANSWER`` its response."""
 
     TELL = 0
     ASK = 1

@@ -124,7 +124,7 @@ class NoAnswer(Exception):
 
 
 class _Pending(msgspec.Struct):
-    then: "Then"
+    then: Then
     receiver: str
     until: float
 
@@ -178,7 +178,7 @@ class Hub:
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
-        """The running loop, which is always the same; asking asyncio costs a system call (Python 3.11)."""
+        """The running loop, which is always the same."""
         return asyncio.get_running_loop()
 
     def time(self) -> float:

@@ -17,9 +17,7 @@ class Reply:
 
     __slots__ = ("_begun", "_frame", "_send")
 
-    def __init__(
-        self, send: Callable[[Frame, int, Body | None], None], frame: Frame, begun: "dict[Reply, None]"
-    ) -> None:
+    def __init__(self, send: Callable[[Frame, int, Body | None], None], frame: Frame, begun: dict[Reply, None]) -> None:
         self._send, self._frame, self._begun = send, frame, begun
         begun[self] = None
 

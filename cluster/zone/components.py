@@ -43,7 +43,7 @@ class ZoneComponents:
     node_names: tuple[str, ...]
     routers: Mapping[str, Serve]
     serve_node: Callable[[StorageNode], Coroutine[Any, Any, None]]
-    _failures: "asyncio.Queue[tuple[str, BaseException]]" = field(default_factory=asyncio.Queue)
+    _failures: asyncio.Queue[tuple[str, BaseException]] = field(default_factory=asyncio.Queue)
     _running: dict[str, _Running] = field(default_factory=dict)
     _paused: set[str] = field(default_factory=set)
     _reopening: dict[str, asyncio.Task[None]] = field(default_factory=dict)

@@ -71,7 +71,7 @@ async def listening(app: web.Application, address: Address) -> AsyncIterator[Non
         try:
             async with asyncio.timeout(REQUEST_SECONDS):
                 await request.read()
-        except (TimeoutError, ConnectionError):
+        except TimeoutError, ConnectionError:
             return web.json_response({"error": f"the body did not arrive within {REQUEST_SECONDS:g} s"}, status=408)
         busy.add(request.protocol)
         try:

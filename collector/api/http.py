@@ -4,7 +4,6 @@ import contextlib
 import logging
 import ssl
 from collections.abc import AsyncIterator, Callable, Iterator
-from typing import TypeVar
 
 import msgspec
 from aiohttp import web
@@ -24,8 +23,6 @@ from fivenines_core.io.reloading_tls import ReloadingTlsContext
 
 logger = logging.getLogger("collector")
 
-
-T = TypeVar("T")
 
 SMALL_BYTES, SMALL_SECONDS = 16 * 1024, 10.0
 """The size and time limits for small request bodies, as opposed to batches."""
@@ -124,7 +121,7 @@ async def answer_expect(max_bytes: int, is_allowed: Callable[[web.Request], bool
         request.transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
 
 
-async def read_json(request: web.Request, kind: type[T]) -> T:
+async def read_json[T](request: web.Request, kind: type[T]) -> T:
     """Decode a small JSON body as ``kind``; raises :class:`QueryError` if it is too long or does not match."""
     try:
         return msgspec.json.decode(await BodyReader(SMALL_BYTES, SMALL_BYTES).read(request, SMALL_SECONDS), type=kind)

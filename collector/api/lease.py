@@ -43,7 +43,7 @@ class Claim:
     may_write: bool
     key: str = ""
 
-    def outranks(self, other: "Claim") -> bool:
+    def outranks(self, other: Claim) -> bool:
         """Return whether this claim has priority: writers come first, then readers with a key."""
         return (self.may_write, bool(self.key)) > (other.may_write, bool(other.key))
 

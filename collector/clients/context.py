@@ -59,6 +59,6 @@ class ReceiverContext:
         late_seconds: float = LATE_SECONDS,
         clock: Callable[[], float] = time.time,
         published_parts: Collection[str] = (),
-    ) -> "ReceiverContext":
+    ) -> ReceiverContext:
         """Create a context whose directory knows only the configured customers."""
         return cls(config, CustomerDirectory(config), ClientMetrics(registry), late_seconds, clock, published_parts)

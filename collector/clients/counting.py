@@ -68,7 +68,7 @@ class ClientBatch(NamedTuple):
     unobserved: tuple[Unobserved, ...] = ()
     points: tuple[LastPoint, ...] = ()
 
-    def from_process(self, process: "Process") -> "ClientBatch":
+    def from_process(self, process: Process) -> ClientBatch:
         """Return the batch as that of one of the client's processes."""
         readings = (replace(each, replica=process.replica, process=process.name or None) for each in self.readings)
         return self._replace(readings=tuple(readings))

@@ -29,7 +29,7 @@ class _AnyValue(msgspec.Struct, frozen=True, rename="camel"):
     bool_value: bool | None = None
     int_value: int | None = None
     double_value: float | None = None
-    array_value: "_Array | None" = None
+    array_value: _Array | None = None
 
     def unwrap(self) -> Value | None:
         """Return the Python value of whichever field is set."""
@@ -69,7 +69,7 @@ class _JsonDataPoint(msgspec.Struct, frozen=True, rename="camel"):
     positive: _JsonBuckets | None = None
     flags: int = 0
 
-    def to_data_point(self, metric: "_JsonMetric") -> DataPoint:
+    def to_data_point(self, metric: _JsonMetric) -> DataPoint:
         """Convert to a :class:`collector.clients.otlp.DataPoint`."""
         value = self.as_int if self.as_int is not None else self.as_double
         values = to_counts(value) if metric.sum else to_counts(self.count or 0, *self.bucket_counts)

@@ -47,7 +47,7 @@ class ClientReceivers:
         if known := ledger.read_last_points(2 * config.customers.streams_max):
             self._load_metric_receivers(known)
 
-    def _load_metric_receivers(self, known: Iterable[LastPoint] = ()) -> "MetricReceivers":
+    def _load_metric_receivers(self, known: Iterable[LastPoint] = ()) -> MetricReceivers:
         if self._metric_receivers is None:
             try:
                 from collector.clients.batch_submitter import BatchSubmitter  # noqa: PLC0415

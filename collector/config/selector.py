@@ -35,7 +35,7 @@ class Matcher(NamedTuple):
         """True for ``!=`` and ``!~``."""
         return self.operator.startswith("!")
 
-    def negated(self) -> "Matcher":
+    def negated(self) -> Matcher:
         """Return the opposite condition."""
         return self._replace(operator=_NEGATED[self.operator])
 

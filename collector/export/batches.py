@@ -98,7 +98,7 @@ class WriteBatch:
         """Encode the batch as an uncompressed ``WriteRequest``."""
         return message.request(message.series(labels, points) for labels, points in self.series)
 
-    def split_by_time(self) -> "list[WriteBatch]":
+    def split_by_time(self) -> list[WriteBatch]:
         """Split into one batch per timestamp, in order, so that one rejected timestamp does not lose the others."""
         times = sorted({at for _, points in self.series for at, _ in points})
         return [

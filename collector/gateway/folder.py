@@ -87,7 +87,7 @@ class GatewayFolder:
         """Return the address on which a gateway last listened, if one ever did."""
         try:
             return ListenAddress.parse(self._address_file.read_text(encoding="utf-8"))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
 
     def is_listening(self) -> bool:
@@ -103,7 +103,7 @@ class GatewayFolder:
         """Return the other gateway of a pair, as it last described itself."""
         try:
             return msgspec.json.decode(self._peer_file.read_bytes(), type=GatewayAddress)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
 
     def write_peer(self, peer: GatewayAddress) -> None:
@@ -114,7 +114,7 @@ class GatewayFolder:
         """Return what the locations could report on in the last run, or nothing if that is unknown."""
         try:
             return msgspec.json.decode(self._grants_file.read_bytes(), type=list[Grant])
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return []
 
     def write_grants(self, grants: list[Grant]) -> None:

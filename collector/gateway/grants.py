@@ -36,12 +36,12 @@ class Grants:
         grants = self._by_location.get(location, {}).values()
         return [grant for grant in grants if grant.until is None or grant.until > now]
 
-    def reassigned(self, assigned: Mapping[str, Iterable[AssignedProbe]], now: float) -> "Grants":
+    def reassigned(self, assigned: Mapping[str, Iterable[AssignedProbe]], now: float) -> Grants:
         """Return the grants once each location has exactly the ``assigned`` targets."""
         current = (Grant(location, target) for location, targets in assigned.items() for target in targets)
         return Grants((*current, *_withdrawn(self.all(), now)))
 
-    def including(self, others: Iterable[Grant], now: float) -> "Grants":
+    def including(self, others: Iterable[Grant], now: float) -> Grants:
         """Return these grants and those of an earlier run or of another gateway, which count as withdrawn."""
         return Grants((*self.all(), *_withdrawn(others, now)))
 

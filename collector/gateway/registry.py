@@ -89,7 +89,7 @@ class Registry(msgspec.Struct, frozen=True):
         changed_at = max(now, old.changed_at + 1)  # the old entry may come from a machine whose clock is ahead
         return type(self)(self.locations | {name: Entry(changed_at, secret_hash, revoked[-REVOKED_MAX:], is_declared)})
 
-    def merged(self, other: "Registry") -> Self:
+    def merged(self, other: Registry) -> Self:
         """Return the union of both registries, with the later entry of each location."""
         newer = {name: max(entry, self.locations.get(name, entry)) for name, entry in other.locations.items()}
         return type(self)(self.locations | newer)

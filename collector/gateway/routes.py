@@ -92,7 +92,7 @@ class GatewayApi:
             rejection = RequestRejected(STATUS.get(error.reason, 422), error.reason.value, error.detail)
         except QueryError as error:
             rejection = RequestRejected(400, "bad_query", str(error))
-        except (web.HTTPNotFound, web.HTTPMethodNotAllowed):
+        except web.HTTPNotFound, web.HTTPMethodNotAllowed:
             rejection = RequestRejected(404, "not_found", "this port of fivenines serves only `fivenines join`")
         if rejection.status in (401, 403):
             self._log.warning(rejection.code, f"refused {request.remote}: {rejection.detail}")

@@ -79,7 +79,7 @@ class Upstream:
             if loop.time() >= self._ready_until:
                 try:
                     self._ready = (await self._request("/ready", 2.0))[0] == 200
-                except (aiohttp.ClientError, OSError):
+                except aiohttp.ClientError, OSError:
                     self._ready = False
                 self._ready_until = loop.time() + READY_CACHE_SECONDS
             return self._ready
@@ -90,7 +90,7 @@ class Upstream:
         try:
             status, text = await self._request(path, CONFIRMATION_WAIT_SECONDS + RESPONSE_SECONDS)
             return decode_confirmation_requests(text) if status == 200 else None
-        except (aiohttp.ClientError, OSError, ValueError):
+        except aiohttp.ClientError, OSError, ValueError:
             return None
 
     async def _request(self, path: str, seconds: float, body: bytes | None = None) -> tuple[int, bytes]:

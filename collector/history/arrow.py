@@ -104,7 +104,8 @@ class DimensionCodes:
     def at_node(self, kind: str) -> NDArray[np.bool_]:
         """Return for each group of the roll-up ``kind`` whether it was counted at a storage node."""
         index = ROLLUPS[kind].index("at_node")
-        return np.array([bool(group[index]) for group in self._values[kind]], dtype=np.bool_)  # type: ignore[index]
+        is_at_node = [bool(group[index]) for group in self._values[kind]]  # type: ignore[index]
+        return np.array(is_at_node, dtype=np.bool_)
 
     def ranks(self, kind: str | None = None) -> Ints:
         """Return the position of each series (or group of the roll-up ``kind``) in a file's sort order."""

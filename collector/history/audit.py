@@ -266,7 +266,7 @@ def audit_index(folder: Path, storage: HistoryStorage, audit: Audit) -> None:
         audit.add_finding(
             "damaged_file", str(path), f"cannot be read: {error}; a collector that starts without it rebuilds it"
         )
-    except (ManifestError, HistoryUnavailable, FileNotFoundError):
+    except ManifestError, HistoryUnavailable, FileNotFoundError:
         return  # already reported by the audit of the history
     finally:
         database.close()

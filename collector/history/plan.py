@@ -62,7 +62,7 @@ class ManifestCatalog:
             by_start.setdefault(sealed.start, {})[sealed.version] = manifest
             newest[sealed.start] = max(newest.get(sealed.start, 0), sealed.version)
 
-    def without(self, paths: Collection[str]) -> "ManifestCatalog":
+    def without(self, paths: Collection[str]) -> ManifestCatalog:
         """Return a new catalog that lacks some manifests. This one stays whole for the queries that are using it."""
         catalog = ManifestCatalog()
         for path, manifest in self.manifests.items():

@@ -25,7 +25,6 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
 
 import numpy as np
 import pyarrow as pa
@@ -58,8 +57,6 @@ CACHED_FILES_MAX, CACHED_FILE_BYTES_MAX = 8, 32 * 1024 * 1024
 RETRY_SECONDS = 10.0
 
 _COLUMNS = {kind: (*by, "start", "version", "recused", "excluded", *KINDS[kind]) for kind, by in layout.SUMMED.items()}
-
-T = TypeVar("T")
 
 
 class History:
@@ -143,7 +140,7 @@ class History:
             self._use_index(lambda index: index.forget(obsolete))
         return bool(missing)
 
-    def _use_index(self, work: Callable[[HistoryIndex], T]) -> T | None:
+    def _use_index[T](self, work: Callable[[HistoryIndex], T]) -> T | None:
         """Run ``work`` on the index; return None if there is none.
 
         An index that fails is discarded, and rebuilt at the next start. The files hold the same data.

@@ -12,7 +12,6 @@ import sqlite3
 import time
 from collections.abc import Callable
 from functools import partial
-from typing import TypeVar
 
 from collector.config import CollectorConfig
 from collector.history import bookkeeping, layout
@@ -43,8 +42,6 @@ ROWS_PER_ROUND = 24
 """The number of sealed (finalised) ledger rows deleted or restored at a time; each is up to a few megabytes."""
 REMOVED_AT_ONCE = 24
 """The number of expired manifests whose files are deleted in one round."""
-
-T = TypeVar("T")
 
 
 def open_history(
@@ -125,7 +122,7 @@ class HistoryMaintainer:
             return True
         return await self._remove_expired(at) or await self._delete_local_copies(at) or await self._index_next()
 
-    async def _in_transaction(self, work: Callable[[sqlite3.Connection], T]) -> T:
+    async def _in_transaction[T](self, work: Callable[[sqlite3.Connection], T]) -> T:
         def run(ledger: Ledger) -> T:
             with ledger.transaction() as database:
                 return work(database)

@@ -66,7 +66,7 @@ def decode(body: bytes) -> RouterReport | None:
     """Decode a router's response; return None if it is malformed."""
     try:
         return _decoder.decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return None
 
 

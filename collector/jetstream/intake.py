@@ -15,9 +15,23 @@ import secrets
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import msgspec
+lazy from nats.aio.client import Client
+lazy from nats.aio.msg import Msg
+lazy from nats.errors import Error
+lazy from nats.errors import TimeoutError as Nothing
+lazy from nats.js.api import (
+    AckPolicy,
+    ConsumerConfig,
+    DeliverPolicy,
+    DiscardPolicy,
+    RetentionPolicy,
+    StorageType,
+    StreamConfig,
+)
+lazy from nats.js.client import JetStreamContext
+lazy from nats.js.errors import NotFoundError
 
 from collector.config.jetstream import JetStreamIntakeConfig
 from collector.ingest.batch import LATE_SECONDS, Duplicate, RejectedError
@@ -29,11 +43,6 @@ from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.io.nats_access import connect, require_packages
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import SUBJECT, ConfirmationRequests
-
-if TYPE_CHECKING:
-    from nats.aio.client import Client
-    from nats.aio.msg import Msg
-    from nats.js.client import JetStreamContext
 
 logger = logging.getLogger("collector")
 
@@ -92,9 +101,7 @@ class JetStreamIntake:
             finally:
                 await client.close()
 
-    async def _publish_confirmations(self, client: "Client") -> None:
-        from nats.errors import Error  # noqa: PLC0415 - an extra
-
+    async def _publish_confirmations(self, client: Client) -> None:
         while True:
             requests = await self._confirmations.get()
             if client.is_connected:
@@ -103,7 +110,7 @@ class JetStreamIntake:
                 except (Error, OSError) as error:
                     logger.debug("cannot publish confirmation requests: %r", error)
 
-    async def _connect(self) -> "Client":
+    async def _connect(self) -> Client:
         """Connect, retrying until a server accepts the connection."""
         while True:
             try:
@@ -121,10 +128,8 @@ class JetStreamIntake:
             logger.warning("%s", text)
         self._last_warning = text
 
-    async def _consume(self, client: "Client", shard: int) -> None:
+    async def _consume(self, client: Client, shard: int) -> None:
         """Consume one shard, retrying after errors, until the client is closed."""
-        from nats.errors import Error  # noqa: PLC0415
-
         stream = client.jetstream()
         while not client.is_closed:
             try:
@@ -134,10 +139,7 @@ class JetStreamIntake:
                 self._warn_once(f"shard {shard} of {self._config.stream}: {error!r}")
                 await asyncio.sleep(RETRY_SECONDS)
 
-    async def _ensure_stream(self, stream: "JetStreamContext") -> None:
-        from nats.js.api import DiscardPolicy, RetentionPolicy, StorageType, StreamConfig  # noqa: PLC0415
-        from nats.js.errors import NotFoundError  # noqa: PLC0415
-
+    async def _ensure_stream(self, stream: JetStreamContext) -> None:
         with contextlib.suppress(NotFoundError):
             await stream.stream_info(self._config.stream)
             return
@@ -154,11 +156,8 @@ class JetStreamIntake:
             )
         )
 
-    async def _fetch_all(self, stream: "JetStreamContext", shard: int) -> None:
+    async def _fetch_all(self, stream: JetStreamContext, shard: int) -> None:
         """Fetch and ingest the shard's messages until an error occurs."""
-        from nats.errors import TimeoutError as Nothing  # noqa: PLC0415
-        from nats.js.api import AckPolicy, ConsumerConfig, DeliverPolicy  # noqa: PLC0415
-
         subscription = await stream.pull_subscribe(
             f"fivenines.batches.{shard}",
             durable=f"{self._consumer_name}-{shard}",
@@ -183,7 +182,7 @@ class JetStreamIntake:
             with contextlib.suppress(Exception):
                 await subscription.unsubscribe()
 
-    async def _ingest_message(self, message: "Msg") -> None:
+    async def _ingest_message(self, message: Msg) -> None:
         """Store one message's batch durably, then acknowledge the message."""
         try:
             admitted = admit(message.data, at=self._clock(), late_seconds=self._late_seconds)
@@ -194,7 +193,7 @@ class JetStreamIntake:
             return
         try:
             result = await self._writer.submit(admitted.batch, size=len(message.data))
-        except (BusyError, StorageUnavailableError):
+        except BusyError, StorageUnavailableError:
             await message.nak(RETRY_SECONDS)
             return
         if admitted.refused is not None and not isinstance(result, Duplicate):

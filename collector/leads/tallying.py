@@ -37,13 +37,13 @@ class Values(NamedTuple):
     indexes: _Ints
 
     @classmethod
-    def of(cls, texts: Sequence[str]) -> "Values":
+    def of(cls, texts: Sequence[str]) -> Values:
         """Return the values of the items that have these texts."""
         index_of: defaultdict[str, int] = defaultdict(count().__next__)
         indexes = np.fromiter(map(index_of.__getitem__, texts), np.int64, len(texts))
         return cls(list(index_of), indexes)
 
-    def renamed(self, texts: Sequence[str]) -> "Values":
+    def renamed(self, texts: Sequence[str]) -> Values:
         """Return the values with another text for each. Those that get the same become one."""
         distinct, indexes = Values.of(texts)
         return Values(distinct, indexes[self.indexes])

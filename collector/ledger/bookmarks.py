@@ -47,7 +47,7 @@ class Bookmarks:
         while True:
             try:
                 await self._writer.submit(submission)
-            except (BusyError, StorageUnavailableError):
+            except BusyError, StorageUnavailableError:
                 await asyncio.sleep(RETRY_SECONDS)
             else:
                 return

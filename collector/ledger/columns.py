@@ -7,7 +7,6 @@ counts; ``array`` and numpy read them alike. All operations use numpy, to handle
 
 import zlib
 from collections.abc import Iterable, Mapping
-from typing import TypeAlias
 
 import numpy as np
 
@@ -27,7 +26,7 @@ EXCLUDED = 2
 FLAGS = 4
 """The number of flag combinations; ``series id * FLAGS + flags`` is a row's key as a single integer."""
 
-Table: TypeAlias = "np.ndarray[tuple[int, int], np.dtype[np.int64]]"
+Table = np.ndarray[tuple[int, int], np.dtype[np.int64]]
 """An array of shape ``(COLUMNS, number of ledger rows)``: ``table[ID]``, ``table[FLAG_BITS]`` and ``table[COUNTS]``."""
 ID, FLAG_BITS, FIRST_COUNT = range(3)
 COUNTS = slice(FIRST_COUNT, None)
@@ -127,11 +126,11 @@ def table_to_rows(table: Table) -> dict[RowKey, CountVector]:
     return {(row[ID], row[FLAG_BITS]): tuple(row[COUNTS]) for row in table.T.tolist()}
 
 
-def regroup(table: Table, group_of: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:
+def regroup(table: Table, group_of: np.ndarray[tuple[int], np.dtype[np.int64]]) -> Table:
     """Return ``table`` summed by group; ``group_of`` maps each series id to its group."""
     return sum_tables([renumber(table, group_of)])
 
 
-def renumber(table: Table, numbers: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:
+def renumber(table: Table, numbers: np.ndarray[tuple[int], np.dtype[np.int64]]) -> Table:
     """Return ``table`` with each id replaced by that element of ``numbers``."""
     return np.concatenate([[numbers[table[ID]]], table[FLAG_BITS:]])

@@ -45,7 +45,7 @@ class PastCounts:
     unscraped: Sequence[Span] = ()
     """The times in which a server could not be scraped and its requests are lost. They may reach beyond ``span``."""
 
-    def pieces(self, rows_max: int) -> Iterator["PastCounts"]:
+    def pieces(self, rows_max: int) -> Iterator[PastCounts]:
         """Divide the time into pieces of about so many rows, the newest first."""
         since, until = self.span
         newest_first = np.sort(self.rows[:, START])[::-1]

@@ -79,7 +79,7 @@ class SeriesGrouping:
         """Return the table's rows summed by ``(group, flags)``."""
         return table_to_rows(regroup(table, self._get_group_array()))
 
-    def _get_group_array(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
+    def _get_group_array(self) -> np.ndarray[tuple[int], np.dtype[np.int64]]:
         if len(self._as_array) != len(self._group_of):
             self._as_array = np.array(self._group_of, dtype=np.int64)
         return self._as_array

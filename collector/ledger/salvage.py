@@ -289,6 +289,6 @@ _FILL_VERSION = (
 def _is_intact(body: bytes) -> bool:
     try:
         zlib.decompress(body)
-    except (zlib.error, TypeError):
+    except zlib.error, TypeError:
         return False
     return True

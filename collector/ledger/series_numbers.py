@@ -56,7 +56,7 @@ class SeriesRegistry:
         """Return ``(id, series)`` for each of the given ids."""
         return ((number, self.get(number)) for number in numbers)
 
-    def map_to_summary_ids(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
+    def map_to_summary_ids(self) -> np.ndarray[tuple[int], np.dtype[np.int64]]:
         """Return an array that maps each series id to the id of its summary series.
 
         A summary series is the same series with its finest dimensions left blank (:mod:`collector.ledger.rollup`).

@@ -99,7 +99,7 @@ class Sheet:
             column[rows] += counts
             column[self.rows[WHOLE_SERVICE]] += counts.sum()
 
-    def worth_keeping(self, kept_share: float) -> "Sheet | None":
+    def worth_keeping(self, kept_share: float) -> Sheet | None:
         """Return the service's own row and the parts that are worth keeping, or None if no row is."""
         is_kept = are_worth_keeping(self.counts, kept_share)
         if UNSPLIT in self.rows:  # the only part of a service without parts, whose own row says the same

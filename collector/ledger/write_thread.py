@@ -11,7 +11,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 from fivenines_core.io.tasks import Signal
 
@@ -29,9 +29,6 @@ class WriteJob(Protocol):
         ...
 
 
-J = TypeVar("J", bound=WriteJob)
-
-
 @dataclass(slots=True)
 class WriterStatus:
     """A writer's status and commit callback; ``healthy`` is False from a failed write until the next successful one."""
@@ -44,7 +41,7 @@ class WriterStatus:
     """Called on the loop after each commit with its seconds and the number of its jobs."""
 
 
-class WriteThread(Generic[J]):
+class WriteThread[J: WriteJob]:
     """A queue of jobs and the thread that writes them in groups. Create it on the event loop.
 
     ``write_group`` is called on the thread with each group, and reports the results back to the loop. ``name``

@@ -13,7 +13,7 @@ import logging
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from collector.ingest.batch import RejectedError
 from collector.ingest.submission import ClientSubmission, LedgerInput, ScrapeSubmission, Stored, Submission, WriteResult
@@ -31,8 +31,6 @@ logger = logging.getLogger("collector")
 GROUP_MAX = 256
 WAITING_MAX = 1024
 WAITING_BYTES_MAX = 64 * 1024 * 1024
-
-T = TypeVar("T")
 
 
 class BusyError(Exception):
@@ -101,7 +99,7 @@ class LedgerWriter:
         wait = self._pacer.wait_seconds(submission, self._thread.loop.time()) if isinstance(submission, Batch) else 0.0
         return cast("WriteResult", await self._put(job, wait))
 
-    async def work(self, work: Callable[[Ledger], T]) -> T:
+    async def work[T](self, work: Callable[[Ledger], T]) -> T:
         """Run ``work`` between two groups, on the writer's thread; raises :class:`StorageUnavailableError`."""
         return cast("T", await self._put(_LedgerJob(self._thread.loop.create_future(), work=work)))
 

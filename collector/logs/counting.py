@@ -86,7 +86,7 @@ class Counted:
     read_until: float = NEVER
     skipped: tuple[Span, ...] = ()
 
-    def with_bookmarks(self, bookmarks: Iterable[Bookmark]) -> "Counted":
+    def with_bookmarks(self, bookmarks: Iterable[Bookmark]) -> Counted:
         """Return a copy whose submission has these bookmarks too."""
         return replace(self, submission=replace(self.submission, bookmarks=(*self.submission.bookmarks, *bookmarks)))
 

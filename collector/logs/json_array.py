@@ -24,7 +24,7 @@ def objects_as_lines(text: str) -> tuple[str, str]:
         start = between.end()
         try:
             _, end = _decode(text, start)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             break
         lines.append(text[start:end].replace("\n", "") + "\n")
         start = end

@@ -52,7 +52,7 @@ class Requests(NamedTuple):
     status: NDArray[np.int64]
     seconds: NDArray[np.float64]
 
-    def where(self, is_kept: NDArray[np.bool_]) -> "Requests":
+    def where(self, is_kept: NDArray[np.bool_]) -> Requests:
         """Return the marked requests."""
         return Requests._make(column[is_kept] for column in self)
 

@@ -46,7 +46,7 @@ class LocalTimes:
         try:
             moment = datetime.fromtimestamp(local, UTC).replace(tzinfo=self._zone)
             return local - moment.timestamp(), local - moment.replace(fold=1).timestamp()
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return nan, nan
 
 

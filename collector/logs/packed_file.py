@@ -22,7 +22,7 @@ class PackedFile:
         self._kept = b""
         """The end of what has been unpacked, since an unfinished line is asked for again."""
 
-    def up_to(self, size: int) -> "PackedFile":
+    def up_to(self, size: int) -> PackedFile:
         """Return another reader, of the file's first ``size`` bytes."""
         return PackedFile(self._descriptor, self._compression, size)
 
@@ -61,7 +61,7 @@ class PackedFile:
     def _unpack(self, size: int) -> bytes:
         try:
             return self.unpacker.read(min(size, BLOCK_BYTES), self._read_packed)
-        except (OSError, DamagedError, ExpansionError):
+        except OSError, DamagedError, ExpansionError:
             self._rewind()  # some content has been lost
             raise
 

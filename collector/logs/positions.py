@@ -110,7 +110,7 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
     may_grow: bool = False
     skipped: tuple[float, float] | None = None
 
-    def found_in(self, file: SeenFile) -> "Position":
+    def found_in(self, file: SeenFile) -> Position:
         """Return this position with what its file is now."""
         # While a log is copied over itself, only a backup such as access.log.bak may have its lines. The position then
         # keeps its origin, so that it prefers the log itself once that has them again.

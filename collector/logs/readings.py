@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus
 from itertools import pairwise
-from typing import TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,8 +26,6 @@ STEP_SECONDS = 5
 """The requests of one *step* of time share a reading. For old ones, a step is a ten-second slot."""
 _VERDICTS = {Outcome.SUCCESS: (Verdict.GOOD,), Outcome.SERVER_FAULT: FAILURES, Outcome.CUSTOMER_FAULT: LEFT_OUT}
 _REFUSALS = (Verdict.CALLERS_FAULT, Verdict.NO_ROUTE)
-
-_Value = TypeVar("_Value")
 
 
 def series_of(log: LoggedRequests) -> Series:
@@ -130,7 +127,7 @@ class _Steps:
     def _cells_of(self, requests: Requests) -> NDArray[np.int64]:
         return self._steps_of(requests) * len(self._names) + requests.part
 
-    def _by_step_and_part(self, cells: NDArray[np.int64], values: list[_Value]) -> dict[int, dict[str, _Value]]:
+    def _by_step_and_part[Value](self, cells: NDArray[np.int64], values: list[Value]) -> dict[int, dict[str, Value]]:
         steps, parts = np.divmod(cells, len(self._names))
         named = list(zip(self._names[parts].tolist(), values, strict=True))
         edges = [*firsts_of_runs(steps).tolist(), len(steps)]

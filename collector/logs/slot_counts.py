@@ -37,7 +37,7 @@ class SlotCounts(NamedTuple):
     column: Ints
     requests: Ints
 
-    def where(self, is_kept: NDArray[np.bool_]) -> "SlotCounts":
+    def where(self, is_kept: NDArray[np.bool_]) -> SlotCounts:
         """Return the marked rows."""
         return SlotCounts._make(column[is_kept] for column in self)
 
@@ -80,5 +80,5 @@ def _rows(counts: SlotCounts, series: Sequence[Series]) -> Totals:
     table[BOOKED_FAILED] = table[FAILED_SLOTS].sum(axis=0)
     starts, parts = np.divmod(cells, len(series))
     numbers, key_of_rows = np.unique(parts, return_inverse=True)
-    keys = tuple(key_of("slots", series[number]) for number in numbers)
+    keys = tuple(key_of("slots", series[number]) for number in numbers.tolist())
     return Totals("slots", keys, key=key_of_rows, start=starts, version=np.ones_like(starts), counts=table)

@@ -23,7 +23,7 @@ class Tally:
     def __init__(self) -> None:
         self.by_verdict = Counter[Verdict]()
 
-    def add(self, other: "Tally") -> None:
+    def add(self, other: Tally) -> None:
         """Add further lines."""
         self.by_verdict.update(other.by_verdict)
 

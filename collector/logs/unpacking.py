@@ -10,9 +10,8 @@ import bz2
 import lzma
 import zlib
 from collections.abc import Callable
+from compression import zstd
 from typing import NamedTuple
-
-from fivenines_core.wire.compression import zstd
 
 MAGIC_BYTES = 4
 ALWAYS_ALLOWED_BYTES = 4 * 1024 * 1024

@@ -8,7 +8,7 @@ import pickle
 import sys
 from asyncio.subprocess import PIPE, Process
 from collections.abc import Callable
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+from typing import Any, Concatenate
 
 from collector.logs.files import LogFileError
 from fivenines_core.io.child_process import kill
@@ -17,12 +17,8 @@ CALL_SECONDS = 120.0
 LENGTH_BYTES = 8
 _PROGRAM = "import sys; sys.path[:] = sys.argv[1:]; from collector.logs.worker_main import serve; serve()"
 
-Held = TypeVar("Held")
-Result = TypeVar("Result")
-Arguments = ParamSpec("Arguments")
 
-
-class Worker(Generic[Held]):
+class Worker[Held]:
     """A child that is started at the first call, and again after a failure. Make one call at a time.
 
     ``recipe`` returns a function that can be pickled, and that creates the object from what the ledger has then.
@@ -32,7 +28,7 @@ class Worker(Generic[Held]):
         self._recipe = recipe
         self._process: Process | None = None
 
-    async def call(
+    async def call[Result, **Arguments](
         self, method: Callable[Concatenate[Held, Arguments], Result], *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """Return the result of a method. Raises :class:`~collector.logs.files.LogFileError`."""

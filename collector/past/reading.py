@@ -160,7 +160,7 @@ class PastReading:
             # Another way of counting may just have been replaced, and the ledger does not show when it stopped.
             # So if this interval has counts already, the past ends before it, and no request counts twice.
             until = start if stored.counted_by(SOURCE_BY_NAME[self._source.counted_by]) else at
-        except (sqlite3.Error, OSError):  # counting must begin even if the ledger is damaged
+        except sqlite3.Error, OSError:  # counting must begin even if the ledger is damaged
             until = start
         return Bookmark(self._source.name, _PLANNED, msgpack.encode(_Planned(since=until, until=until)))
 

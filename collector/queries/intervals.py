@@ -42,7 +42,7 @@ SERIES_LOOKUPS_MAX = 5_000
 class IntervalReader:
     """Reads the intervals of one file. ``series`` has the series that were read so far, by their ids in that file."""
 
-    def __init__(self, history: "History | None", renames: Renames) -> None:
+    def __init__(self, history: History | None, renames: Renames) -> None:
         self._history = history
         self._renames = renames
         self.series: dict[int, Series] = {}
@@ -109,7 +109,7 @@ class IntervalReader:
             starts |= set(history.catalog.starts(read_ledger_name(database), first, end))
         return sorted(starts)
 
-    def load_history(self, database: sqlite3.Connection, first: float, end: float) -> "History | None":
+    def load_history(self, database: sqlite3.Connection, first: float, end: float) -> History | None:
         """Return the history with its manifests loaded; raises :class:`HistoryUnavailable` if needed but unreadable."""
         if self._history is not None:
             from collector.history.manifest import ManifestError  # noqa: PLC0415 (loaded with the history)

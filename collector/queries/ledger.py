@@ -16,7 +16,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
@@ -57,8 +57,6 @@ REVISION_STEP_SECONDS = 3_600
 HISTORY_THREADS = 3
 """The number of concurrent history queries."""
 
-T = TypeVar("T")
-
 
 class LedgerReader:
     """Runs the queries of the ledger's counts. ``feed`` and ``canaries`` read the rest of the file."""
@@ -66,7 +64,7 @@ class LedgerReader:
     def __init__(
         self,
         folder: Path,
-        history: "History | None" = None,
+        history: History | None = None,
         renames: Renames = NO_RENAMES,
         feed_tail: Callable[[], FeedTail] | None = None,
         kept_share: float = BAD_MINUTE_SHARE,
@@ -172,7 +170,7 @@ class LedgerReader:
             ]
         return combine_partial_counts(partial_counts, start, end)
 
-    async def _read_under_all_names(self, read: Callable[..., T], where: Mapping[str, str]) -> list[T]:
+    async def _read_under_all_names[T](self, read: Callable[..., T], where: Mapping[str, str]) -> list[T]:
         """Query the history once for each name under which the resource in ``where`` may be stored."""
         loop = asyncio.get_running_loop()
         filters = stored_filters(where, self._renames)

@@ -146,7 +146,7 @@ def summed_over_time(pieces: Iterable[Table], start: int) -> Table:
     sums = np.zeros((len(OUTCOMES), 0), np.int64)  # indexed by outcome, and by id and flags as one code
     for piece in pieces:
         codes = piece[ID] * FLAGS + piece[FLAG_BITS]
-        if (missing := codes.max(initial=0) + 1 - sums.shape[1]) > 0:
+        if (missing := int(codes.max(initial=0)) + 1 - sums.shape[1]) > 0:
             sums = np.pad(sums, ((0, 0), (0, missing)))
         for of_outcome, counts in zip(sums, piece[_OUTCOMES], strict=True):
             of_outcome[codes] += counts

@@ -5,11 +5,9 @@ import sqlite3
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from fivenines_core.io.read_only_database import connect_read_only
-
-T = TypeVar("T")
 
 
 class ReadingThread:
@@ -28,7 +26,7 @@ class ReadingThread:
         if self._connection is not None:
             self._connection.close()
 
-    async def run(self, work: Callable[[sqlite3.Connection], T]) -> T:
+    async def run[T](self, work: Callable[[sqlite3.Connection], T]) -> T:
         """Call ``work`` on this thread, with the connection."""
         return await asyncio.get_running_loop().run_in_executor(self.executor, lambda: work(self.connection()))
 

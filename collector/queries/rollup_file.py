@@ -38,7 +38,7 @@ class Revision(NamedTuple):
     contents: str
     sealed_at: float | None
 
-    def matches(self, stored: "Revision | None") -> bool:
+    def matches(self, stored: Revision | None) -> bool:
         """Return whether a stored hour is up to date. After a restore, the same versions may have been sealed anew."""
         return stored is not None and stored.contents == self.contents and self.sealed_at in (None, stored.sealed_at)
 
@@ -59,14 +59,14 @@ class RollupFile:
             return {}
         return {hour: Revision(*revision) for hour, *revision in rows}
 
-    def read(self, detail: PartDetail, hour: int, revision: Revision) -> "Table | None":
+    def read(self, detail: PartDetail, hour: int, revision: Revision) -> Table | None:
         """Return an hour's dated table, or None unless it is stored and up to date."""
         query = "SELECT body, contents, sealed_at FROM hours JOIN rollups USING (hour) WHERE detail = ? AND hour = ?"
         for body, *stored in self._select(query, detail, hour):
             if revision.matches(Revision(*stored)):
                 try:
                     return _unpack(body)
-                except (ValueError, zlib.error):
+                except ValueError, zlib.error:
                     self._is_damaged = True
         return None
 

@@ -8,7 +8,6 @@ from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 from itertools import zip_longest
-from typing import TypeVar
 
 import msgspec
 
@@ -16,8 +15,6 @@ from collector.scrape.replicas import SavedReplica
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import merge
 from fivenines_core.wire.series import PartReadings
-
-Key = TypeVar("Key")
 
 
 class Checkpoint(msgspec.Struct, frozen=True):
@@ -45,7 +42,9 @@ def added(earlier: PartReadings | None, later: PartReadings) -> PartReadings:
     )
 
 
-def _counts_added(counts: dict[Key, dict[str, int]], other: dict[Key, dict[str, int]]) -> dict[Key, dict[str, int]]:
+def _counts_added[Key](
+    counts: dict[Key, dict[str, int]], other: dict[Key, dict[str, int]]
+) -> dict[Key, dict[str, int]]:
     return {key: dict(Counter(counts.get(key)) + Counter(other.get(key))) for key in counts | other}
 
 
@@ -82,6 +81,6 @@ def _less(parts: PartReadings, other: PartReadings) -> PartReadings:
     )
 
 
-def _counts_less(counts: dict[Key, dict[str, int]], other: dict[Key, dict[str, int]]) -> dict[Key, dict[str, int]]:
+def _counts_less[Key](counts: dict[Key, dict[str, int]], other: dict[Key, dict[str, int]]) -> dict[Key, dict[str, int]]:
     left = {key: Counter(by_part) - Counter(other.get(key)) for key, by_part in counts.items()}
     return {key: dict(by_part) for key, by_part in left.items() if by_part}

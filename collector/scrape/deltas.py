@@ -103,7 +103,7 @@ def has_lower_counter(before: ScrapedPage, now: ScrapedPage) -> bool:
     """Return True if a counter is lower than before. One that is gone is not: some exporters drop idle series."""
     # The loop is left to built-in functions, which are faster.
     later_values = map(now.counters.get, before.counters, repeat(inf))
-    return any(map(lt, later_values, before.counters.values()))
+    return any(map(lt, later_values, before.counters.values(), strict=True))
 
 
 def family_of(target: ScrapeTarget) -> str:

@@ -89,7 +89,7 @@ class HistoryQueries:
         try:
             for processes in _batches(window.without_baseline(since)):
                 await self._add_baselines(session, window, processes, seconds)
-        except (ScrapeError, NotMetricsError):  # holes are rare, so a server that refuses this still gives its past
+        except ScrapeError, NotMetricsError:  # holes are rare, so a server that refuses this still gives its past
             logger.warning("%s: a query has failed, so the past may lack requests in long holes", self._target.name)
 
     async def _add_baselines(
@@ -118,7 +118,7 @@ class HistoryQueries:
                 query = failed_scrapes_query(processes, int(until - since))
                 for failed in parse_response(await self._ask(session, [query], int(until))).data.result:
                     found += unscraped(absences.get(process_of(failed.metric), []), (at for at, _ in failed.values))
-        except (ScrapeError, NotMetricsError):  # as for the baselines
+        except ScrapeError, NotMetricsError:  # as for the baselines
             logger.warning("%s: a query has failed, so holes in the past may not be named", self._target.name)
         return union(found)
 

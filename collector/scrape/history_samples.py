@@ -29,7 +29,7 @@ class SeriesSamples(NamedTuple):
     times: Floats
     values: Floats
 
-    def where(self, chosen: Mask | NDArray[np.int64]) -> "SeriesSamples":
+    def where(self, chosen: Mask | NDArray[np.int64]) -> SeriesSamples:
         """Return the samples that a mask or some indexes select."""
         return SeriesSamples(self.labels, self.times[chosen], self.values[chosen])
 

@@ -63,7 +63,7 @@ class ScrapeResult:
     """True if the server has really refused the connection (:class:`~collector.scrape.fetching.ScrapeError`)."""
     warning: str = ""
     commit: Callable[[], None] = lambda: None
-    confirm: "Callable[[Sequence[str]], ScrapeResult] | None" = None
+    confirm: Callable[[Sequence[str]], ScrapeResult] | None = None
     survey: Callable[[], Survey] | None = None
     growth: Callable[[], Growth] | None = None
     """Returns the requests of ``by_part`` with all their labels, for leads."""

@@ -319,14 +319,14 @@ def _follow(track: Track, baseline: _Baseline, began_at: float, response: _Respo
             else:
                 counted = (0.0,) * len(values)
         if values != counted and at > began_at:
-            counts = tuple(map(growth, counted, values))
+            counts = tuple(map(growth, counted, values, strict=True))
             progress.increases.append(Increase(track, counted_at, at, counts))
         counted_at, counted = at, values
     return _Baseline((counted_at, *counted), baseline.bounds, baseline.first_at)
 
 
 def _has_dropped(before: Values, after: Values) -> bool:
-    return any(map(float.__lt__, after, before))
+    return any(map(float.__lt__, after, before, strict=True))
 
 
 def _count_new_series(candidates: Mapping[str, Track], tracks: Iterable[Track], progress: Progress) -> None:

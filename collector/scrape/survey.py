@@ -32,7 +32,7 @@ class Survey(NamedTuple):
     good_errors: frozenset[str]
     size: int
 
-    def with_doubts(self, further: Iterable[str]) -> "Survey":
+    def with_doubts(self, further: Iterable[str]) -> Survey:
         """Return the survey with doubts that the present values alone do not show."""
         return self._replace(doubts=(*self.doubts, *further))
 

@@ -5,7 +5,7 @@ Green is reserved for a service that recent results show to be healthy. A workin
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Literal, TypeVar
+from typing import Literal
 
 from grafana_foundation_sdk.builders import common, dashboard, prometheus, stat, statetimeline, table, timeseries
 from grafana_foundation_sdk.models import common as style
@@ -16,7 +16,6 @@ from dashboards.boards import queries as q
 
 Unit = Literal["none", "short", "percentunit", "s", "reqps", "suffix:×", "dateTimeFromNow", "dthms"]
 Panel = stat.Panel | timeseries.Panel | table.Panel | statetimeline.Panel
-_PanelT = TypeVar("_PanelT", stat.Panel, timeseries.Panel, table.Panel, statetimeline.Panel)
 
 SOURCE = style.DataSourceRef(type_val="prometheus", uid="${datasource}")
 GRAY = "#808590"
@@ -101,7 +100,9 @@ STATE = Scale(
 )
 
 
-def _configure(panel: _PanelT, title: str, description: str, scale: Scale) -> _PanelT:
+def _configure[PanelT: (stat.Panel, timeseries.Panel, table.Panel, statetimeline.Panel)](
+    panel: PanelT, title: str, description: str, scale: Scale
+) -> PanelT:
     panel.title(title).description(description).datasource(SOURCE).no_value("no data")
     panel.unit(scale.unit).thresholds(scale.thresholds()).mappings(scale.mappings())
     panel.color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.THRESHOLDS))

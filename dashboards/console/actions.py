@@ -5,7 +5,6 @@ and for an extension's guest.
 """
 
 from collections.abc import Callable
-from typing import TypeVar
 from urllib.parse import urlencode
 
 import msgspec
@@ -39,9 +38,6 @@ class OperatorRemark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     update: int | msgspec.UnsetType = msgspec.UNSET
 
 
-Body = TypeVar("Body", OperatorRemark, MuteForm, ExcludeBody, RecordForm, SendBody)
-
-
 class ActionRoutes:
     """The routes that change state. ``on_change`` is called after each successful action."""
 
@@ -62,7 +58,9 @@ class ActionRoutes:
         router.add_post("/api/notices", self._post_notice)
         router.add_post("/api/{kind:silences|maintenance|notices}/{id:[^/]+}/end", self._end)
 
-    async def _read(self, request: web.Request, kind: type[Body]) -> tuple[str, Body]:
+    async def _read[Body: (OperatorRemark, MuteForm, ExcludeBody, RecordForm, SendBody)](
+        self, request: web.Request, kind: type[Body]
+    ) -> tuple[str, Body]:
         """Return an operator's ``Authorization`` and request. A verified name replaces the typed one."""
         authorization, name = await self._visitors.operator(request)
         body = await json_body(request, kind)

@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 from urllib.parse import unquote
 
 import aiohttp
@@ -28,7 +28,6 @@ from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.ping import PING_PATH, PingRequest
 
 logger = logging.getLogger("dashboards")
-PayloadT = TypeVar("PayloadT")
 
 FRESH_SECONDS = 0.5
 TIMEOUT_SECONDS = 2.0
@@ -71,7 +70,7 @@ class EngineResponse:
         try:
             refusal = msgspec.json.decode(self.body, type=dict[str, object])
             return str(refusal.get("detail") or refusal["error"])
-        except (msgspec.DecodeError, KeyError):
+        except msgspec.DecodeError, KeyError:
             return self.problem or f"HTTP {self.status}"
 
 
@@ -104,7 +103,9 @@ class AlarmEngineClient:
         # A caller that is cancelled must not cancel the request that others share.
         return await asyncio.shield(entry.task)
 
-    async def read(self, path: str, kind: type[PayloadT], timeout_seconds: float = TIMEOUT_SECONDS) -> PayloadT:
+    async def read[PayloadT](
+        self, path: str, kind: type[PayloadT], timeout_seconds: float = TIMEOUT_SECONDS
+    ) -> PayloadT:
         """Fetch ``path`` and decode the response as ``kind``. Raises :class:`Unavailable`."""
         response = await self.get(path, timeout_seconds)
         try:
@@ -114,7 +115,7 @@ class AlarmEngineClient:
                 await self._raise_if_standby()
             raise
 
-    async def read_computed(self, path: str, kind: type[PayloadT]) -> PayloadT:
+    async def read_computed[PayloadT](self, path: str, kind: type[PayloadT]) -> PayloadT:
         """Like :meth:`read`, for figures that are computed on request. A refusal is raised in the engine's words."""
         response = await self.get(path, COMPUTING_TIMEOUT_SECONDS)
         if response.status in (400, 404):
@@ -123,7 +124,7 @@ class AlarmEngineClient:
             raise Unavailable(capital(response.failure_reason()))
         return decode(response, kind, path)
 
-    async def read_optional(self, path: str, kind: type[PayloadT]) -> PayloadT | None:
+    async def read_optional[PayloadT](self, path: str, kind: type[PayloadT]) -> PayloadT | None:
         """Like :meth:`read`, for a part that a page can do without: return None if it is unavailable."""
         try:
             return decode(await self.get(path), kind, path)
@@ -155,7 +156,9 @@ class AlarmEngineClient:
                 )
             return EngineResponse(response.status, await response.read())
 
-    async def call(self, method: str, path: str, body: object, authorization: str, kind: type[PayloadT]) -> PayloadT:
+    async def call[PayloadT](
+        self, method: str, path: str, body: object, authorization: str, kind: type[PayloadT]
+    ) -> PayloadT:
         """Like :meth:`send_action`, but decode the response, and raise the engine's refusal as ``RequestRejected``."""
         response = await self.send_action(method, path, msgspec.to_builtins(body), authorization)
         if response.status != 200:
@@ -235,7 +238,7 @@ class AlarmEngineClient:
             raise Unavailable(f"Cannot reach the alarm engine at {without_secrets(self._url)}") from error
 
 
-def decode(response: EngineResponse, kind: type[PayloadT], path: str) -> PayloadT:
+def decode[PayloadT](response: EngineResponse, kind: type[PayloadT], path: str) -> PayloadT:
     """Decode the response to a request for ``path``. Raises :class:`Unavailable`."""
     if response.status == 404:
         raise NotFound(f"The alarm engine does not know {unquote(path.partition('?')[0])}")
@@ -247,7 +250,7 @@ def decode(response: EngineResponse, kind: type[PayloadT], path: str) -> Payload
         raise Unavailable(f"The alarm engine's response is not understood: {error}") from error
 
 
-def _parse(body: bytes, kind: type[PayloadT]) -> PayloadT:
+def _parse[PayloadT](body: bytes, kind: type[PayloadT]) -> PayloadT:
     """Decode a response. If that fails, read its incidents one by one, so that an odd one does not hide the others."""
     try:
         return msgspec.json.decode(body, type=kind, strict=False)

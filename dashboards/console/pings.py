@@ -129,7 +129,7 @@ async def _read_end_of_body(request: web.Request) -> str:
             while chunk := await request.content.readany():
                 end = (end + chunk)[-MAX_OUTPUT_BYTES:]
                 await asyncio.sleep(0)  # a compressed body can yield chunks without ever waiting for the network
-    except (TimeoutError, ConnectionError, HttpProcessingError, web.RequestPayloadError):
+    except TimeoutError, ConnectionError, HttpProcessingError, web.RequestPayloadError:
         end += b" [cut off]" if end else b""
     return end.decode(errors="replace")
 

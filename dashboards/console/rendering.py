@@ -15,11 +15,11 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from math import inf
 from pathlib import Path
-from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
+lazy import jinja2
 
 from dashboards.config import ConsoleConfig
 from dashboards.console import (
@@ -55,9 +55,6 @@ from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.part import parse_name, parse_part
 from fivenines_core.wire.recorded_times import recorded_together
-
-if TYPE_CHECKING:
-    import jinja2
 
 CACHE_SECONDS = 0.25
 FRAME_CACHE_SECONDS = 10.0
@@ -110,9 +107,7 @@ class Renderer:
         self._page_cache: dict[tuple[str, str], asyncio.Task[_Rendered]] = {}
 
     @cached_property
-    def _templates(self) -> "jinja2.Environment":
-        import jinja2  # noqa: PLC0415 - 3 MB, needed only once somebody opens a page
-
+    def _templates(self) -> jinja2.Environment:
         templates = jinja2.Environment(
             loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
             autoescape=True,

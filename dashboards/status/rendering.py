@@ -2,9 +2,9 @@
 
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from msgspec import UNSET
+lazy import jinja2
 
 from dashboards.status import wording
 from dashboards.status.groups import shown_groups
@@ -14,18 +14,13 @@ from fivenines_core.model.status_page import MAIN_PAGE, StatusPage
 from fivenines_core.model.unbroken import with_unbroken_values
 from fivenines_core.wire.public_status import Service, Summary
 
-if TYPE_CHECKING:
-    import jinja2
-
 PAST_INCIDENTS_SHOWN = 10
 OUTAGES_SHOWN = 5
 
 
 @cache
-def templates() -> "jinja2.Environment":
+def templates() -> jinja2.Environment:
     """Return the templates of the status pages."""
-    import jinja2  # noqa: PLC0415 - 3 MB, needed only once somebody opens a page
-
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
         autoescape=True,

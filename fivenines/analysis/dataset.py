@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Coroutine, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from math import ceil
-from typing import Any, TypeVar
+from typing import Any
 
 import pandas as pd
 
@@ -39,7 +39,6 @@ from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 Time = str | float | dt.date
-T = TypeVar("T")
 
 
 class Dataset:
@@ -245,7 +244,7 @@ def _rounded_up(end: float) -> int:
     return interval_of(end - 1e-3) + INTERVAL_SECONDS
 
 
-def _run(work: Coroutine[Any, Any, T]) -> T:
+def _run[T](work: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine to its end. In a notebook a loop is running already, so that takes another thread."""
     try:
         asyncio.get_running_loop()

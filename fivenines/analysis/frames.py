@@ -155,5 +155,5 @@ def _sum(rows: pd.DataFrame) -> pd.DataFrame:
     return rows.groupby(["start", "group"], as_index=False).sum()
 
 
-def _to_times(seconds: "pd.Series[float]", zone: str) -> "pd.Series[pd.Timestamp]":
+def _to_times(seconds: pd.Series[float], zone: str) -> pd.Series[pd.Timestamp]:
     return pd.to_datetime((seconds * 1000).round(), unit="ms", utc=True).dt.as_unit("ms").dt.tz_convert(zone)

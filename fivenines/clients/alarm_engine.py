@@ -16,7 +16,7 @@ import urllib.request
 from collections.abc import Callable, Sequence
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 import msgspec
 
@@ -46,7 +46,6 @@ from fivenines_core.wire.recorded_times import RecordBody, RecordedTime, Recorde
 if TYPE_CHECKING:
     from cfa.config import CfaConfig
 
-T = TypeVar("T")
 
 TIMEOUT_SECONDS = 3.0
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024
@@ -90,7 +89,7 @@ class AlarmEngineClient:
     @classmethod
     def from_config(
         cls,
-        settings: "CfaConfig",
+        settings: CfaConfig,
         url: str | None = None,
         token: str | None = None,
         timeout_seconds: float = TIMEOUT_SECONDS,
@@ -405,7 +404,7 @@ class AlarmEngineClient:
         decoded: dict[str, Any] = self._exchange(method, path, value, json.loads)
         return decoded
 
-    def _exchange(self, method: str, path: str, value: dict[str, Any] | None, decode: Callable[[bytes], T]) -> T:
+    def _exchange[T](self, method: str, path: str, value: dict[str, Any] | None, decode: Callable[[bytes], T]) -> T:
         if "@" in self._base_url:
             raise EngineUnreachable(
                 "The alarm engine takes no user or password in its URL. Set cfa.read_token_file instead."
@@ -483,7 +482,7 @@ def _rejection_reason(error: urllib.error.HTTPError) -> str:
     try:
         body = json.loads(error.read(MAX_RESPONSE_BYTES))
         reason = str(body.get("detail") or body.get("error"))
-    except (ValueError, AttributeError, OSError):
+    except ValueError, AttributeError, OSError:
         reason = f"HTTP {error.code}"
     if error.code == 401:
         reason += f"; the token is the content of cfa.operator_token_file ({WRONG_INSTANCE_REMEDY})"

@@ -60,8 +60,8 @@ def _ask(path: Path, timeout_seconds: float = RESPONSE_SECONDS) -> State:
             connection.connect(str(path.resolve()))
             # A process that has run out of files closes the connection at once. That is a response too.
             connection.recv(64)
-        except (ConnectionError, FileNotFoundError):
+        except ConnectionError, FileNotFoundError:
             return "crashed"
-        except (TimeoutError, BlockingIOError):
+        except TimeoutError, BlockingIOError:
             return "frozen"
     return "healthy"

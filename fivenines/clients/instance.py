@@ -28,7 +28,7 @@ class LedgerAccess(msgspec.Struct, frozen=True, kw_only=True):
     key_file: Path | None = None
 
     @classmethod
-    def from_config(cls, config: "Config") -> Self:
+    def from_config(cls, config: Config) -> Self:
         """Describe the configured collector, with the alarm engine's TLS files or else the canaries'."""
         collector, cfa = config.collector, config.cfa
         url = listener_url(collector.host, collector.port, tls=bool(collector.tls_certificate_file))
@@ -69,7 +69,7 @@ class Instance(msgspec.Struct, frozen=True, kw_only=True):
     console_url: str = ""
 
     @classmethod
-    def from_config(cls, config: "Config") -> Self:
+    def from_config(cls, config: Config) -> Self:
         """Describe the instance that runs, or would run, with these settings."""
         cfa, canary = config.cfa, config.canary
         inventory = cfa.inventory

@@ -30,7 +30,7 @@ class LedgerClient:
         self._access = access
 
     @classmethod
-    def from_config(cls, config: "Config") -> Self:
+    def from_config(cls, config: Config) -> Self:
         """Create a client for the configured collector."""
         return cls(LedgerAccess.from_config(config))
 

@@ -73,7 +73,7 @@ def running_in(state_dir: Path) -> Running | None:
         holder = msgspec.json.decode((state_dir / "lock").read_bytes(), type=_LockHolder)
         os.kill(running.pid, 0)  # sends no signal, but raises if the process is gone
         is_here = state_dir.samefile(running.state_dir or state_dir)
-    except (OSError, ValueError, msgspec.DecodeError):
+    except OSError, ValueError, msgspec.DecodeError:
         return None
     running = msgspec.structs.replace(running, state_dir=str(state_dir.absolute()))  # older releases noted none
     return running if holder.pid == running.pid and is_here else None

@@ -16,7 +16,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import Annotated, Any, Self, TypeVar
+from typing import Annotated, Any, Self
 
 import msgspec
 from pydantic import ConfigDict, Field, PrivateAttr, ValidationError
@@ -297,9 +297,6 @@ class Config(Watched):
         return (self._origin.zone,) if self._origin.zone else self.canary.zones
 
 
-_Config = TypeVar("_Config", bound=Config)
-
-
 class ConfigError(Exception):
     """An invalid configuration. The message has one line per problem: ``file:line: key: how to fix it``."""
 
@@ -358,11 +355,11 @@ def remembered_renames(state_dir: Path) -> dict[str, str]:
     """Return the former names that ``up`` has recorded, each with the current one; none if they cannot be read."""
     try:
         return msgspec.json.decode((state_dir / RENAMES_FILE).read_bytes(), type=dict[str, str])
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         return {}
 
 
-def with_renames(config: _Config) -> _Config:
+def with_renames[AnyConfig: Config](config: AnyConfig) -> AnyConfig:
     """Return the configuration with the former names of services filled in for the collector and the console.
 
     A saved configuration is returned unchanged: it has no ``services``, and the former names are in it already.
@@ -382,7 +379,7 @@ def _registered_locations(config: Config) -> tuple[str, ...] | None:
     """Return the joined locations, or None if there is no registry that this user may read."""
     try:
         return config.gateway_folder.read_registry().names
-    except (FileNotFoundError, NotADirectoryError, PermissionError):
+    except FileNotFoundError, NotADirectoryError, PermissionError:
         return None
     except OSError as error:
         raise ConfigError(str(error)) from error

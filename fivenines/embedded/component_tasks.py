@@ -43,7 +43,7 @@ class ComponentTasks(ComponentRunner):
         """The configuration from which the gateway last got the assignments of the joined locations."""
 
     @cached_property
-    def _gateway(self) -> "EmbeddedGateway":
+    def _gateway(self) -> EmbeddedGateway:
         from fivenines.embedded.gateway import EmbeddedGateway  # noqa: PLC0415 - most processes run none
 
         return EmbeddedGateway(self.listen)

@@ -22,7 +22,7 @@ class Discovering:
         self._reloader = reloader
 
     @cached_property
-    def _discovery(self) -> "Discovery":
+    def _discovery(self) -> Discovery:
         from fivenines.kubernetes.polling import Discovery  # noqa: PLC0415
 
         return Discovery(self._reloader.config.state_dir)

@@ -35,21 +35,21 @@ RESOLVE_DEMO = "practice.commands.demo:resolve_demo"
 RENDER_DEMO_REGIONS = "practice.commands.region_status:render_regions"
 
 
-def run_store(config: "ClusterConfig", zone: str, ready: "asyncio.Event | None") -> Awaitable[None]:
+def run_store(config: ClusterConfig, zone: str, ready: asyncio.Event | None) -> Awaitable[None]:
     """Return the main coroutine of one zone of the bundled store."""
     from cluster.process import run
 
     return run(config, zone, ready)
 
 
-def run_store_dns(config: "ClusterConfig", ready: "asyncio.Event | None") -> Awaitable[None]:
+def run_store_dns(config: ClusterConfig, ready: asyncio.Event | None) -> Awaitable[None]:
     """Return the main coroutine of the bundled store's name server."""
     from cluster.dns.server import run
 
     return run(config, ready)
 
 
-async def find_table_problem(table: "Table", canary: "CanaryConfig") -> str | None:
+async def find_table_problem(table: Table, canary: CanaryConfig) -> str | None:
     """Return why the canaries cannot probe a table, or None if it exists and is defined correctly."""
     from canary.dynamodb.credentials import MissingBotocore
     from canary.dynamodb.table import TableFailed, TableMaker

@@ -34,7 +34,7 @@ class RepeatLimit(logging.Filter):
             return True
         try:
             line = record.getMessage()
-        except (TypeError, ValueError):  # the handler reports a malformed call; a filter would raise it to the caller
+        except TypeError, ValueError:  # the handler reports a malformed call; a filter would raise it to the caller
             return True
         repeats = self._lines.get(line)
         if repeats is None or not 0 <= record.created - repeats.since < REPEAT_SECONDS:

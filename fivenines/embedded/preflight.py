@@ -49,7 +49,7 @@ def lock_state_dir(state_dir: Path, console_url: str) -> Iterator[None]:
 def _already_running_message(state_dir: Path, lock: str) -> str:
     try:
         holder = json.loads(Path(lock).read_text(encoding="utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return f"another fivenines is using {state_dir}"
     return (
         f"fivenines is already up here: process {holder['pid']}, console {holder['console']}, data in {state_dir}.\n"

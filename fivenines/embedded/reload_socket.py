@@ -131,7 +131,7 @@ def _exchange(path: Path, request: ReloadRequest, timeout_seconds: float) -> byt
         connection.settimeout(timeout_seconds)
         try:
             connection.connect(str(path.resolve()))
-        except (ConnectionRefusedError, FileNotFoundError):
+        except ConnectionRefusedError, FileNotFoundError:
             return None
         connection.sendall(msgspec.json.encode(request) + b"\n")
         with connection.makefile("rb") as stream:

@@ -97,7 +97,7 @@ class Reloader:
         say: Callable[[str], None] | None = None,
         purpose: Purpose = EVERYTHING,
         *,
-        auto: "AutoReload | None" = None,
+        auto: AutoReload | None = None,
     ) -> None:
         self._purpose, self._auto = purpose, auto
         self.config = config
@@ -200,7 +200,7 @@ class Reloader:
             problems = _error_message(error).splitlines()
         return Comparison(runner.name, os.getpid(), keys, [without_secrets(each) for each in problems], paging)
 
-    async def _reload_changed_file(self, runner: ComponentRunner, auto: "AutoReload") -> None:
+    async def _reload_changed_file(self, runner: ComponentRunner, auto: AutoReload) -> None:
         def load_settled() -> Config:
             """Load the file. If it was written meanwhile, neither the result nor an error means anything."""
             try:
@@ -260,7 +260,7 @@ class Reloader:
         load: Callable[[], Config],
         *,
         apply: bool,
-        auto: "AutoReload | None" = None,
+        auto: AutoReload | None = None,
         patience_seconds: float = PATIENCE_SECONDS,
     ) -> ReloadOutcome:
         """Reload with the configuration that ``load`` returns, or without ``apply`` only validate it.
@@ -285,7 +285,7 @@ class Reloader:
     ) -> ReloadOutcome:
         try:
             new_config, keys, sections = await asyncio.to_thread(self._load_and_validate, runner, load)
-        except (ReloadRejected, _StillChanging):
+        except ReloadRejected, _StillChanging:
             raise
         except Exception as error:  # whatever is wrong with the new file, keep the old settings
             may_pass = isinstance(error, preflight.StartupConflict)

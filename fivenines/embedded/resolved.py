@@ -72,7 +72,7 @@ def read_resolved(config: Config) -> Config:
     """Return the saved resolved configuration if it was derived from ``config``, otherwise ``config`` itself."""
     try:
         same = (config.state_dir / GIVEN).read_text(encoding="utf-8") == _serialize(config)
-    except (FileNotFoundError, PermissionError):  # missing, or owned by another user
+    except FileNotFoundError, PermissionError:  # missing, or owned by another user
         return config
     return load(config.state_dir / RESOLVED, NO_COMPONENT) if same else config
 
@@ -93,7 +93,7 @@ def saved_settings(state_dir: Path) -> dict[str, Any]:
         saved: dict[str, Any] = json.loads((state_dir / RESOLVED).read_bytes())
         # Callers rely on the names of the checks, so a file that lacks them counts as unreadable.
         return saved if all(isinstance(check["name"], str) for check in saved["canary"]["checks"]) else {}
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return {}
 
 

@@ -24,7 +24,7 @@ def sample_end(folder: Path) -> int | None:
     """Return the time at which a folder's sample history ends, or None if it has none."""
     try:
         return int((folder / MARK_FILE).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 

@@ -14,5 +14,5 @@ def saved_variables(state_dir: Path) -> dict[str, str]:
         saved = json.loads((state_dir / VARIABLES).read_bytes())
         register_secrets(Secret(*secret) for secret in saved["secrets"])
         return dict(saved["values"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return {}

@@ -6,7 +6,7 @@ For example, the canaries get the collector's URL and token, and the console get
 
 from collections.abc import Collection
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel
 
@@ -15,8 +15,6 @@ from canary.schedule.plan import cells
 from cfa.config import Destination
 from fivenines.config import Config
 from fivenines_core.model.listening import listener_url
-
-Section = TypeVar("Section", bound=BaseModel)
 
 
 def secrets_dir(state_dir: Path) -> Path:
@@ -95,7 +93,7 @@ def _rare_operations(canary: CanaryConfig) -> dict[str, float]:
     return cadences | ({"check": slowest} if slowest > canary.cadence_seconds else {})
 
 
-def fill_defaults(section: Section, values: dict[str, Any]) -> Section:
+def fill_defaults[Section: BaseModel](section: Section, values: dict[str, Any]) -> Section:
     """Return ``section``, validated again, with ``values`` applied to the fields that still have their default."""
     fields = type(section).model_fields
     default = {name: field.get_default(call_default_factory=True) for name, field in fields.items()}

@@ -163,21 +163,21 @@ class Section:
                 return parse_duration(text) or default
         raise ValueError(f"{self._path}{key} must be a duration with a unit, such as 30s")
 
-    def section(self, key: str) -> "Section":
+    def section(self, key: str) -> Section:
         """Return the mapping at ``key``, which is empty if the key is missing."""
         if key not in self._below:
             node = self._take(key) or replace(self.node, value={})
             self._below[key] = [Section(node, self._environ, f"{self._path}{key}.")]
         return self._below[key][0]
 
-    def sections(self, key: str) -> Sequence["Section"]:
+    def sections(self, key: str) -> Sequence[Section]:
         """Return the mappings in the list at ``key``."""
         if key not in self._below:
             items = node.as_list() if (node := self._take(key)) else []
             self._below[key] = [Section(item, self._environ, f"{self._path}{key}.") for item in items]
         return self._below[key]
 
-    def wrap(self, node: Node) -> "Section":
+    def wrap(self, node: Node) -> Section:
         """Return a separate section for ``node``, with the same variables."""
         return Section(node, self._environ)
 

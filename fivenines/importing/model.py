@@ -95,7 +95,7 @@ class Entry(Item):
     """True if the file has this service already."""
     has_alerted: bool = True
     """False only if the source is known to tell nobody of its failures."""
-    needs: list["Entry"] = field(default_factory=list)
+    needs: list[Entry] = field(default_factory=list)
 
 
 @dataclass(slots=True, eq=False)

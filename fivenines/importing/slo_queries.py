@@ -31,7 +31,7 @@ class Selector(NamedTuple):
     def __str__(self) -> str:
         return f"{self.name}{{{format_matchers(self.matchers)}}}" if self.matchers else self.name
 
-    def is_same(self, other: "Selector") -> bool:
+    def is_same(self, other: Selector) -> bool:
         """Return True if both differ at most in the order of their conditions."""
         return self.name == other.name and set(self.matchers) == set(other.matchers)
 

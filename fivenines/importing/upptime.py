@@ -5,6 +5,8 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from itertools import islice, pairwise
 
+lazy from cronsim import CronSim, CronSimError
+
 from fivenines.importing.documents import Section, children, has_key, map_texts, origin
 from fivenines.importing.model import Entry, Findings, Settings
 from fivenines.importing.requests import CERTIFICATE_NOTE, bracketed, http_request, reconcile_redirects, with_scheme
@@ -84,8 +86,6 @@ def _with_variables(entry: Entry, site: Node) -> Node:
 
 def _interval(entry: Entry, schedule: str) -> float:
     """Return the shortest time between two runs of a cron schedule, among 400 runs from a fixed date."""
-    from cronsim import CronSim, CronSimError  # noqa: PLC0415 -- other commands do not need it
-
     try:
         runs = list(islice(CronSim(schedule, datetime.fromisoformat("2024-01-01T00:00Z")), 400))
     except CronSimError:

@@ -3,7 +3,7 @@
 import os
 from http import HTTPStatus
 from pathlib import Path
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import aiohttp
 import msgspec
@@ -24,8 +24,6 @@ _REMEDIES: dict[int, str] = {
     HTTPStatus.FORBIDDEN: "give its account the right to list ingresses and httproutes",
 }
 
-Item = TypeVar("Item")
-
 
 class ListingFailed(Exception):
     """The objects could not be listed. The message gives the cause and, if it is known, a remedy."""
@@ -35,7 +33,7 @@ class _PageMetadata(msgspec.Struct):
     next_page: str = msgspec.field(name="continue", default="")
 
 
-class _Page(msgspec.Struct, Generic[Item]):
+class _Page[Item](msgspec.Struct):
     items: list[Item] | None
     metadata: _PageMetadata
 

@@ -71,7 +71,7 @@ class Route(msgspec.Struct, frozen=True, kw_only=True):
             return ("https",)
         return () if own_scheme else ("https", "http")
 
-    def working_over(self, scheme: Scheme | None) -> "Route":
+    def working_over(self, scheme: Scheme | None) -> Route:
         """Return it with the scheme over which it has just worked, if there is one."""
         return msgspec.structs.replace(self, scheme=scheme, is_scheme_borrowed=False) if scheme else self
 

@@ -48,7 +48,7 @@ class CountedLog:
 
     def parts_in(self, period: Period) -> list[str]:
         """Return the parts that have requests in a period."""
-        return [self.parts[number] for number in np.unique(self.sums.between(period.start, period.end).part)]
+        return [self.parts[number] for number in np.unique(self.sums.between(period.start, period.end).part).tolist()]
 
     def downtime_in(self, period: Period, names: Sequence[ServiceOrPart] = ()) -> list[Span]:
         """Return the downtime that was given for the whole service, or for a part among these ``names``."""

@@ -74,7 +74,7 @@ class Intervals:
                 count = stop - first
                 usual = (good[max(0, first - count) : first].sum() + good[stop : stop + count].sum()) / 2
                 if usual - good[first:stop].sum() >= max(LEAST_LOST_SUCCESSES, LEAST_LOST_SHARE * usual):
-                    yield Slump(part, starts[first], starts[stop - 1] + INTERVAL_SECONDS, failed[first:stop].sum())
+                    yield Slump(part, starts[first], starts[stop - 1] + INTERVAL_SECONDS, int(failed[first:stop].sum()))
 
     def have_burst_of(self, failures: Sums) -> bool:
         """Return whether some ``failures`` have a burst in the whole service or in a part.

@@ -9,7 +9,6 @@ from collections import deque
 from collections.abc import Iterable, Iterator
 from concurrent.futures import Future, ProcessPoolExecutor
 from functools import cache
-from typing import TypeVar
 
 import msgspec
 
@@ -32,10 +31,8 @@ PROCESSES_MAX = 6
 WAITING_BLOCKS_EACH = 4
 _KEPT_BYTES = 16_000_000
 
-Place = TypeVar("Place")
 
-
-def parse_in_order(
+def parse_in_order[Place](
     blocks: Iterable[tuple[Place, Block]], fields: tuple[str, ...], setting: FormatSetting, failures: PossibleFailures
 ) -> Iterator[tuple[Place, Block, ParsedBlock]]:
     """Parse the blocks in the format ``setting``, and yield each with its result.
@@ -67,7 +64,7 @@ def parse_in_order(
             yield _finished(*waiting.popleft())
 
 
-def _finished(place: Place, block: Block, result: Future[ParsedBlock]) -> tuple[Place, Block, ParsedBlock]:
+def _finished[Place](place: Place, block: Block, result: Future[ParsedBlock]) -> tuple[Place, Block, ParsedBlock]:
     return place, block, result.result()
 
 

@@ -22,7 +22,7 @@ def verifying_context(ca_file: Path | None, setting: str = "ca_file") -> ssl.SSL
 
 
 def verify_like_curl(context: ssl.SSLContext) -> None:
-    """Let a trusted intermediate CA end a chain, and accept the certificates that only Python 3.13 and later reject."""
+    """Let a trusted intermediate CA end a chain, and accept the certificates that only Python's strict mode rejects."""
     context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
 
 

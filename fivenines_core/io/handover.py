@@ -11,7 +11,7 @@ import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextvars import ContextVar
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from fivenines_core.io.tasks import cancel_and_wait
 
@@ -19,7 +19,6 @@ KEPT_SECONDS = 30.0
 """What no successor has taken by then is out of date, as for an alarm engine that has been the standby meanwhile."""
 LULL_POLL_SECONDS = 0.05
 
-T = TypeVar("T")
 _Key = tuple[type, str]
 
 
@@ -119,7 +118,7 @@ class Timer:
         await asyncio.sleep(max(0.0, self._due_at - asyncio.get_running_loop().time()))
 
 
-async def outlive_reloads(name: str, work: Callable[[], Coroutine[Any, Any, T]], *, settings: object) -> T:
+async def outlive_reloads[T](name: str, work: Callable[[], Coroutine[Any, Any, T]], *, settings: object) -> T:
     """Return the result of ``work``, or of the work that a predecessor began with the same ``name`` and ``settings``.
 
     It goes on if the caller is cancelled, so it must use nothing that is closed with the component, and send nothing.

@@ -41,7 +41,7 @@ _BUSY_RESPONSE = (
     b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 69\r\nRetry-After: 1\r\nConnection: close\r\n\r\n"
     b'{"error": "busy", "detail": "too many connections: try again later."}'
 )
-_ALL_LISTENERS: set["_Listener"] = set()
+_ALL_LISTENERS: set[_Listener] = set()
 """The listeners of this process. They share its file descriptors, even if they run on different threads."""
 
 
@@ -129,7 +129,7 @@ async def _report_serving(request: web.Request, handler: Handler) -> web.StreamR
 class _Connection(web.RequestHandler):
     """An aiohttp connection that tracks its current ``request`` and ``since`` when it has been idle or busy."""
 
-    def __init__(self, listener: "_Listener", accepted: socket.socket) -> None:
+    def __init__(self, listener: _Listener, accepted: socket.socket) -> None:
         super().__init__(
             cast("web.Server", listener.runner.server),
             loop=listener.loop,

@@ -36,5 +36,5 @@ def read_logo(path: Path) -> Logo:
 def _is_svg(body: bytes) -> bool:
     try:
         return fromstring(body).tag == "{http://www.w3.org/2000/svg}svg"  # noqa: S314 -- the operator's own file
-    except (ParseError, LookupError, ValueError):
+    except ParseError, LookupError, ValueError:
         return False

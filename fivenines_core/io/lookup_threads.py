@@ -11,11 +11,9 @@ import socket
 from collections.abc import Callable
 from queue import SimpleQueue
 from threading import Thread
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 MAX_IDLE_THREADS = 16
-
-T = TypeVar("T")
 
 
 class _Lookup(NamedTuple):
@@ -27,7 +25,7 @@ _idle_inboxes: list[SimpleQueue[_Lookup]] = []
 os.register_at_fork(after_in_child=_idle_inboxes.clear)
 
 
-def in_own_thread(call: Callable[[], T]) -> asyncio.Future[T]:
+def in_own_thread[T](call: Callable[[], T]) -> asyncio.Future[T]:
     """Return a future for the result of a call that may wait for a name server."""
     try:
         inbox = _idle_inboxes.pop()
@@ -64,14 +62,14 @@ def _serve(inbox: SimpleQueue[_Lookup]) -> None:
             future.get_loop().call_soon_threadsafe(_complete, future, result)
 
 
-def _result_or_error(call: Callable[[], T]) -> T | Exception:
+def _result_or_error[T](call: Callable[[], T]) -> T | Exception:
     try:
         return call()
     except Exception as error:  # noqa: BLE001 -- raised in the waiting task
         return error
 
 
-def _complete(future: asyncio.Future[T], result: T | Exception) -> None:
+def _complete[T](future: asyncio.Future[T], result: T | Exception) -> None:
     if future.cancelled():
         return
     if isinstance(result, Exception):

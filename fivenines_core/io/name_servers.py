@@ -8,21 +8,20 @@ it comes from a working server that serves only its own domains.
 Nothing is asked, and dnspython is not imported, until a lookup is in trouble.
 """
 
-# ruff: noqa: PLC0415 - dnspython takes 3 MB, which most processes never need
-
 import contextlib
 import secrets
 import socket
 import time
 from concurrent.futures import Future
 from threading import Lock, Thread
-from typing import TYPE_CHECKING
+
+lazy import dns.exception
+lazy import dns.rcode
+lazy import dns.resolver
+lazy from dns.resolver import Resolver
 
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.wire.internal_problems import SILENT_SECONDS, InternalProblemKind
-
-if TYPE_CHECKING:
-    from dns.resolver import Resolver
 
 RESOLV_CONF = "/etc/resolv.conf"
 CONTROL_SECONDS = 0.6
@@ -121,9 +120,6 @@ def report_silence(machine: str, servers: tuple[str, ...]) -> None:
 
 def ask(server: str, name: str, flags: int) -> list[str]:
     """Return a name's addresses from one server, IPv4 first. It blocks, and fails like ``socket.getaddrinfo``."""
-    import dns.exception
-    import dns.resolver
-
     try:
         addresses = _addresses_from(_resolver_for(server), name)
     except dns.resolver.NXDOMAIN:
@@ -135,10 +131,7 @@ def ask(server: str, name: str, flags: int) -> list[str]:
     return [address for address in addresses if _is_allowed(address, flags)] or addresses
 
 
-def _addresses_from(resolver: "Resolver", name: str) -> list[str]:
-    import dns.exception
-    import dns.resolver
-
+def _addresses_from(resolver: Resolver, name: str) -> list[str]:
     try:
         ipv4 = resolver.resolve(name, "A", search=True)
     except dns.resolver.NoAnswer:
@@ -163,10 +156,6 @@ def _control_name() -> str:
 
 def _answers(server: str, name: str, seconds: float) -> bool:
     """Return whether a server says in time what address a name has, that it has none, or that it refuses to tell."""
-    import dns.exception
-    import dns.rcode
-    import dns.resolver
-
     try:
         _resolver_for(server).resolve(name, search=True, raise_on_no_answer=False, lifetime=seconds)
     except dns.resolver.NoNameservers as error:
@@ -177,10 +166,8 @@ def _answers(server: str, name: str, seconds: float) -> bool:
     return True
 
 
-def _resolver_for(server: str) -> "Resolver":
+def _resolver_for(server: str) -> Resolver:
     """Return a resolver that has the machine's search domains, but asks only this server."""
-    import dns.resolver
-
     resolver = dns.resolver.Resolver(RESOLV_CONF)
     resolver.nameservers = [server]
     resolver.timeout = ANSWER_SECONDS
@@ -189,10 +176,8 @@ def _resolver_for(server: str) -> "Resolver":
 
 def _configured_servers() -> tuple[str, ...]:
     """Read the machine's name servers anew, since DHCP or a VPN may have changed them."""
-    import dns.resolver
-
     try:
         servers = dns.resolver.Resolver(RESOLV_CONF).nameservers
-    except (dns.exception.DNSException, ValueError):  # none are named, or the file is not understood
+    except dns.exception.DNSException, ValueError:  # none are named, or the file is not understood
         return ()
     return tuple(map(str, servers))

@@ -3,18 +3,17 @@
 import asyncio
 import random
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Annotated, Any, Self
+from typing import Annotated, Any, Self
 
 from pydantic import Field, model_validator
+lazy import nats
+lazy from nats.aio.client import Client
 
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.setting_rules import require_both_or_neither
 from fivenines_core.model.settings import CaFile, CertificateFile, Frozen, KeyFile, SecretFile, TokenFile
-
-if TYPE_CHECKING:
-    from nats.aio.client import Client
 
 
 class NatsAccess(Frozen):
@@ -54,14 +53,12 @@ def require_packages(access: NatsAccess, setting: str) -> None:
         raise ValueError(f"{setting}: credentials and NKeys need nkeys: python -m pip install 'nats-py[nkeys]'")
 
 
-async def connect(access: NatsAccess, **options: Any) -> "Client":
+async def connect(access: NatsAccess, **options: Any) -> Client:
     """Connect to the first server that accepts the login, trying them in random order.
 
     The credential files are read for each attempt. Automatic reconnection is off, because it would reuse their old
     contents. Raises ``ConnectionError`` with the last server's error.
     """
-    import nats  # noqa: PLC0415 - an extra
-
     last_error = None
     for server in random.sample(access.servers, len(access.servers)):
         try:

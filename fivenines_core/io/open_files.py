@@ -23,7 +23,7 @@ def raise_file_limit() -> None:
     for wanted in _WANTED_LIMITS:
         try:
             resource.setrlimit(resource.RLIMIT_NOFILE, (max(file_limit(), min(wanted, _as_number(hard))), hard))
-        except (ValueError, OSError):
+        except ValueError, OSError:
             continue
         return
 

@@ -20,7 +20,7 @@ BACKLOG_BYTES = 1024 * 1024
 EXIT_SECONDS = 2.0
 """How long an exiting process waits for all of its output."""
 
-_writers: list["BackgroundWriter"] = []
+_writers: list[BackgroundWriter] = []
 
 
 class BackgroundWriter(io.RawIOBase):

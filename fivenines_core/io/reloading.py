@@ -3,15 +3,13 @@
 import logging
 from collections.abc import Callable
 from pathlib import Path
-from typing import Generic, TypeVar
 
 logger = logging.getLogger("fivenines")
 
-T = TypeVar("T")
 FileStates = tuple[tuple[int, int, int] | None, ...]
 
 
-class ReloadingValue(Generic[T]):
+class ReloadingValue[T]:
     """A callable that returns a value built from files, and rebuilds it when they change.
 
     While the files are unusable the previous value is kept, since a certificate and its key are not replaced at the

@@ -1,6 +1,6 @@
 """Make libraries that are built on ``requests`` trust what a check trusts (shell).
 
-Such libraries accept no TLS context from us. They know only certifi's CAs, and from Python 3.13 on they reject some
+Such libraries accept no TLS context from us. They know only certifi's CAs, and in strict mode they reject some
 certificates that curl accepts. So this module wraps the function with which urllib3 creates its contexts. The wrapper
 changes nothing outside :func:`system_trust`, because users' Python checks may use ``requests`` in the same process.
 """

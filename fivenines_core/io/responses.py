@@ -3,12 +3,10 @@
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TypeVar
 
 import msgspec
 from aiohttp import web
 
-T = TypeVar("T")
 _GZIP_ALLOWED = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
 
 
@@ -56,7 +54,7 @@ def rejecting_bad_values(status: int) -> Iterator[None]:
         raise RequestRejected(status, "bad_value", str(error)) from error
 
 
-async def json_body(request: web.Request, kind: type[T]) -> T:
+async def json_body[T](request: web.Request, kind: type[T]) -> T:
     """Parse the request body as JSON of type ``kind``. Raises :class:`RequestRejected`.
 
     The body must be UTF-8, and a byte order mark is ignored (RFC 8259 §8.1).

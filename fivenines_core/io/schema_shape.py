@@ -109,7 +109,7 @@ class SchemaShape:
         is_number = bool(self.types) and self.types <= {"number", "integer", "boolean"}
         return Holds.PUBLIC in self.marks or is_path or is_number
 
-    def child(self, key: str | int) -> "SchemaShape":
+    def child(self, key: str | int) -> SchemaShape:
         """Return the shape of a key's value, or of a list's entries."""
         # All keys that the schema does not name share one shape, under "". So do all entries of a list, under None.
         name = None
@@ -135,7 +135,7 @@ class SchemaShape:
         parents = [choice for choice in self._choices if choice.takes_any_key] or self._choices
         return described or [_Choice({}, choice.marks) for choice in parents]
 
-    def at(self, path: KeyPath) -> "SchemaShape":
+    def at(self, path: KeyPath) -> SchemaShape:
         """Return the shape at the end of a path of keys."""
         return reduce(SchemaShape.child, path, self)
 

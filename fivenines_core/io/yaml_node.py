@@ -23,7 +23,7 @@ class Node:
 
     file: str
     line: int
-    value: "dict[str, Node] | list[Node] | str"
+    value: dict[str, Node] | list[Node] | str
     plain: bool = False
     key_lines: dict[str, int] = field(default_factory=dict)
     size: int = 1
@@ -45,13 +45,13 @@ class Node:
         """True for an empty value or an unquoted ``null`` or ``~``."""
         return self.plain and self.value in ("", "~", "null", "Null", "NULL")
 
-    def mapping(self) -> "dict[str, Node]":
+    def mapping(self) -> dict[str, Node]:
         """Return the keys and values. Raises :class:`FileError` if this is not a mapping."""
         if not isinstance(self.value, dict):
             raise self.error("a mapping is needed here", "write key: value")
         return self.value
 
-    def items(self) -> "list[Node]":
+    def items(self) -> list[Node]:
         """Return the entries. Raises :class:`FileError` if this is not a list."""
         if not isinstance(self.value, list):
             raise self.error("a list is needed here", "begin each entry with a dash")
@@ -63,11 +63,11 @@ class Node:
             raise self.error("a single value is needed here", "write one word or number, or put it in quotes")
         return self.value
 
-    def as_list(self) -> "list[Node]":
+    def as_list(self) -> list[Node]:
         """Return a list's entries, or any other node as a list of one."""
         return self.value if isinstance(self.value, list) else [self]
 
-    def get(self, key: str, *below: str) -> "Node | None":
+    def get(self, key: str, *below: str) -> Node | None:
         """Return the node at this path of keys, or None if it is missing or null."""
         child = self.mapping().get(key)
         if child is None or child.is_null:
@@ -80,7 +80,7 @@ class Node:
             return {key: child.as_written() for key, child in self.value.items()}
         return [child.as_written() for child in self.value] if isinstance(self.value, list) else self.value
 
-    def leaves(self, *at: str | int) -> "Iterator[tuple[KeyPath, Node]]":
+    def leaves(self, *at: str | int) -> Iterator[tuple[KeyPath, Node]]:
         """Yield every scalar under this node with the path of keys that leads to it."""
         if isinstance(self.value, str):
             yield at, self

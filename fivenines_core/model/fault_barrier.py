@@ -1,10 +1,6 @@
 """Confine an exception to the detector or the service in which it was raised (pure)."""
 
 from collections.abc import Callable, Iterable
-from typing import ParamSpec, TypeVar
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class FaultBarrier:
@@ -22,7 +18,9 @@ class FaultBarrier:
         self.count += 1
         self.handler(name, error)
 
-    def run(self, name: str, work: Callable[P, Iterable[T] | None], *args: P.args, **kwargs: P.kwargs) -> list[T]:
+    def run[**P, T](
+        self, name: str, work: Callable[P, Iterable[T] | None], *args: P.args, **kwargs: P.kwargs
+    ) -> list[T]:
         """Return the items that ``work`` returns, or none if it raises."""
         try:
             return list(work(*args, **kwargs) or ())

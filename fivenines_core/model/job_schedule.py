@@ -5,6 +5,8 @@ from datetime import UTC, datetime
 from math import inf
 from zoneinfo import ZoneInfo
 
+lazy from cronsim import CronSim, CronSimError
+
 from fivenines_core.model.formatting import duration
 
 CLOCK_SKEW_SECONDS = 5.0
@@ -40,8 +42,6 @@ class JobSchedule:
         """Return when the ping that follows one at ``after`` is due. Daylight saving is treated as in Debian's cron."""
         if self.cron is None:
             return after + (self.every_seconds or inf)
-        from cronsim import CronSim  # noqa: PLC0415 -- only configurations with a cron schedule load it
-
         after += CLOCK_SKEW_SECONDS
         runs = CronSim(self.cron, datetime.fromtimestamp(after, ZoneInfo(self.time_zone)))
         # In the hour that repeats in autumn, the first match can lie before ``after``.
@@ -59,8 +59,6 @@ class JobSchedule:
 
 def validate_cron(expression: str) -> str:
     """Return a cron expression with five fields; raise ``ValueError`` with an example if it is invalid."""
-    from cronsim import CronSim, CronSimError  # noqa: PLC0415 -- only configurations with a cron schedule load it
-
     fields = _NICKNAMES.get(expression.strip().lower(), expression).split()
     remedy = 'write minute, hour, day, month and weekday as in a crontab, such as "0 2 * * *"'
     if len(fields) != 5:

@@ -6,7 +6,6 @@ ledger's reader, and where the alarm engine takes in the feed.
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from typing import TypeVar
 
 from msgspec import structs
 
@@ -14,8 +13,6 @@ from fivenines_core.model.resources import owner_of, service_of, with_owner
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.part import ServiceOrPart
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
-
-_Named = TypeVar("_Named", bound=ServiceOrPart)
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +29,7 @@ class Renames:
         service = owner_of(stored)
         return with_owner(stored, self.current[service]) if service in self.current else stored
 
-    def of(self, stored: _Named) -> _Named:
+    def of[Named: ServiceOrPart](self, stored: Named) -> Named:
         """Return a service or part under the service's current name."""
         if stored.service not in self.current:
             return stored

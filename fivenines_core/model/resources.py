@@ -68,7 +68,7 @@ def service_of(resource: str, operation: str = "") -> str | None:
     return name if name and (slash or is_check(operation)) else None
 
 
-def service_of_key(key: "TotalKey") -> str | None:
+def service_of_key(key: TotalKey) -> str | None:
     """Return the service that a sum of the ledger is about, or None."""
     return service_of(key.resource or "", key.operation)
 

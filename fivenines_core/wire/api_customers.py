@@ -76,7 +76,7 @@ class MeasuredLine(msgspec.Struct, frozen=True, kw_only=True):
         return parse_name(self.service)
 
     @property
-    def single_lines(self) -> tuple["MeasuredLine", ...]:
+    def single_lines(self) -> tuple[MeasuredLine, ...]:
         """The figures of each service or part that it stands for."""
         return (self,)
 

@@ -74,7 +74,7 @@ class Series(Graph, frozen=True, kw_only=True):
     start: float = 0.0
     step: float = 1.0
     is_partial: bool = False
-    close_up: "Series | None" = None
+    close_up: Series | None = None
     """The uptime of the same time in shorter steps, without counts or latencies."""
 
     @property

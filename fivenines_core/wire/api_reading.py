@@ -3,18 +3,17 @@
 from dataclasses import is_dataclass
 from functools import cache
 from types import UnionType
-from typing import Any, Literal, TypeVar, Union, cast, get_args, get_origin, get_type_hints
+from typing import Any, Literal, Union, cast, get_args, get_origin, get_type_hints
 
 import msgspec
 
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.stored_names import fields_by_stored_name
 
-T = TypeVar("T")
 _field_types = cache(get_type_hints)
 
 
-def read(value: object, kind: type[T]) -> T:
+def read[T](value: object, kind: type[T]) -> T:
     """Convert decoded JSON to ``kind``, or raise ``msgspec.ValidationError``.
 
     Unknown keys are ignored, and a ``Literal`` accepts any text. An incident's field of the wrong type is left out, so

@@ -22,8 +22,6 @@ Errors are ``{"error": code, "detail": text}``. The codes are those of :class:`c
 ``bad_query`` and ``gone``.
 """
 
-from typing import TypeVar
-
 import msgspec
 
 from fivenines_core.wire.categories import Connection, OperationClass, Outcome, Source
@@ -34,8 +32,6 @@ MAX_BODY_BYTES = 4 * 1024 * 1024
 MAX_READINGS_PER_BATCH = 10_000
 BY_PART_HEADER = "Feed-By-Part"
 """Asks for feed entries with ``by_part``. It is a header because an older collector refuses an unknown parameter."""
-
-T = TypeVar("T")
 
 
 class Batch(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -145,7 +141,7 @@ def encode_readings(message: Batch | FeedEntry) -> bytes:
     return encoded.replace(b',"covered_seconds":1}', b"}").replace(b',"by_part":[]}', b"}")
 
 
-def _decode(data: bytes, kind: type[T]) -> T:
+def _decode[T](data: bytes, kind: type[T]) -> T:
     try:
         return msgspec.json.decode(data, type=kind)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:

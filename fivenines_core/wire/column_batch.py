@@ -51,7 +51,7 @@ The ``place`` field of a section holds one of these names. The order is that of 
 """
 
 Numbers = NDArray[np.uint32]
-_DTYPES: "dict[int, np.dtype[Any]]" = {1: np.dtype("<u1"), 2: np.dtype("<u2"), 4: np.dtype("<u4"), 8: np.dtype("<u8")}
+_DTYPES: dict[int, np.dtype[Any]] = {1: np.dtype("<u1"), 2: np.dtype("<u2"), 4: np.dtype("<u4"), 8: np.dtype("<u8")}
 _U2, _U4 = np.dtype("<u2"), np.dtype("<u4")
 
 
@@ -259,7 +259,7 @@ class _Cursor:
     def __init__(self, data: memoryview, at: int, end: int) -> None:
         self._data, self.offset, self._end = data, at, end
 
-    def read_array(self, count: int, dtype: "np.dtype[Any]") -> NDArray[Any]:
+    def read_array(self, count: int, dtype: np.dtype[Any]) -> NDArray[Any]:
         size = count * dtype.itemsize
         if count < 0 or size > self._end - self.offset:
             raise FrameError(

@@ -1,11 +1,6 @@
-"""Compress with zstd, which is several times quicker than deflate (pure). Python has it only from 3.14 on."""
+"""Compress with zstd, which is several times quicker than deflate (pure)."""
 
-try:
-    from backports import zstd
-except ImportError:  # it is not installed where Python has its own
-    from compression import zstd  # type: ignore[import-not-found, no-redef]
-
-__all__ = ["compress", "is_compressed", "zstd"]
+from compression import zstd
 
 _MAGIC = b"\x28\xb5\x2f\xfd"
 _OPTIONS: dict[int, int] = {zstd.CompressionParameter.compression_level: 1, zstd.CompressionParameter.checksum_flag: 1}

@@ -46,7 +46,7 @@ def count_vector_of(reading: Reading) -> CountVector:
 
 def merge(first: CountVector, second: CountVector) -> CountVector:
     """Add two count vectors."""
-    return tuple(map(add, first, second))
+    return tuple(map(add, first, second, strict=True))
 
 
 def collect(readings: Iterable[Reading], *, untrusted: bool) -> dict[LedgerKey, CountVector]:

@@ -27,7 +27,7 @@ class Returns:
     # The number of the latest return that lasted RETURN_PAGE_SECONDS, counted from 1. It is 0 if none has.
     lasting: int = 0
 
-    def after(self, since: float, seconds: float) -> "Returns":
+    def after(self, since: float, seconds: float) -> Returns:
         """Return the state once the service has failed for ``seconds`` without a break, from ``since`` on."""
         is_new_return = since > self.since
         count = self.count + 1 if is_new_return else self.count

@@ -6,12 +6,13 @@ one or two bytes, so it is several times quicker to write and to read.
 """
 
 import zlib
+from compression import zstd
 
 import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from fivenines_core.wire.compression import compress, zstd
+from fivenines_core.wire.compression import compress
 
 _WIDTHS = (1, 2, 4, 8)
 """The possible widths in bytes. zlib's output never begins with such a byte, so the first byte tells the forms apart."""

@@ -27,7 +27,7 @@ class WholeService:
         """Its own name, as a part has one."""
         return self.service
 
-    def covers(self, other: "ServiceOrPart") -> bool:
+    def covers(self, other: ServiceOrPart) -> bool:
         """Return whether the other is this service, or one of its parts."""
         return other.service == self.service
 
@@ -42,7 +42,7 @@ class Part:
     def __str__(self) -> str:
         return f"{self.service}{_SEPARATOR}{self.name}"
 
-    def covers(self, other: "ServiceOrPart") -> bool:
+    def covers(self, other: ServiceOrPart) -> bool:
         """Return whether the other is this part."""
         return other == self
 

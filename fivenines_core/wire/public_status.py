@@ -24,7 +24,7 @@ MaintenanceState = Literal["scheduled", "in_progress", "completed", "cancelled"]
 class Day(msgspec.Struct, frozen=True, gc=False):
     """One service's calendar day."""
 
-    date: dt.date  # since Python 3.14, a plain `date` would mean this field
+    date: dt.date  # a plain `date` would mean this field
     state: DayState
     availability: float | None
     uptime: float | None = None

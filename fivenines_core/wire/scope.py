@@ -13,7 +13,7 @@ class _Field:
 
     stored_name: str
 
-    def __get__(self, scope: "Scope", _owner: type) -> str:
+    def __get__(self, scope: Scope, _owner: type) -> str:
         return scope.get(self.stored_name, "")
 
 
@@ -60,11 +60,11 @@ class Scope(dict[str, str]):
         """True if the problem is one of fivenines itself."""
         return any((self.internal_problem, self.destination, self.task, self.fire_drill, self.drafts))
 
-    def only_names(self) -> "Scope":
+    def only_names(self) -> Scope:
         """Return the entries that name something, and can therefore be matched by a pattern."""
         return Scope((key, name) for key, name in self.items() if key != _MANY_FAIL)
 
-    def within(self, **fields: str) -> "Scope":
+    def within(self, **fields: str) -> Scope:
         """Return this scope with those of the enclosing ``fields`` that it lacks. They come first."""
         return Scope(Scope(**fields) | self)
 

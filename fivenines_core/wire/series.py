@@ -67,7 +67,7 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
         """The part that it counts, or None for a service's checks and for a database table of no service."""
         return parse_part(self.resource)
 
-    def of_part(self, name: str) -> "Series":
+    def of_part(self, name: str) -> Series:
         """Return the series of one part of this service."""
         return structs.replace(self, resource=str(Part(self.resource, name)))
 
@@ -386,7 +386,7 @@ class FeedEntry(msgspec.Struct, frozen=True, kw_only=True):
     only_for_alerts: tuple[PartReadings, ...] = ()
     by_part: tuple[PartReadings, ...] = ()
 
-    def expanded(self) -> "FeedEntry":
+    def expanded(self) -> FeedEntry:
         """Return the entry with a reading for each part in place of ``by_part``."""
         of_parts = [reading for parts in self.by_part for reading in parts.readings()]
         return structs.replace(self, readings=(*self.readings, *of_parts), by_part=())

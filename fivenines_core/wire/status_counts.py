@@ -19,7 +19,7 @@ class StatusCounts:
     left_out: dict[str, int]
 
     @classmethod
-    def summed(cls, several: Sequence["StatusCounts"]) -> "StatusCounts":
+    def summed(cls, several: Sequence[StatusCounts]) -> StatusCounts:
         """Add up the counts of several servers."""
         return cls(
             commonest_of(each.good for each in several),

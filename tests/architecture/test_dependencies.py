@@ -12,9 +12,6 @@ from packaging.utils import canonicalize_name
 
 from tests.architecture.source_tree import PACKAGES, ROOT
 
-NEWER_STANDARD_LIBRARY = {"compression"}
-"""It comes with Python 3.14. Before that, a declared backport is imported in its place."""
-
 
 def imported_modules(source: str) -> Iterator[str]:
     for node in ast.walk(ast.parse(source)):
@@ -37,7 +34,7 @@ def declared_modules() -> set[str]:
 
 @pytest.mark.slow
 def test_every_imported_package_is_declared() -> None:
-    known = {*sys.stdlib_module_names, *NEWER_STANDARD_LIBRARY, *PACKAGES, *declared_modules()}
+    known = {*sys.stdlib_module_names, *PACKAGES, *declared_modules()}
     undeclared = []
     for package in PACKAGES:
         for file in (ROOT / package).rglob("*.py"):

@@ -223,7 +223,7 @@ class FakeStore:
                 lines = "".join(f"{name}: {value}\r\n" for name, value in reply.items())
                 writer.write(f"HTTP/1.1 {status} X\r\n{lines}Content-Length: {len(out)}\r\n\r\n".encode() + out)
                 await writer.drain()
-        except (asyncio.IncompleteReadError, OSError):
+        except asyncio.IncompleteReadError, OSError:
             pass
         finally:
             self.writers.discard(writer)
@@ -300,7 +300,7 @@ class FakeCollector:
                 out = json.dumps({"status": "accepted"} if status == 200 else {"error": "busy"}).encode()
                 writer.write(f"HTTP/1.1 {status} X\r\nContent-Length: {len(out)}\r\n\r\n".encode() + out)
                 await writer.drain()
-        except (asyncio.IncompleteReadError, OSError):
+        except asyncio.IncompleteReadError, OSError:
             pass
         finally:
             writer.close()

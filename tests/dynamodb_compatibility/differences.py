@@ -24,10 +24,10 @@ class Difference:
     ours: str
     theirs: str
 
-    def explains(self, found: "Difference") -> bool:
+    def explains(self, found: Difference) -> bool:
         """Whether this entry of the page covers ``found``."""
         patterns = (re.escape(text).replace(r"\*", ".*") for text in astuple(self))
-        return all(map(re.fullmatch, patterns, astuple(found)))
+        return all(map(re.fullmatch, patterns, astuple(found), strict=True))
 
     def __str__(self) -> str:
         return f"{self.peer}: | `{self.call}` | `{self.field}` | `{self.ours}` | `{self.theirs}` |"

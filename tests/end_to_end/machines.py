@@ -104,7 +104,7 @@ class Machine:
         """Return whether a started process is still there."""
         try:
             status = Path("/proc", self.read(f"{name}.pid").strip(), "status").read_text()
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             return False
         return "(zombie)" not in status
 

@@ -68,7 +68,7 @@ class Writer(threading.Thread):
             number += 1
             try:
                 self.clients[number % 2].put_item(TableName=self.table, Item=item(number))
-            except (BotoCoreError, ClientError):  # an unacknowledged write proves nothing either way
+            except BotoCoreError, ClientError:  # an unacknowledged write proves nothing either way
                 continue
             self.acknowledged.append((number, time.time()))
 

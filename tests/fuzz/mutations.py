@@ -25,7 +25,7 @@ def as_json(rng: random.Random, body: bytes) -> bytes:
     """A valid document with another meaning; what is no JSON (any more) is changed byte by byte."""
     try:
         tree = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return as_bytes(rng, body)
     places = _places(tree)
     if not places:

@@ -233,7 +233,7 @@ def _note(report: Report, route: Route, attack: Attack, answers: list[tuple[int,
 def _typed(report: Report, route: Route, attack: Attack, status: int, body: bytes) -> None:
     try:
         word = json.loads(body)["error"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         report.wrong.append(f"{route.path}: {status} without a reason: {body[:200]!r}")
         return
     if word != "not_http" or attack.answers > 0:  # what was no HTTP reaches no route, and is counted by status

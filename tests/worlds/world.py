@@ -399,7 +399,7 @@ class World:
         services = [replace(each, team=new_teams.get(each.name, each.team)) for each in self.services]
         return [service for service in services if service.name not in absent]
 
-    def without_service(self, name: str) -> "World":
+    def without_service(self, name: str) -> World:
         """Return the world without a service and its events."""
         services = [replace(each, needs=None) if each.needs == name else each for each in self.services]
         return replace(
@@ -408,7 +408,7 @@ class World:
             events=tuple(event for event in self.events if name not in (event.subject, event.cue)),
         )
 
-    def without_destination(self, name: str) -> "World":
+    def without_destination(self, name: str) -> World:
         """Return the world without a destination and its events, and without a team that had no other."""
         left = {each.team for each in self.destinations if each.name != name}
         left |= {team.name for team in self.teams} - {each.team for each in self.destinations}

@@ -98,7 +98,7 @@ class LateOutage(NamedTuple):
         latest_recorded_end = votes.history.recorded_until
         return self.is_blip(votes, now) and self.started_at < latest_recorded_end
 
-    def merged_with(self, later: "LateOutage") -> "LateOutage":
+    def merged_with(self, later: LateOutage) -> LateOutage:
         """Return a single outage that covers this outage and a later, overlapping one."""
         further_runs = (run for run in later.runs if run not in self.runs)
         return LateOutage(

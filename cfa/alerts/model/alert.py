@@ -116,7 +116,7 @@ class AlertCounts(msgspec.Struct):
         others = [old for old in self.examples if (old.check, old.reason) != (example.check, example.reason)]
         self._keep_examples([example, *others])
 
-    def add_failures_of(self, other: "AlertCounts") -> None:
+    def add_failures_of(self, other: AlertCounts) -> None:
         """Add counts that hold only failures."""
         self.failures += other.failures
         self.attempts += other.failures
@@ -343,7 +343,7 @@ class Alert(msgspec.Struct, kw_only=True):
             # ``lasting`` is the number of the latest return that deserves a page.
             self.returns = replace(self.returns, lasting=self.returns.count)
 
-    def continue_from(self, previous: "Alert") -> None:
+    def continue_from(self, previous: Alert) -> None:
         """Add the times and failures of the service's previous alert in the same incident to this alert's totals."""
         self.earlier = [*previous.earlier, (previous.started_at, previous.ended_at or self.started_at)]
         self.earlier_faults = previous.faults

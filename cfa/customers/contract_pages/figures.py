@@ -12,7 +12,8 @@ from cfa.api.public.impact import was_down
 from cfa.api.public.recorded_downtime import recorded_entries
 from cfa.contracts import method
 from cfa.contracts.combined_figure import CombinedFigure
-from cfa.reports.contracts.lines import AnyFigure, Figures, Lines, member_figures
+from cfa.contracts.figure import Figure
+from cfa.reports.contracts.lines import Figures, Lines, member_figures
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.contracts.verdicts import judge_line, judge_together
 from cfa.reports.model.report import ServiceUptime
@@ -65,7 +66,9 @@ def period_figures(contract: ContractPeriod, shown: Sequence[ServiceOrPart], lin
     return PeriodFigures(days, by_name, rule, combined)
 
 
-def _line(total: ServiceUptime, figures: Figures[AnyFigure], contract: ContractPeriod, now: float) -> LineFigures:
+def _line[AnyFigure: (Figure, CombinedFigure)](
+    total: ServiceUptime, figures: Figures[AnyFigure], contract: ContractPeriod, now: float
+) -> LineFigures:
     # A customer must not learn of the planned work on another tenant.
     figure, of_everybody = figures
     outages = figure.outages()
@@ -80,7 +83,9 @@ def _line(total: ServiceUptime, figures: Figures[AnyFigure], contract: ContractP
     )
 
 
-def _with_services(outage: public.CountedOutage, figure: AnyFigure, now: float) -> public.CountedOutage:
+def _with_services[AnyFigure: (Figure, CombinedFigure)](
+    outage: public.CountedOutage, figure: AnyFigure, now: float
+) -> public.CountedOutage:
     if not isinstance(figure, CombinedFigure):
         return outage
     end = outage.ended_at.timestamp() if outage.ended_at else now
@@ -88,7 +93,7 @@ def _with_services(outage: public.CountedOutage, figure: AnyFigure, now: float) 
     return msgspec.structs.replace(outage, services=tuple(map(str, names)))
 
 
-def _days(
+def _days[AnyFigure: (Figure, CombinedFigure)](
     figure: AnyFigure, of_everybody: AnyFigure | None, rows: Sequence[DowntimeRow], contract: ContractPeriod, now: float
 ) -> Iterator[public.Day]:
     target = contract.customer.sla.target

@@ -21,7 +21,7 @@ from fivenines_core.wire.api_subscriptions import CONFIRM_WITHIN_DAYS
 MAX_SUBJECT_CHARS = 200
 MAX_NAME_CHARS = 60
 _SPECIAL_IN_NAME = re.compile(r'[][()<>@,:;"\\?]')
-"""Older Pythons lose the quotes around a sender's name when they fold the line, and these then change its meaning."""
+"""These would change the meaning of a sender's name that has lost its quotes, or that is taken for encoded text."""
 _AMBER = "#b45309"
 _BLUE = "#1d63d1"
 _GREEN = "#1b7f3b"

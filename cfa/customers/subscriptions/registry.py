@@ -53,7 +53,7 @@ class SubscriptionRegistry:
         for page, body in (await database.run(database.mailings)).items():
             try:
                 mailings = msgspec.json.decode(body, type=PageMailings)
-            except (msgspec.DecodeError, UnicodeDecodeError):
+            except msgspec.DecodeError, UnicodeDecodeError:
                 _report_damage()
                 continue
             # What was queued at the time of a backup has been sent since.
@@ -62,7 +62,7 @@ class SubscriptionRegistry:
         for body in await database.run(database.subscribers):
             try:
                 subscription = msgspec.json.decode(body, type=Subscription)
-            except (msgspec.DecodeError, UnicodeDecodeError):
+            except msgspec.DecodeError, UnicodeDecodeError:
                 _report_damage()
                 continue
             self._index(subscription)

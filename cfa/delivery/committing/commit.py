@@ -17,7 +17,6 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
 
 from cfa.delivery.planning.planner import Planner
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -28,7 +27,6 @@ logger = logging.getLogger("cfa.incidents")
 
 RETRY_SECONDS = 1.0
 
-T = TypeVar("T")
 
 Decide = Callable[[list[Incident]], list[IncidentEvent]]
 """A function that derives events from the stored incidents."""
@@ -131,7 +129,7 @@ class Committer:
         # are reported only once, so no later event would make up for this one.
         return faults.run(name, self.planner.plan, event, self._now())
 
-    async def _try_twice(self, work: Callable[[], Awaitable[T]]) -> T:
+    async def _try_twice[T](self, work: Callable[[], Awaitable[T]]) -> T:
         """Run ``work``, which must be safe to repeat. If it raises an exception, report that and run it once more.
 
         A second exception stops the engine. Its next run reads the unsaved probe results from the collector again.

@@ -2,16 +2,13 @@
 
 import asyncio
 from collections.abc import Awaitable
-from typing import TypeVar
 
 from fivenines_core.io.handover import delaying_reloads
 
 FINISH_SECONDS = 2.0
 
-T = TypeVar("T")
 
-
-async def finish_before_cancel(sending: Awaitable[T]) -> T:
+async def finish_before_cancel[T](sending: Awaitable[T]) -> T:
     """Await a delivery, giving it a moment to finish if cancelled.
 
     Otherwise a reload between the mail server's response and our record of it would send the mail twice.

@@ -21,7 +21,7 @@ class RateFile:
         """Return the stored times, capped at ``now`` in case the clock has been set back."""
         try:
             self._stored = msgspec.json.decode(self._path.read_bytes(), type=list[float])
-        except (OSError, msgspec.DecodeError):
+        except OSError, msgspec.DecodeError:
             return []
         return [min(at, now) for at in self._stored]
 

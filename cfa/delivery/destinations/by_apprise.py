@@ -10,7 +10,7 @@ import logging
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from cfa.config import CfaConfig
 from cfa.config.destinations import Destination
@@ -25,8 +25,6 @@ from cfa.incidents.notification import Notification
 from cfa.messages.message import MessageContext
 
 REMEDY = "kind: apprise needs its package: python -m pip install 'apprise>=2.1'"
-
-T = TypeVar("T")
 
 
 class MissingPackage(RuntimeError):
@@ -81,7 +79,7 @@ class AppriseDestination:
             {entry.notification.key: entry for entry in entries if is_owed(name, entry.notification.only, names)}
             for name in names
         ]
-        results = await asyncio.gather(*map(self._send_to, plugins, owed_by_receiver))
+        results = await asyncio.gather(*map(self._send_to, plugins, owed_by_receiver, strict=True))
         # The receivers are numbered from 1, for error messages such as "receiver 2 of 3".
         failures = {number: failure for number, failure in enumerate(results, 1) if failure}
         if not failures:
@@ -125,7 +123,7 @@ class AppriseDestination:
         """Do nothing: no connection or thread is kept between attempts."""
 
 
-async def _in_thread(call: Callable[[], T]) -> T:
+async def _in_thread[T](call: Callable[[], T]) -> T:
     """Make a blocking call in a new thread. A shared pool is avoided, because stuck receivers could fill it."""
     thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-apprise")
     result = asyncio.get_running_loop().run_in_executor(thread, call)

@@ -86,12 +86,12 @@ class Routes:
     @classmethod
     def from_config(
         cls, destinations: Iterable[Destination], routes: Sequence[Route] = (), escalations: Sequence[Escalation] = ()
-    ) -> "Routes":
+    ) -> Routes:
         """Build the table from the configured destinations, routes and escalations."""
         return cls(destinations_by_name(destinations), routes, escalations)
 
     @classmethod
-    def everywhere(cls, names: Iterable[str]) -> "Routes":
+    def everywhere(cls, names: Iterable[str]) -> Routes:
         """Build a table that sends pages to every destination and tickets only to the log."""
         # A webhook accepts only pages by default. The name stands in for its URL, so that each has its own address.
         return cls(

@@ -12,7 +12,6 @@ import sqlite3
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TypeVar
 
 from cfa.delivery.destinations.port import BatchingDestination, DeliveryFailed, DestinationClient
 from cfa.delivery.sending.catching_up import as_sent_at
@@ -42,8 +41,6 @@ RESEND_RESOLVED_SECONDS = 900.0
 Alertmanager loses its alerts when it restarts, so one notification is not enough. Prometheus repeats its own "resolved"
 notifications in the same way.
 """
-
-T = TypeVar("T")
 
 
 class DestinationWorker:
@@ -267,7 +264,7 @@ class DestinationWorker:
         key = pending.notification.key
         logger.log(level, "%s to %s failed (attempt %d): %s", key, self._destination.name, attempts, failure)
 
-    async def _mark(self, mark: Callable[[], T]) -> T:
+    async def _mark[T](self, mark: Callable[[], T]) -> T:
         """Run the database update ``mark``, retrying until it is written.
 
         Otherwise a failure would leave a delivered notification marked as pending, and it would be sent again.

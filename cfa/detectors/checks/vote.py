@@ -63,7 +63,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     :mod:`cfa.detectors.checks.results` records the gap here and in ``paused_at``. :mod:`cfa.alerts.checks.late`
     reads both, to tell whether this location was watching at the time of a result that arrives late.
     """
-    hosts: "dict[str, Vote] | None" = None
+    hosts: dict[str, Vote] | None = None
     """Each host's own results, if the location has several."""
     paused_at: Timestamp = NEVER
     """The last success before the gap that ended at ``resumed_at``."""
@@ -155,7 +155,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
     # --- Locations with several hosts ---
 
     @property
-    def host_votes(self) -> "Collection[Vote]":
+    def host_votes(self) -> Collection[Vote]:
         """The results of each of the location's hosts."""
         return self.hosts.values() if self.hosts else (self,)
 
@@ -163,7 +163,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         """Return whether any other host than this one has results in the vote."""
         return bool(self.hosts) or self.host != host
 
-    def host_vote(self, host: str, at: float, timing: Timing) -> "Vote":
+    def host_vote(self, host: str, at: float, timing: Timing) -> Vote:
         """Return the separate vote of ``host``, in which the caller records that host's result from time ``at``.
 
         The votes of hosts without a recent result are dropped.
@@ -177,7 +177,7 @@ class Vote(msgspec.Struct, array_like=True, gc=False):
         self.hosts = current if len(current) > 1 else None  # a single host needs no separate vote
         return own
 
-    def outvotes(self, failing: "Vote", timing: Timing, is_living: Callable[[str], bool]) -> bool:
+    def outvotes(self, failing: Vote, timing: Timing, is_living: Callable[[str], bool]) -> bool:
         """Return whether another host of this location has a recent success since the host ``failing`` began to fail.
 
         ``failing`` is one of :attr:`host_votes`. Only the hosts that still report count, as told by ``is_living``.

@@ -1,12 +1,8 @@
 """Keep the runs of one job apart, each with its own start and output, until it ends or times out (pure)."""
 
-from typing import TypeVar
-
 import msgspec
 
 from fivenines_core.wire.ping import MAX_RUNS, NO_ID, Ping
-
-T = TypeVar("T")
 
 MISSED, NEVER_PINGED, FAILED, UNFINISHED = "job_missed", "job_never_pinged", "job_failed", "job_unfinished"
 LATE_START_SECONDS = 600.0
@@ -163,7 +159,7 @@ class RunsById(msgspec.Struct, kw_only=True):
         self.ended_at, self.started_at, self.failed_start = {}, {}, min(self.failed_start, at)
 
 
-def _remember(latest: dict[str, T], run_id: str, value: T) -> None:
+def _remember[T](latest: dict[str, T], run_id: str, value: T) -> None:
     """Make this the newest entry, and drop the oldest if there are too many."""
     latest.pop(run_id, None)
     latest[run_id] = value

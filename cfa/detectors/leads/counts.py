@@ -27,11 +27,11 @@ class GroupCounts(NamedTuple):
         """The share that has failed."""
         return self.failed / max(1, self.requests)
 
-    def without(self, some: "GroupCounts") -> "GroupCounts":
+    def without(self, some: GroupCounts) -> GroupCounts:
         """Return the other requests."""
         return GroupCounts(self.good - some.good, self.failed - some.failed)
 
-    def is_clearly_worse_than(self, others: "GroupCounts") -> bool:
+    def is_clearly_worse_than(self, others: GroupCounts) -> bool:
         """Return whether the difference is both large and beyond chance."""
         fails_more = self.share >= WORSE_FACTOR * others.share
         succeeds_less = FEWER_SUCCESSES_FACTOR * (1 - self.share) <= 1 - others.share

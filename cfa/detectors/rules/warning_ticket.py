@@ -9,7 +9,7 @@ and otherwise the empty string.
 """
 
 from collections.abc import Mapping
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 
 import msgspec
 
@@ -36,10 +36,7 @@ class ProbeWarning(msgspec.Struct):
         return ""
 
 
-T = TypeVar("T", bound=ProbeWarning)
-
-
-class WarningTicketDetector(Generic[T]):
+class WarningTicketDetector[T: ProbeWarning]:
     """A detector that opens, updates and closes tickets from the current warnings of all checks.
 
     A subclass fills ``warnings`` (by check, then by location), implements :meth:`_details` and sets the class

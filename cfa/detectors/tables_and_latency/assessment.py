@@ -114,7 +114,7 @@ def is_breach(failures: Counts, attempts: Counts, allowed: Floats) -> NDArray[np
     with np.errstate(divide="ignore", invalid="ignore"):
         of_successes = np.where(failures < attempts, (attempts - failures) * np.log((1 - ratio) / (1 - allowed)), 0.0)
     nats = failures * np.log(ratio / allowed) + of_successes  # n·KL
-    breached = nats >= limit
+    breached: NDArray[np.bool_] = nats >= limit
     close = np.flatnonzero(~breached & (nats >= limit - CHERNOFF_MARGIN_NATS))
     if len(close):
         breached[close] = _log_tail(failures[close], attempts[close], allowed[close]) <= -limit
@@ -140,7 +140,7 @@ def _log_tail(failures: Counts, attempts: Counts, allowed: Floats) -> Floats:
     """
     f, n = failures.astype(np.float64), attempts.astype(np.float64)
     choose = log_factorial(n) - log_factorial(f) - log_factorial(n - f)
-    first = choose + f * np.log(allowed) + (n - f) * np.log1p(-allowed)
+    first: Floats = choose + f * np.log(allowed) + (n - f) * np.log1p(-allowed)
     ratio = (n - f) / (f + 1) * allowed / (1 - allowed)
     return np.where(ratio < 1, first - np.log1p(-np.minimum(ratio, 1 - 1e-12)), 0.0)
 

@@ -176,7 +176,8 @@ class CounterSet:
         """Return the vantage index of each roll-up row."""
         # The roll-ups come in pairs: first a service-wide pair for each vantage, and then a pair for each group.
         vantage_by_pair = [*range(len(VANTAGES)), *(group.vantage for group in self.table_index.groups)]
-        return np.repeat(np.array(vantage_by_pair, np.int64), ROWS_PER_PAIR)[rollups]
+        vantage_by_row: Rows = np.repeat(np.array(vantage_by_pair, np.int64), ROWS_PER_PAIR)
+        return vantage_by_row[rollups]
 
     # --- Counts ---
 

@@ -28,7 +28,7 @@ def union(*sets: Rows) -> Rows:
     return distinct(np.sort(np.concatenate(non_empty), kind="stable"))
 
 
-def within(rows: Rows, others: Rows) -> "np.ndarray[tuple[int], np.dtype[np.bool_]]":
+def within(rows: Rows, others: Rows) -> np.ndarray[tuple[int], np.dtype[np.bool_]]:
     """Return a mask of the ``rows`` that occur in ``others``; both must be sorted."""
     if not len(others):
         return np.zeros(len(rows), np.bool_)

@@ -395,7 +395,7 @@ class ScopeScan:
         def precedence(tie: list[int]) -> tuple[int, bool, bool, list[int]]:
             """Prefer by the order of kinds, then unqualified to qualified, then the scope that was seen first."""
             node, connection_index, side_index = tie
-            return self._kind_ranks[node], connection_index != BOTH, side_index != BOTH, tie
+            return int(self._kind_ranks[node]), connection_index != BOTH, side_index != BOTH, tie
 
         ties = np.argwhere(score >= score.max() - 1e-6)
         node, connection_index, side_index = min(ties.tolist(), key=precedence)

@@ -17,7 +17,7 @@ from cfa.contracts.figure import Figure
 from cfa.contracts.gap_costs import counted_as_down
 from cfa.contracts.interval_figure import IntervalFigure
 from cfa.contracts.own_figure import OwnFigure
-from cfa.reports.contracts.lines import AnyFigure, Lines
+from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.contracts.unread import unread_of_line, with_unread
 from cfa.reports.figures.named_gaps import with_named_gaps
@@ -74,7 +74,7 @@ def _unknown_times(
     return gaps.within(subtract(figure.unexplained(gaps.longest), spans_of(unread))), unread
 
 
-def _with_unknown_times(
+def _with_unknown_times[AnyFigure: (Figure, CombinedFigure)](
     line: ServiceUptime, gaps: Gaps, unread: Sequence[UnreadTime], figure: AnyFigure, contract: ContractPeriod
 ) -> ServiceUptime:
     """Return a line with those of them that matter, by the most downtime that its contract could make of them."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from functools import cache, partial
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from cfa.contracts.combined_figure import CombinedFigure
 from cfa.contracts.counted_time import CountedTime
@@ -24,10 +24,8 @@ from fivenines_core.model.spans import Span, clip, intersect, length, subtract, 
 from fivenines_core.wire.part import Part, ServiceOrPart, WholeService
 from fivenines_core.wire.traffic import EvidenceSource
 
-AnyFigure = TypeVar("AnyFigure", Figure, CombinedFigure)
 
-
-class Figures(NamedTuple, Generic[AnyFigure]):
+class Figures[AnyFigure: (Figure, CombinedFigure)](NamedTuple):
     """The ``figure`` that counts.
 
     A whole service may have excuses for single parts, which other customers must not see. ``common`` is then the figure

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cache
 from heapq import nlargest
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from cfa.uptime.episodes import MIN_FAILURES
 from cfa.uptime.ledger.part_counts import PartCounts
@@ -21,8 +21,6 @@ MAX_SHARE_OF_OTHERS = 0.2
 So a large tenant is not named for an outage of the whole service, although most of the failures are its own.
 """
 
-_Row = TypeVar("_Row", bound=DowntimeRow)
-
 
 class _Part(NamedTuple):
     """The number of a part's requests and failures in the period, and its failing intervals."""
@@ -32,7 +30,7 @@ class _Part(NamedTuple):
     requests: Requests
 
 
-def with_failing_parts(rows: Sequence[_Row], counts: PartCounts) -> Iterator[_Row]:
+def with_failing_parts[Row: DowntimeRow](rows: Sequence[Row], counts: PartCounts) -> Iterator[Row]:
     """Yield the rows, adding the ``parts`` of outages of requests. Those with an incident have theirs already."""
     requests_of = cache(lambda service: _requests_by_part(counts, service))
     worst_of = cache(lambda service: _worst_parts(requests_of(service)))

@@ -1,7 +1,7 @@
 """Fetch a report, or the incidents and outages for one, from the alarm engine (shell)."""
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import aiohttp
 import msgspec
@@ -17,7 +17,6 @@ REPORT_TIMEOUT_SECONDS = 900.0
 REPORT_CONNECT_SECONDS = 30.0
 """On a busy machine, a process of low priority may not run for seconds."""
 
-T = TypeVar("T")
 Query = Mapping[str, str | Sequence[str]]
 
 
@@ -53,7 +52,7 @@ async def fetch_record(cfa_url: str, since: float, headers: dict[str, str]) -> U
     return await _fetch(cfa_url, "/v1/report/outages", {"since": f"{since:.0f}"}, headers, decode)
 
 
-async def _fetch(
+async def _fetch[T](
     cfa_url: str, path: str, query: Query, headers: dict[str, str] | None, decode: Callable[[bytes], T]
 ) -> T:
     timeout = aiohttp.ClientTimeout(total=REPORT_TIMEOUT_SECONDS, connect=REPORT_CONNECT_SECONDS)
@@ -84,5 +83,5 @@ def _error_message(body: bytes) -> str:
     """Extract the error message from a response body, JSON or not."""
     try:
         return str(msgspec.json.decode(body, type=dict[str, Any])["error"])
-    except (msgspec.DecodeError, KeyError):
+    except msgspec.DecodeError, KeyError:
         return body[:300].decode(errors="replace")

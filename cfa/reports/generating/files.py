@@ -76,7 +76,7 @@ def has_pdf() -> bool:
     try:
         with contextlib.redirect_stdout(io.StringIO()):  # without Pango it prints advice there
             import weasyprint  # noqa: F401, PLC0415 -- an optional dependency
-    except (ImportError, OSError):
+    except ImportError, OSError:
         return False
     return True
 

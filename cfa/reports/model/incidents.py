@@ -38,7 +38,7 @@ class Cost:
     part_seconds: float = 0.0
     budget_seconds: float | None = None
 
-    def part_stands_out_from(self, other: "Cost") -> bool:
+    def part_stands_out_from(self, other: Cost) -> bool:
         """Return whether its part was down for longer than the service of ``other``, by more than rounding explains."""
         return self.part_seconds > (other.seconds or 0.0) + 1
 

@@ -306,7 +306,7 @@ class ServiceUptime(Uptime):
     """This and ``uncounted_run`` are set only under a contract. ``CustomerLine`` explains both."""
     unwatched: tuple[tuple[float, float], ...] | None = None
     """Under a contract, the counted times that were not watched. The reports of releases up to 0.5.0 lack it."""
-    members: tuple["ServiceUptime", ...] = ()
+    members: tuple[ServiceUptime, ...] = ()
     """Under a combined contract, its services and parts. Each has its own figures, but no verdict and no credit."""
     unread: tuple[UnreadTime, ...] = ()
     is_unread_decisive: bool = False
@@ -318,7 +318,7 @@ class ServiceUptime(Uptime):
         return parse_name(self.service)
 
     @property
-    def single_lines(self) -> tuple["ServiceUptime", ...]:
+    def single_lines(self) -> tuple[ServiceUptime, ...]:
         """Its ``members``, or else the line itself."""
         return self.members or (self,)
 

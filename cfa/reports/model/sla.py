@@ -90,7 +90,7 @@ def compute_uptime(requests: Ints, errors: Ints, is_excluded: NDArray[np.bool_])
         excluded=int(is_excluded.sum()),
         requests=int(requests.sum()),
         errors=int(errors.sum()),
-        lost=_sum_error_ratios(map(SlaCounts, requests[failing].tolist(), errors[failing].tolist())),
+        lost=_sum_error_ratios(map(SlaCounts, requests[failing].tolist(), errors[failing].tolist(), strict=True)),
     )
 
 

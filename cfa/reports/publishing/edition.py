@@ -45,7 +45,7 @@ def read_edition(folder: Path) -> Edition | None:
     """Return the edition in ``folder``, or None if it is incomplete. The description file is written last."""
     try:
         edition = msgspec.json.decode((folder / DESCRIPTION_FILE).read_bytes(), type=Edition)
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         return None
     return edition if all((folder / name).is_file() for name in (*edition.files, MAIL_TEXT, MAIL_HTML)) else None
 

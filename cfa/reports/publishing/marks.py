@@ -19,7 +19,7 @@ class ReportIdentity(NamedTuple):
     content: str = ""
 
     @classmethod
-    def of(cls, config: ReportConfig) -> "ReportIdentity":
+    def of(cls, config: ReportConfig) -> ReportIdentity:
         """Return the report that these settings describe."""
         return cls(config.unit, config.title, config.content)
 

@@ -46,7 +46,7 @@ class Block(NamedTuple):
     picture: Picture | None = None
     downtime: str = ""
     why_counts_differ: Sequence[str] = ()
-    members: Sequence["Block"] = ()
+    members: Sequence[Block] = ()
 
 
 def uptime_block(report: Report, line: ServiceUptime, durations: DurationFormat, most: int) -> Block:

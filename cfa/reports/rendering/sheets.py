@@ -9,6 +9,9 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Any
 
+lazy import pyarrow as pa
+lazy import pyarrow.parquet as pq
+
 from cfa.reports.model.public_fields import PUBLIC_COLUMNS
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX, tables_of
@@ -130,9 +133,6 @@ def _csv_values(column: SheetColumn) -> list[Any]:
 
 def write_parquet(report: Report, stem: Path) -> Iterator[Path]:
     """Write ``STEM-TABLE.parquet`` for every table, and yield the paths. Column types are the same every week."""
-    import pyarrow as pa  # noqa: PLC0415 -- slow to load
-    import pyarrow.parquet as pq  # noqa: PLC0415
-
     types = {bool: "bool", int: "int64", float: "float64", str: "string", dt.datetime: pa.timestamp("us", "UTC")}
     for name, columns in _build_tables(report):
         path = Path(f"{stem}-{name}.parquet")

@@ -11,6 +11,9 @@ import zipfile
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
+lazy import xlsxwriter
+lazy from xlsxwriter.utility import xl_col_to_name
+
 from cfa.reports.rendering.workbook_cells import Cell
 from cfa.reports.rendering.workbook_xml import XmlColumn, rows_xml
 
@@ -33,8 +36,6 @@ class WorkbookFile:
     """A file in memory. Everything but long tables is written to ``book``, which is XlsxWriter's ``Workbook``."""
 
     def __init__(self) -> None:
-        import xlsxwriter  # noqa: PLC0415 -- slow to load
-
         self._without_rows = io.BytesIO()
         self._rows: dict[str, _Rows] = {}
         """By the name of their sheet's part in the ZIP archive."""
@@ -68,8 +69,6 @@ class WorkbookFile:
 
 def _with_rows(sheet_xml: str, rows: _Rows) -> Iterator[str]:
     """Yield a sheet's XML in pieces, with the rows in place of the samples."""
-    from xlsxwriter.utility import xl_col_to_name  # noqa: PLC0415 -- slow to load
-
     start = sheet_xml.index(f'<row r="{rows.first_number}"')
     end = sheet_xml.index("</sheetData>")
     styles = [int(number) for number in re.findall(r' s="(\d+)"', sheet_xml[start:end])]

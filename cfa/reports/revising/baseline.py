@@ -42,7 +42,7 @@ def read_figures(folder: Path) -> StatedFigures | None:
     for name in (FIGURES_FILE, f"fivenines-{folder.name}.json"):
         try:
             return msgspec.json.decode((folder / name).read_bytes(), type=StatedFigures)
-        except (OSError, msgspec.DecodeError):
+        except OSError, msgspec.DecodeError:
             continue
     return None
 
@@ -56,5 +56,5 @@ def read_check(folder: Path) -> Check | None:
     """Return an edition's latest check, or None if it has had none."""
     try:
         return msgspec.json.decode((folder / CHECK_FILE).read_bytes(), type=Check)
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         return None

@@ -26,7 +26,7 @@ class Activity:
             counts[columns[days == day]] = (requests[days == day] / _UNIT).clip(max=_MAX_UNITS)
             self._add_day(day, counts)
 
-    def merge(self, other: "Activity") -> None:
+    def merge(self, other: Activity) -> None:
         """Add what another read has found."""
         for day, counts in other._by_day.items():
             self._add_day(day, counts)

@@ -27,7 +27,7 @@ class Summed(NamedTuple):
     failed: Array
 
     @classmethod
-    def of(cls, span: Span, good: Array, failed: Array) -> "Summed":
+    def of(cls, span: Span, good: Array, failed: Array) -> Summed:
         """Return the sums in a byte each. Only small numbers matter, and a year has hundreds of these for each line."""
         return cls(span, good.clip(max=255).astype(np.uint8), failed.clip(max=255).astype(np.uint8))
 
@@ -76,7 +76,7 @@ class EdgeWalk:
             failures[known] += failed * ~has_success[known]
             has_success[known] |= good > 0
         self._lines = {
-            line: _Line(failures[line], has_success_inside=has_success[line])
+            line: _Line(failures[line], has_success_inside=bool(has_success[line]))
             for line in np.flatnonzero(failures).tolist()
         }
         self._has_requests = has_success | (failures > 0)

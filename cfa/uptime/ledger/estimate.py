@@ -99,7 +99,7 @@ class SourceCounts:
             self.chunks = [worst_shares(self.chunks)]
         return self.chunks[0]
 
-    def add(self, other: "SourceCounts") -> None:
+    def add(self, other: SourceCounts) -> None:
         """Add what was read for a different period."""
         self.chunks += other.chunks
         self.request_chunks += other.request_chunks
@@ -156,7 +156,7 @@ class LedgerShares:
             sources[source] = SourceCounts()
         return sources[source]
 
-    def merge(self, other: "LedgerShares") -> None:
+    def merge(self, other: LedgerShares) -> None:
         """Add the watched times and failures of ``other``, which was read for a different period."""
         for service, sources in other.services.items():
             for source, counts in sources.items():

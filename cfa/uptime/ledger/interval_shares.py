@@ -53,7 +53,7 @@ class IntervalShares:
                 stretches.append(Stretch(max(since, start), min(until, start + INTERVAL_SECONDS), share))
         return stretches
 
-    def outside(self, planned: Sequence[Span]) -> "IntervalShares":
+    def outside(self, planned: Sequence[Span]) -> IntervalShares:
         """Return the shares of the time outside the ``planned`` maintenance.
 
         An interval's failures are blamed on the maintenance first. If 120 of its 300 seconds were maintenance and 150

@@ -76,7 +76,7 @@ class PartCounts:
         """The number of lines so far."""
         return len(self._failing)
 
-    def copy(self) -> "PartCounts":
+    def copy(self) -> PartCounts:
         """Return a copy, to which further chunks can be added."""
         # The keys never change, and there may be tens of thousands. So deepcopy is told that these are copied already.
         copied = {id(self._line_of_key): copy(self._line_of_key), id(self._renames): self._renames}

@@ -43,7 +43,7 @@ class Counted(NamedTuple):
     slots: Totals
 
     @classmethod
-    def without_slots(cls, totals: Totals) -> "Counted":
+    def without_slots(cls, totals: Totals) -> Counted:
         """Return five-minute counts alone."""
         return cls(totals, totals, Totals.empty("slots"))
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 
@@ -38,24 +38,23 @@ class Slots(NamedTuple):
     """True if failures from a late count, one sample of over 70 seconds, were spread over the interval."""
 
 
-SumsOrSlots = TypeVar("SumsOrSlots", IntervalSums, Slots)
 _NO_ROWS = np.zeros((0, SLOTS_PER_INTERVAL))
 NO_SUMS = IntervalSums(np.zeros(0), np.zeros(0), np.zeros(0))
 NO_SLOTS = Slots(np.zeros(0), _NO_ROWS, _NO_ROWS, np.zeros(0, bool))
 
 
-def rows_of(table: SumsOrSlots, rows: Array | slice) -> SumsOrSlots:
+def rows_of[SumsOrSlots: (IntervalSums, Slots)](table: SumsOrSlots, rows: Array | slice) -> SumsOrSlots:
     """Return some of a table's intervals."""
     return type(table)(*[column[rows] for column in table])
 
 
-def _touched(table: SumsOrSlots, start: float, end: float) -> SumsOrSlots:
+def _touched[SumsOrSlots: (IntervalSums, Slots)](table: SumsOrSlots, start: float, end: float) -> SumsOrSlots:
     """Return the intervals of a table that a period touches."""
     first = table.starts.searchsorted(start - INTERVAL_SECONDS, "right")
     return rows_of(table, slice(first, table.starts.searchsorted(end)))
 
 
-def in_order(tables: Sequence[SumsOrSlots]) -> SumsOrSlots:
+def in_order[SumsOrSlots: (IntervalSums, Slots)](tables: Sequence[SumsOrSlots]) -> SumsOrSlots:
     """Return the intervals of several tables in one. If one occurs twice, the first table's counts are used."""
     together, *others = tables
     if others:
@@ -86,7 +85,7 @@ class Requests:
     """
 
     @classmethod
-    def of_samples(cls, since: Array, until: Array, good: Array, failed: Array) -> "Requests":
+    def of_samples(cls, since: Array, until: Array, good: Array, failed: Array) -> Requests:
         """Return the requests of some samples, each spread evenly over the time that it covers."""
         if not since.size:
             return cls()
@@ -99,7 +98,7 @@ class Requests:
         return cls(slots=Slots(starts, good_by_slot, failed_by_slot, np.zeros(len(starts), bool)))
 
     @classmethod
-    def joined(cls, several: Sequence["Requests"]) -> "Requests":
+    def joined(cls, several: Sequence[Requests]) -> Requests:
         """Return the requests of different times together."""
         return cls(
             sums=in_order([each.sums for each in several]),
@@ -107,7 +106,7 @@ class Requests:
             worked=union(span for each in several for span in each.worked),
         )
 
-    def replaced_by(self, other: "Requests") -> "Requests":
+    def replaced_by(self, other: Requests) -> Requests:
         """Return a copy in which the intervals of ``other`` take the place of its own."""
         sums = rows_of(self.sums, ~are_among(self.sums.starts, other.intervals))
         return replace(self, sums=in_order([other.sums, sums]), slots=in_order([other.slots, self.slots]))
@@ -141,7 +140,7 @@ class Requests:
         is_bad = 100 * sums.failed >= BAD_MINUTE_PERCENT * (sums.good + sums.failed)
         return merged(self.slots.starts, sums.starts[is_bad])
 
-    def between(self, start: float, end: float) -> "Requests":
+    def between(self, start: float, end: float) -> Requests:
         """Return the intervals that a period touches."""
         sums = _touched(self.sums, start, end)
         slots = _touched(self.slots, start, end)
@@ -152,7 +151,7 @@ class Requests:
         sums = _touched(self.sums, start, end)
         slots = _touched(self.slots, start, end)
         times = slot_times(slots.starts)
-        weights = (times > start - SLOT_SECONDS) & (times < end)
+        weights: Array = (times > start - SLOT_SECONDS) & (times < end)
         if self.real_fractions:
             weights = weights * np.array([self.real_fractions.get(at, 1.0) for at in slots.starts.tolist()])[:, None]
         good = sums.good.sum() + (slots.good * weights).sum(dtype=float)

@@ -26,13 +26,13 @@ class Downtime:
     estimated: Array
 
     @classmethod
-    def of_stretches(cls, stretches: Sequence[Stretch]) -> "Downtime":
+    def of_stretches(cls, stretches: Sequence[Stretch]) -> Downtime:
         """Return the downtime of stretches that are in order and do not overlap."""
         start, end, share = np.array(stretches, float).reshape(-1, 3).T
         return cls(start, end, (end - start) * share, np.zeros(len(start)))
 
     @classmethod
-    def joined(cls, several: Iterable["Downtime"]) -> "Downtime":
+    def joined(cls, several: Iterable[Downtime]) -> Downtime:
         """Return the downtime of different times together, without the stretches that have none."""
         columns = zip(*((each.start, each.end, each.seconds, each.estimated) for each in several), strict=True)
         together = cls(*map(np.concatenate, columns))
@@ -42,15 +42,15 @@ class Downtime:
     def __bool__(self) -> bool:
         return bool(self.start.size)
 
-    def take(self, rows: Array | slice) -> "Downtime":
+    def take(self, rows: Array | slice) -> Downtime:
         """Return some of the stretches."""
         return Downtime(self.start[rows], self.end[rows], self.seconds[rows], self.estimated[rows])
 
-    def scaled(self, factors: Array) -> "Downtime":
+    def scaled(self, factors: Array) -> Downtime:
         """Return the stretches, each with its seconds multiplied by a factor."""
         return Downtime(self.start, self.end, self.seconds * factors, self.estimated * factors)
 
-    def between(self, start: float, end: float) -> "Downtime":
+    def between(self, start: float, end: float) -> Downtime:
         """Return the downtime of a period, cut off at its edges."""
         if not self or end <= start:
             return NO_DOWNTIME
@@ -61,7 +61,7 @@ class Downtime:
         until = np.minimum(own.end, end)
         return Downtime(since, until, own.seconds, own.estimated).scaled((until - since) / (own.end - own.start))
 
-    def within(self, spans: Iterable[Span]) -> "Downtime":
+    def within(self, spans: Iterable[Span]) -> Downtime:
         """Return the downtime of several periods."""
         inside = [own for span in spans if (own := self.between(*span))]
         return Downtime.joined(inside) if inside else NO_DOWNTIME
@@ -92,7 +92,7 @@ class Downtime:
 
     def stretches(self) -> list[Stretch]:
         """Return the stretches one by one."""
-        return list(map(Stretch, self.start.tolist(), self.end.tolist(), self.shares.tolist()))
+        return list(map(Stretch, self.start.tolist(), self.end.tolist(), self.shares.tolist(), strict=True))
 
     @cached_property
     def intervals(self) -> Array:

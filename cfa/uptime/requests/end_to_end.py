@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cfa.uptime.requests.counts import Requests, SumsOrSlots
+from cfa.uptime.requests.counts import IntervalSums, Requests, Slots
 from cfa.uptime.requests.downtime import Array, Downtime
 from cfa.uptime.requests.rules import Shared, downtime_of
 from fivenines_core.model.spans import Span, clip
@@ -67,7 +67,7 @@ class _EndToEnd:
             for start, end in clip(own, self._since, self._until)
         ]
 
-    def table(self, by_line: Sequence[SumsOrSlots]) -> SumsOrSlots:
+    def table[SumsOrSlots: (IntervalSums, Slots)](self, by_line: Sequence[SumsOrSlots]) -> SumsOrSlots:
         starts, *counts = map(np.concatenate, zip(*by_line, strict=True))
         columns = [starts + self._shift_of_rows([each.starts for each in by_line]), *counts]
         is_inside = (self._since <= starts) & (starts < self._until)

@@ -62,7 +62,7 @@ class FailedSlots(NamedTuple):
     is_cut_off: Array
     """True if a success, or time that does not count, lies between a slot and the one before."""
 
-    def between(self, start: float, end: float) -> "FailedSlots":
+    def between(self, start: float, end: float) -> FailedSlots:
         """Return the slots that begin in a period."""
         rows = slice(*self.start.searchsorted([start, end]))
         return FailedSlots(self.start[rows], self.failures[rows], self.is_cut_off[rows])

@@ -27,7 +27,7 @@ def same(left: Value, right: Value) -> bool:
     if kind in _SETS:
         return len(one) == len(other) and set(one) == set(other)
     if kind == "L":
-        return len(one) == len(other) and all(map(same, one, other))
+        return len(one) == len(other) and all(map(same, one, other, strict=True))
     if kind == "M":
         return one.keys() == other.keys() and all(same(value, other[name]) for name, value in one.items())
     return False

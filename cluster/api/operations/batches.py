@@ -7,7 +7,7 @@ as unprocessed. If all of them fail, the whole request fails.
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster.api.expressions import binding, legacy
 from cluster.api.expressions.paths import Steps
@@ -34,8 +34,6 @@ _GET_SHAPE: Shape = {
 }
 _NOT_EMPTY = "Member must have length greater than or equal to 1"
 _DUPLICATES = "Provided list of item keys contains duplicates"
-_Job = TypeVar("_Job")
-_Result = TypeVar("_Result")
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,15 +66,15 @@ class Write:
     """That operation's ``Item`` or ``Key``, as in a request of its own."""
 
 
-async def _run_jobs(
-    call: Call, jobs: list[_Job], run: Callable[[_Job], Awaitable[_Result]]
-) -> list[tuple[_Job, _Result | StoreError]]:
+async def _run_jobs[Job, Result](
+    call: Call, jobs: list[Job], run: Callable[[Job], Awaitable[Result]]
+) -> list[tuple[Job, Result | StoreError]]:
     """Return each job with its result or error, in order. If all jobs fail, raise the first error.
 
     If some fail, ``call.via`` makes the response's headers name the storage node of the first failure.
     """
 
-    async def run_job(job: _Job) -> tuple[_Job, _Result | StoreError]:
+    async def run_job(job: Job) -> tuple[Job, Result | StoreError]:
         async with call.gate:  # limits the concurrent jobs of all batches on this router
             try:
                 return job, await run(job)

@@ -7,7 +7,7 @@ intervals that are still in memory, because they have not yet been *sealed* (wri
 
 import zlib
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 import numpy as np
@@ -19,8 +19,6 @@ from collector.dynamodb.bulk.senders import TrackedSender
 
 VERSION = 1
 _SEPARATOR = "\n"  # printable text never contains it
-
-T = TypeVar("T")
 
 
 class NamesFile(msgspec.Struct, frozen=True, kw_only=True):
@@ -164,7 +162,7 @@ def _encode_with_checksum(value: Any) -> list[bytes]:
     return [body, zlib.crc32(body).to_bytes(4, "little")]
 
 
-def _decode_with_checksum(data: bytes, kind: type[T]) -> T:
+def _decode_with_checksum[T](data: bytes, kind: type[T]) -> T:
     body = memoryview(data)[:-4]
     if len(data) < 4 or zlib.crc32(body) != int.from_bytes(data[-4:], "little"):
         raise ValueError("its checksum is wrong")

@@ -30,7 +30,7 @@ class IntervalCounts:
         # add.at handles repeated ids correctly, and is fast only if it does not have to cast
         np.add.at(column, ids.astype(np.intp, copy=False), values.astype(np.int64, copy=False))
 
-    def merge(self, other: "IntervalCounts") -> None:
+    def merge(self, other: IntervalCounts) -> None:
         """Add all counts of ``other``."""
         for column_name, column in other.columns.items():
             self._ensure_column(column_name, len(column))[: len(column)] += column
@@ -61,7 +61,7 @@ class IntervalCounts:
             is_used[: len(column)] |= column != 0
         return np.flatnonzero(is_used)
 
-    def copy(self) -> "IntervalCounts":
+    def copy(self) -> IntervalCounts:
         """Return a deep copy."""
         return IntervalCounts({column_name: column.copy() for column_name, column in self.columns.items()})
 

@@ -46,7 +46,7 @@ class BulkMetrics:
         self.bodies.labels("refused").inc()
         self.refused.labels(reason.value).inc()
 
-    def watch(self, writer: "CounterWriter") -> None:
+    def watch(self, writer: CounterWriter) -> None:
         """Make the gauges read the state of ``writer`` on every scrape."""
         from collector.dynamodb.bulk.senders import count_missing  # noqa: PLC0415 (loaded with the writer)
 

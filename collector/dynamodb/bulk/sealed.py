@@ -142,7 +142,7 @@ class SealedIntervals:
 
 def build_arrow_table(
     start: int, version: int, interval_counts: IntervalCounts, dictionary: SeriesDictionary
-) -> "pa.Table":
+) -> pa.Table:
     """Return an interval as an Arrow table: series id, start, version, the dimensions by name, and the counts."""
     used = interval_counts.used_ids()
     tables, shapes = split_keys(dictionary.keys(0, len(dictionary))[used])
@@ -159,13 +159,13 @@ def build_arrow_table(
     )
 
 
-def _to_string_column(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array":
+def _to_string_column(codes: NDArray[np.uint32], texts: list[str]) -> pa.Array:
     """Return a plain string column; dictionary-encoded, every row group would hold the names of all tables."""
     used, indexes = renumbered(codes)
     return from_strings([texts[code] for code in used.tolist()]).take(from_numpy(indexes))
 
 
-def _to_dictionary_column(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.DictionaryArray":
+def _to_dictionary_column(codes: NDArray[np.uint32], texts: list[str | None]) -> pa.DictionaryArray:
     """Return a dictionary-encoded column of the ``texts`` that ``codes`` select.
 
     ``texts`` may have repeats and None, while the column's dictionary has each used text once. For the texts "a", None,

@@ -27,7 +27,7 @@ class BulkCounters:
         self._api: CountersApi | None = None
         self._loaded = asyncio.Event()
 
-    def _load(self) -> "CountersApi":
+    def _load(self) -> CountersApi:
         if self._api is None:
             from collector.dynamodb.bulk.routes import CountersApi  # noqa: PLC0415
 

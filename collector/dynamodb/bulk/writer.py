@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from collector.dynamodb.bulk.admission import OPEN_INTERVALS_MAX, AdmissionLimits, Decision
 from collector.dynamodb.bulk.rejections import BulkRejectedError, BulkRejectionReason
@@ -33,8 +33,6 @@ RESEAL_SECONDS = 60.0
 """Late counts are gathered for this long before they are sealed into a new version."""
 CHECKPOINT_BYTES = 1024 * 1024 * 1024
 """The most log bytes that a restart should replay; above this, a checkpoint is written before the interval ends."""
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,7 +89,7 @@ class CounterWriter:
     @classmethod
     async def open(
         cls, folder: Path, settings: CounterSettings, *, clock: Callable[[], float] = time.time
-    ) -> "CounterWriter":
+    ) -> CounterWriter:
         """Open a writer on ``folder``; raises :class:`LedgerError` if its contents are damaged."""
         limits = AdmissionLimits(series_max=settings.series_max, late_seconds=settings.late_seconds)
         return cls(await asyncio.to_thread(CounterStorage, folder, limits), settings, clock=clock)
@@ -106,7 +104,7 @@ class CounterWriter:
         finally:
             self._waiting_bytes -= len(body)
 
-    async def work(self, work: Callable[[CounterStorage], T]) -> T:
+    async def work[T](self, work: Callable[[CounterStorage], T]) -> T:
         """Run ``work`` between two groups of frames, on the writer's thread."""
         return cast("T", await self._thread.put(_CounterJob(self._thread.loop.create_future(), work=work)))
 

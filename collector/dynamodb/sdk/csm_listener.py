@@ -108,7 +108,7 @@ class CsmListener:
             try:
                 # The extra byte reveals an oversized datagram, which would otherwise be cut off unnoticed.
                 datagram = sock.recv(csm.DATAGRAM_BYTES_MAX + 1)
-            except (BlockingIOError, InterruptedError):
+            except BlockingIOError, InterruptedError:
                 return
             except OSError:
                 continue  # an ICMP error from a peer that has gone; irrelevant here
@@ -180,7 +180,7 @@ class CsmListener:
             )
         try:
             await self._submitter.deliver(customer, zone, readings, unobserved)
-        except (BusyError, StorageUnavailableError):
+        except BusyError, StorageUnavailableError:
             if downtime:
                 self._downtime.requeue(customer)
             return is_loss_batch  # a loss batch needs no retry: the next flush rebuilds it

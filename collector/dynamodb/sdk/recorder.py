@@ -211,7 +211,7 @@ class Recorder:
             connection.request("POST", f"{self._url.path.rstrip('/')}/v1/batches", body, self._headers)
             response = connection.getresponse()
             detail = response.read(300)
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return False
         finally:
             connection.close()

@@ -31,7 +31,7 @@ class Column(NamedTuple):
     indexes: NDArray[np.int32]
 
     @classmethod
-    def of(cls, texts: Sequence[str]) -> "Column":
+    def of(cls, texts: Sequence[str]) -> Column:
         """Return the column that has these values in its lines."""
         # Looking up a new value gives it the next free index.
         index_of: defaultdict[str, int] = defaultdict(count().__next__)
@@ -40,14 +40,14 @@ class Column(NamedTuple):
 
     def converted(self, convert: Callable[[str], object]) -> NDArray[Any]:
         """Return the result of a function for each line."""
-        return np.array(list(map(convert, self.values)))[self.indexes]
+        return np.asarray(np.array(list(map(convert, self.values)))[self.indexes])
 
     def as_times(self) -> NDArray[np.float64]:
         """Return each line's value as a time, or NaN."""
         times, _ = parse_times(self.values)
         return times[self.indexes]
 
-    def where(self, is_kept: NDArray[np.bool_]) -> "Column":
+    def where(self, is_kept: NDArray[np.bool_]) -> Column:
         """Return the marked lines."""
         indexes = self.indexes[is_kept]
         if len(self.values) == 1 and len(indexes):  # most formats lack several fields
@@ -105,7 +105,7 @@ class ParsedLines:
         values = ([column.values[index] for index in column.indexes[example_lines].tolist()] for column in columns)
         return list(zip(*values, strict=True)), indexes
 
-    def where(self, is_kept: NDArray[np.bool_]) -> "ParsedLines":
+    def where(self, is_kept: NDArray[np.bool_]) -> ParsedLines:
         """Return the marked lines."""
         return replace(
             self,

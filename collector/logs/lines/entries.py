@@ -35,7 +35,7 @@ def json_entry(line: str) -> Entry:
         return {}
     try:
         return _decode(line)
-    except (msgspec.DecodeError, RecursionError):
+    except msgspec.DecodeError, RecursionError:
         # Without escape=json, nginx writes a quote as \x22.
         return json_entry(line.replace("\\x", "\\u00")) if "\\x" in line else {}
 

@@ -88,7 +88,7 @@ class _RecordType:
         while len(records) < len(lines):
             try:
                 records.extend(map(self._decoder.decode, remaining))  # it keeps the records before an error
-            except (msgspec.DecodeError, RecursionError):
+            except msgspec.DecodeError, RecursionError:
                 refused.add(len(records))
                 records.append(self._empty)
         return records, refused

@@ -4,8 +4,8 @@ For example, the template ``$host [$time_local] "$request" $status`` becomes one
 ``host``, ``time``, ``method``, ``path`` and ``status``. Most variables match up to the character that follows them.
 
 Almost no pattern here backtracks (hence ``*+``), so a line takes linear time. Python looks for one character, as in
-``[^"]``, several times as fast as for one of a set, so the long fields are written in that way. A group is never
-followed by ``*+``, which Python before 3.11.5 gets wrong; ``(?>…)`` means the same.
+``[^"]``, several times as fast as for one of a set, so the long fields are written in that way. Neither does a
+group in ``(?>…)`` backtrack.
 """
 
 import re

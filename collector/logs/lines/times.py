@@ -99,7 +99,7 @@ def _parse(text: str, time_format: str) -> tuple[float, bool]:
         if moment.tzinfo is None:
             return moment.replace(tzinfo=UTC).timestamp(), True
         return moment.timestamp(), False
-    except (ValueError, OverflowError, re.error):
+    except ValueError, OverflowError, re.error:
         return nan, False
 
 

@@ -53,7 +53,7 @@ async def _problem_at(session: aiohttp.ClientSession, url: str, page: StatusPage
             if response.status != 200:
                 return f"it responds with {response.status}"
             summary = msgspec.json.decode(await response.read(), type=Summary)
-    except (aiohttp.ClientError, TimeoutError):
+    except aiohttp.ClientError, TimeoutError:
         return "it cannot be reached"
     except msgspec.DecodeError:
         return "it is not a status page"

@@ -202,7 +202,7 @@ def exclude(
         typer.echo(answer)
 
 
-def _check_filters(settings: "Config", filters: dict[str, str], start: float, end: float) -> None:
+def _check_filters(settings: Config, filters: dict[str, str], start: float, end: float) -> None:
     """Exit with status 2 if a filter names a service that is not configured, or anything else that the ledger lacks."""
     other_filters = dict(filters)
     named = listed_services(other_filters.pop("service")) if "service" in filters else []
@@ -275,13 +275,13 @@ def _availability_line(row: dict[str, Any]) -> str:
     )
 
 
-def _load_settings(path: Path | None) -> "Config":
+def _load_settings(path: Path | None) -> Config:
     from fivenines.commands.shared.options import load_effective_config  # noqa: PLC0415 - slow to import
 
     return load_effective_config(path)
 
 
-def _submit_exclusion(settings: "Config", request: dict[str, Any]) -> int:
+def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
     """Send the exclusion to the collector, or write it to the data directory if none is running; return its id."""
     from fivenines.commands.shared.ledger_offline import exclude_offline  # noqa: PLC0415 (imports the Parquet reader)
 
@@ -294,7 +294,7 @@ def _submit_exclusion(settings: "Config", request: dict[str, Any]) -> int:
         fail(f"fivenines ledger exclude: {error}")
 
 
-def _list_exclusions(settings: "Config", as_json: bool) -> None:
+def _list_exclusions(settings: Config, as_json: bool) -> None:
     from fivenines.commands.shared.ledger_offline import exclusions_offline  # noqa: PLC0415
 
     with exit_on(OSError, prefix="fivenines ledger exclude"):
@@ -320,14 +320,14 @@ def _list_exclusions(settings: "Config", as_json: bool) -> None:
         typer.echo("No exclusions.")
 
 
-def _open_history_storage(settings: "Config", address: str) -> Any:
+def _open_history_storage(settings: Config, address: str) -> Any:
     from collector.history.storage import open_storage  # noqa: PLC0415
 
     history = settings.collector.history
     return open_storage(address, endpoint_url=history.endpoint_url, region=history.region)
 
 
-def _collector_history_storage(settings: "Config", folder: Path) -> Any:
+def _collector_history_storage(settings: Config, folder: Path) -> Any:
     """Open the history storage of the collector whose data is in ``folder``; return None if history is disabled."""
     history = settings.collector.history
     if history.url:

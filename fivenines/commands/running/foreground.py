@@ -11,7 +11,6 @@ import time
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
-from typing import TypeVar
 
 import typer
 
@@ -24,8 +23,6 @@ from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.supervision import Supervision
 from fivenines.embedded.unreadable_logs import unreadable_logs
 from fivenines_core.io.optional_output import make_output_optional
-
-Running = TypeVar("Running")
 
 
 def print_progress(line: str) -> None:
@@ -48,7 +45,7 @@ def make_reloader(path: Path | None, state_dir: Path | None, *, auto_reload: boo
     return Reloader(config, path, lambda loaded: loaded.with_state_dir(state_dir), print_progress, auto=auto)
 
 
-async def run_in_foreground(
+async def run_in_foreground[Running](
     running: AbstractAsyncContextManager[Running], greet: Callable[[Running], None], reloader: Reloader, *, quiet: bool
 ) -> None:
     """Start the components, and show the monitoring status until SIGINT or SIGTERM.

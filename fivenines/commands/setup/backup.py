@@ -150,7 +150,7 @@ def _restore(
         raise BackupError("\n".join(lines)) from error
     except PartlyRestored:
         raise  # the created files stay with the state that they describe
-    except (BackupError, OSError):
+    except BackupError, OSError:
         files.remove_created()
         raise
     notes = [*restored.notes, *files.save_unused(layout.state_dir), *_missing_here(config)]

@@ -85,7 +85,7 @@ def _joined_locations(folder: GatewayFolder) -> tuple[str, ...]:
     """Return the names in the registry, if there is one that this user may read. Exit if it is damaged."""
     try:
         return folder.read_registry().names
-    except (FileNotFoundError, NotADirectoryError, PermissionError):
+    except FileNotFoundError, NotADirectoryError, PermissionError:
         return ()
     except OSError as error:
         fail(str(error))

@@ -47,7 +47,7 @@ def operator_name(by: str | None) -> str:
         return by
     try:
         return getpass.getuser()
-    except (OSError, KeyError):
+    except OSError, KeyError:
         fail("No login name here. Pass --by NAME.")
 
 

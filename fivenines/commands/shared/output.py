@@ -46,4 +46,4 @@ def align_columns(rows: list[tuple[str, ...]]) -> list[str]:
     # The last cell of a row is not padded, so it does not count towards the width of its column.
     columns = zip_longest(*(row[:-1] for row in rows), fillvalue="")
     widths = [*(max(map(len, column)) for column in columns), 0]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    return ["  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows]

@@ -9,7 +9,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import TypeVar
 
 from collector.logs.lines.csv_headers import delimiter_of
 from collector.logs.lines.entries import Entry
@@ -59,8 +58,6 @@ _DATES = {
 The patterns match ``2026-11-16``, ``16.11.2026``, ``16/Nov/2026``, ``16/11/26`` and ``20261116``, in that order.
 """
 
-Name = TypeVar("Name")
-
 
 def guess_keys(lines: Sequence[str], heading: str) -> Iterator[str]:
     """Yield formats such as ``{status: code, time: ts}``, which say under which key each field is logged.
@@ -98,7 +95,7 @@ def _flat(entry: Entry, outer: str = "") -> Iterator[tuple[str, str]]:
             yield f"{outer}{key}", str(value)
 
 
-def _status_among(columns: Mapping[Name, list[str]]) -> Name | None:
+def _status_among[Name](columns: Mapping[Name, list[str]]) -> Name | None:
     """Return the column that holds the status, or None if that is not certain.
 
     Another column, such as a size that is always 200, can look like a status too. If two do, neither is chosen.

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Coroutine
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 import typer
 from pydantic import ValidationError
@@ -20,7 +20,6 @@ app = typer.Typer(
     help="Inject faults into the bundled demo store.\n\nExample: fivenines fault add power_off zone=az1 --for 30s",
     no_args_is_help=True,
 )
-T = TypeVar("T")
 
 
 @app.command("list")
@@ -149,6 +148,6 @@ def _describe(kind: FaultKind) -> dict[str, Any]:
     }
 
 
-def _run(coroutine: Coroutine[Any, Any, T]) -> T:
+def _run[T](coroutine: Coroutine[Any, Any, T]) -> T:
     with exit_on(NotRunning, ControlError, prefix="fivenines fault"), spinner("waiting for the running components"):
         return asyncio.run(coroutine)

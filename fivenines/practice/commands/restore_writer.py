@@ -77,7 +77,7 @@ class StoreWriter:
         try:
             async with self._session.post(f"{self._url}/", data=body, headers=headers) as response:
                 return response.status, await response.json(content_type=None)
-        except (aiohttp.ClientError, TimeoutError, OSError, ValueError):
+        except aiohttp.ClientError, TimeoutError, OSError, ValueError:
             # Treat a missing or unreadable response as "unavailable", so that the caller retries.
             return 503, {}
 

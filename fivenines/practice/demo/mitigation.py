@@ -98,7 +98,7 @@ class Mitigations:
         try:
             async with self._session() as session, session.get(url) as response:
                 return response.status == 200
-        except (aiohttp.ClientError, TimeoutError, OSError):
+        except aiohttp.ClientError, TimeoutError, OSError:
             return False
 
     async def _withdraw(self, routers: frozenset[str]) -> None:

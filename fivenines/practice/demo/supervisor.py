@@ -236,7 +236,7 @@ async def http_status(url: str) -> int | None:
     try:
         async with http_session(timeout=timeout) as session, session.get(url) as response:
             return response.status
-    except (aiohttp.ClientError, TimeoutError, OSError):
+    except aiohttp.ClientError, TimeoutError, OSError:
         return None
 
 

@@ -101,7 +101,7 @@ class SampleApplication:
             request.exception = "ReadTimeoutError"
         except aiohttp.ClientConnectorError:
             request.exception = "EndpointConnectionError"
-        except (aiohttp.ClientError, OSError):
+        except aiohttp.ClientError, OSError:
             request.exception = "ConnectionClosedError"
         else:
             request.status, request.request_id = response.status, response.headers.get("x-amzn-RequestId")
@@ -124,7 +124,7 @@ def _error_code(reply: bytes) -> str | None:
     """Return the error code in a response body from the store, if there is one."""
     try:
         return str(json.loads(reply)["__type"]).rpartition("#")[2] or None
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return None
 
 

@@ -69,7 +69,7 @@ class ZoneAdminClient:
                     async with http.get(f"{url}/state") as response:
                         body: dict[str, Any] = await response.json()
                         return body if response.status == 200 else None
-                except (aiohttp.ClientError, TimeoutError, OSError):
+                except aiohttp.ClientError, TimeoutError, OSError:
                     return None
 
             return await asyncio.gather(*(fetch_state(url) for url in self._urls))

@@ -98,4 +98,4 @@ class DrillEnvironment:
     open_store_client: Callable[[], AbstractAsyncContextManager[StoreApi]]
     poll_seconds: float = 0.25
     region: str = "local"
-    others: tuple["DrillEnvironment", ...] = ()
+    others: tuple[DrillEnvironment, ...] = ()

@@ -73,7 +73,7 @@ def _router_urls(environment: DrillEnvironment) -> dict[str, tuple[str, ...]]:
     }
 
 
-def _collect_observations(watcher: AlarmWatcher, power: "_PowerSwitch") -> DrillObservations:
+def _collect_observations(watcher: AlarmWatcher, power: _PowerSwitch) -> DrillObservations:
     return DrillObservations(
         in_force_at=power.first_at,
         ended_at=time.time(),

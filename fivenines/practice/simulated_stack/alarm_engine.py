@@ -44,7 +44,7 @@ class SimulatedAlarmEngine:
         self._running = asyncio.create_task(engine.run())
 
     @classmethod
-    async def start(cls, config: CfaConfig, feed: Feed, call_hook: CallHook) -> "SimulatedAlarmEngine":
+    async def start(cls, config: CfaConfig, feed: Feed, call_hook: CallHook) -> SimulatedAlarmEngine:
         """Start an engine that reads ``feed``, without table counters, heartbeats, scheduled test pages or reports."""
 
         async def collectors(*_: object) -> Feed:

@@ -6,15 +6,12 @@ import errno
 import os
 import random
 from collections.abc import Callable
-from typing import TypeVar
 
 import apsw
 
 from cluster.storage.disk import DiskFaults, checkpoint_and_close
 from fivenines.practice.simulated_store.memory_database import MemoryDatabase
 from fivenines.practice.simulated_store.memory_files import MemoryDirectory, MemoryFile
-
-T = TypeVar("T")
 
 FSYNC_SECONDS = 0.0015
 """The mean of the exponentially distributed fsync time."""
@@ -205,7 +202,7 @@ class SimulatedWorker:
     def __init__(self, disk: SimulatedDisk) -> None:
         self._disk, self._lock = disk, asyncio.Lock()
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         """Run a job after the earlier ones, and return its result."""
         async with self._lock:
             self._disk.current_work = work

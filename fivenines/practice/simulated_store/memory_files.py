@@ -55,7 +55,7 @@ class MemoryFile:
         """Make all changes durable."""
         self._unsynced.clear()
 
-    def after_power_off(self, rng: random.Random) -> "MemoryFile":
+    def after_power_off(self, rng: random.Random) -> MemoryFile:
         """Return the file as it is found after a power-off, with a random subset of its unsynced changes."""
         if not self._unsynced:
             return MemoryFile(bytearray(self.data))
@@ -112,7 +112,7 @@ class MemoryDirectory:
         """Make all current names durable."""
         self._durable = dict(self.files)
 
-    def after_power_off(self, rng: random.Random) -> "MemoryDirectory":
+    def after_power_off(self, rng: random.Random) -> MemoryDirectory:
         """Return the directory as it is found after a power-off; each unsynced name change may or may not survive."""
         directory = MemoryDirectory()
         for name in sorted({*self.files, *self._durable}):

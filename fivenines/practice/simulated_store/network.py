@@ -54,7 +54,7 @@ class SimulatedNetwork:
         self._last_connection_id = 0
         self._sent = 0
 
-    def carrier(self, zone: str) -> "_Carrier":
+    def carrier(self, zone: str) -> _Carrier:
         """Return the carrier through which a zone's hub sends and receives frames."""
         return self._carriers[zone]
 

@@ -44,7 +44,7 @@ class ConnectionEnd(asyncio.Transport):
     """The asyncio transport at one end of a simulated TCP connection."""
 
     def __init__(
-        self, sockets: "SimulatedSockets", host: str, protocol: asyncio.BaseProtocol | None, latency: float
+        self, sockets: SimulatedSockets, host: str, protocol: asyncio.BaseProtocol | None, latency: float
     ) -> None:
         super().__init__({"peername": (host, 0), "sockname": (host, 0), "is_simulated": True})
         self.host, self.protocol = host, protocol
@@ -145,7 +145,7 @@ class ConnectionEnd(asyncio.Transport):
 class SimulatedListener:
     """A listening socket, as returned by the simulated loop's ``create_server``."""
 
-    def __init__(self, sockets: "SimulatedSockets", address: tuple[str, int]) -> None:
+    def __init__(self, sockets: SimulatedSockets, address: tuple[str, int]) -> None:
         self._sockets, self._address = sockets, address
         self.sockets = (SimpleNamespace(getsockname=lambda: address),)
 

@@ -16,7 +16,7 @@ class Trace:
     lines: list[str] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
     """The number of events of each kind."""
-    _digest: "hashlib.blake2b" = field(default_factory=lambda: hashlib.blake2b(digest_size=8))
+    _digest: hashlib.blake2b = field(default_factory=lambda: hashlib.blake2b(digest_size=8))
 
     def note(self, at: float, kind: str, text: str) -> None:
         """Record an event. ``kind`` is one word to count it under; ``at``, in virtual seconds, is hashed exactly."""

@@ -11,7 +11,6 @@ import asyncio
 import contextlib
 import random
 from collections.abc import Callable
-from typing import TypeVar
 
 from cluster import process
 from cluster.archive.memory import MemoryStore
@@ -28,7 +27,6 @@ from fivenines.practice.simulated_store.runner import RunRecorder
 from fivenines.practice.simulated_store.trace import Trace
 from fivenines.practice.simulated_store.zone import SimulatedZone
 
-T = TypeVar("T")
 WALL_CLOCK_EPOCH = 1_800_000_000.0
 
 
@@ -40,7 +38,7 @@ def network_between(config: ClusterConfig, rng: random.Random, trace: Trace) -> 
 class InlineWorker:
     """A :class:`cluster.storage.worker.Worker` that runs CPU-only work immediately."""
 
-    async def run(self, work: Callable[[], T]) -> T:
+    async def run[T](self, work: Callable[[], T]) -> T:
         """Run the work and return its result."""
         return work()
 

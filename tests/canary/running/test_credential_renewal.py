@@ -81,7 +81,7 @@ async def test_requests_are_signed_with_the_secret_that_is_in_the_file_now(
 
 
 def test_a_verdict_on_a_certificate_is_the_same_with_every_python(monkeypatch: pytest.MonkeyPatch) -> None:
-    """From 3.13 on authorities without key identifiers are refused by default, and parts of a chain are enough."""
+    """Authorities without key identifiers are refused by default, and parts of a chain are enough."""
     made = ssl.create_default_context
 
     def strict(cafile: str | None = None) -> ssl.SSLContext:

@@ -11,7 +11,7 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 
@@ -28,7 +28,6 @@ from fivenines_core.wire.series import FeedEntry
 from tests.cfa.engine.scripted_runs import TIMELINE
 from tests.cfa.shell_world import ScriptedEvaluator, eventually
 
-T = TypeVar("T")
 CONFIG = CfaConfig.model_validate(
     {
         "destinations": [
@@ -76,7 +75,7 @@ class CrashingDatabase(EngineDatabase):
 
     crash_points: CrashPoints
 
-    async def run(self, work: Callable[..., T], *args: Any, **kwargs: Any) -> T:
+    async def run[T](self, work: Callable[..., T], *args: Any, **kwargs: Any) -> T:
         """Run the call, or crash."""
         name = getattr(work, "__name__", "?")
         self.crash_points.point(f"before {name}")
@@ -156,7 +155,7 @@ class World:
                 monitor = DeliveryMonitor(CONFIG, database, outbox, engine.committer, clock=clock)
                 work = (engine.run(), outbox.run(), monitor.run())
                 await self._until_delivered(database, engine, outbox, [asyncio.ensure_future(one) for one in work])
-            except (Killed, BaseExceptionGroup):
+            except Killed, BaseExceptionGroup:
                 if not crash_points.dead:
                     raise
                 return None

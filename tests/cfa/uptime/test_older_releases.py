@@ -38,7 +38,11 @@ def test_a_recorded_outage_keeps_its_seconds(requests: int, notes_failures: bool
             readable = [whole_slots(*readable[0])]
         failed = np.ceil([seconds_between(stretches, start, start + 300) / 300 * requests for start in INTERVALS])
         sums = IntervalSums(INTERVALS[failed > 0], requests - failed[failed > 0], failed[failed > 0])
-        noted = tuple(map(FailedRequests, sums.starts, sums.starts + 300, sums.failed)) if notes_failures else ()
+        noted = (
+            tuple(map(FailedRequests, sums.starts, sums.starts + 300, sums.failed, strict=True))
+            if notes_failures
+            else ()
+        )
         outage = RecordedOutage(
             id="1", service="api", source="servers", started_at=stretches[0].start, stretches=stretches, failed=noted
         )

@@ -58,7 +58,7 @@ class TrueStory(Story):
         self._ledger = CountedLedger()
         self.truth = Counter()
 
-    def play_until(self, second: int) -> "TrueStory":
+    def play_until(self, second: int) -> TrueStory:
         """Let time pass."""
         while self.second < second:
             faults = [each for each in self.faults if each.start <= self.second < each.end]

@@ -34,7 +34,7 @@ class Parsed:
         parser = httptools.HttpRequestParser(self)
         try:
             parser.feed_data(data)
-        except (httptools.HttpParserError, httptools.HttpParserUpgrade):
+        except httptools.HttpParserError, httptools.HttpParserUpgrade:
             self.whole = []
 
     def on_header(self, name, value):

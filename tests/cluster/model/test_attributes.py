@@ -113,7 +113,7 @@ def test_any_json_is_a_value_or_refused(value):
     """Whatever stands where a value belongs is checked or refused, and checking twice changes nothing."""
     try:
         check_value(value)
-    except (Invalid, Unreadable):
+    except Invalid, Unreadable:
         return
     before = repr(value)
     check_value(value)

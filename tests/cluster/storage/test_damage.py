@@ -125,7 +125,7 @@ def _compare(node, group, items, recovered):
     for pk, body in node.model[group].items():
         try:
             found = newer[pk] if pk in newer else items and got(items, pk, group=group)
-        except (CorruptItem, TableDamaged):
+        except CorruptItem, TableDamaged:
             return "damaged"
         assert found == body, f"{group} {pk}: a wrong value"
     return "intact"
@@ -239,13 +239,13 @@ def test_a_disk_that_fills_up_at_any_moment_loses_nothing(monkeypatch, first):
                 node.write(draw)
                 if draw.random() < 0.2:
                     node.settle(keep=10)
-            except (OSError, apsw.Error):
+            except OSError, apsw.Error:
                 refused += 1
         for _ in range(20):
             try:
                 node.settle(keep=10)
                 break
-            except (OSError, apsw.Error):
+            except OSError, apsw.Error:
                 refused += 1
         assert refused or disk._faults.checks < start
         node.stop()

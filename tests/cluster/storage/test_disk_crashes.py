@@ -114,7 +114,7 @@ class TableHistory:
         try:
             for lsn in range(applied + 1, applied + 1 + self.draw.randrange(150)):
                 self._step(items, lsn)
-        except (OSError, apsw.Error):
+        except OSError, apsw.Error:
             pass
         self.disk.fail_after(None)
         self.disk.power_off()

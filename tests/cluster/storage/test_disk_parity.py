@@ -338,7 +338,7 @@ def test_a_crash_at_any_step_of_a_checkpoint_loses_nothing(first):
                     durable = lsn
                 if lsn % 15 == 0:
                     items.checkpoint()
-        except (OSError, apsw.Error):
+        except OSError, apsw.Error:
             pass
         machine.disk.fail_after(None)
         again = ItemTable(machine.crash())

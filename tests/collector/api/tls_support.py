@@ -18,7 +18,7 @@ from tests.collector.samples import make_batch
 
 
 class Authority:
-    """Issues certificates into a folder, with the extensions of RFC 5280 that Python asks for from 3.13 on."""
+    """Issues certificates into a folder, with the extensions of RFC 5280 that Python asks for."""
 
     def __init__(self, folder: Path, name: str) -> None:
         self._folder = folder

@@ -53,7 +53,7 @@ def ask(client, table: str, number: int) -> str:  # type: ignore[no-untyped-def]
         return "server_fault" if error.response["ResponseMetadata"]["HTTPStatusCode"] >= 500 else "customer_fault"
     except ReadTimeoutError:
         return "timeout"
-    except (NotConnectedError, HTTPClientError):
+    except NotConnectedError, HTTPClientError:
         return "unreachable"
     return "success"
 

@@ -30,7 +30,7 @@ class Customers:
         for _ in range(times):
             try:
                 is_good = status_of(port, path, host=self.host, tls=tls) == 200
-            except (IncompleteRead, ConnectionResetError):
+            except IncompleteRead, ConnectionResetError:
                 is_good = False
             self.tally["good" if is_good else "failed"] += 1
 

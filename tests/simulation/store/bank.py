@@ -7,7 +7,7 @@ which it appends to the accounts that it changes. A read therefore shows exactly
 import asyncio
 import contextlib
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from cluster.contract.store import Action, ErrorKind, Item, ItemKey, KeyAttribute, StoreError, Table, WriteRequest
 from cluster.contract.transactions import TransactionCancelled
@@ -16,7 +16,6 @@ from cluster.transactions import intents
 from tests.simulation.checkers.bank import Account, BankModel
 from tests.simulation.store.driven_world import DrivenWorld
 
-T = TypeVar("T")
 TABLES = ("bank0", "bank1")
 ACCOUNTS = range(4)
 CUSTOMERS = 3
@@ -75,7 +74,7 @@ class BankWorkload:
                         self._rng.choice([self._audit, self._read_each_account, self._plain_write])
                     )
 
-    async def _on_random_router(self, work: Callable[[RouterBack], Coroutine[Any, Any, T]]) -> T:
+    async def _on_random_router[T](self, work: Callable[[RouterBack], Coroutine[Any, Any, T]]) -> T:
         zone = self._rng.choice(self._world.config.zones)
         if (router := self._world.router(zone)) is None:
             raise ConnectionError(zone)

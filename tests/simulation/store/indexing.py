@@ -152,7 +152,7 @@ class IndexWorkload:
                     return False
                 scanned = [msgspec.msgpack.decode(row.body) for row in response.rows]
                 self._record_difference(node.name, index_difference(index, items, scanned))
-        except (CorruptItem, TableDamaged):
+        except CorruptItem, TableDamaged:
             return False
         return True
 

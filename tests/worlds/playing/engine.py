@@ -250,6 +250,6 @@ class EngineProcess(Process):
         request._match_info = await app.router.resolve(request)
         try:
             response = await asyncio.wait_for(request.match_info.handler(request), 1.0)
-        except (RequestRejected, HTTPNotFound, TimeoutError):  # a restore may have lost the incident
+        except RequestRejected, HTTPNotFound, TimeoutError:  # a restore may have lost the incident
             return None
         return json.loads(response.body) if response.status < 300 else None

@@ -34,7 +34,7 @@ class Load:
         cells = slice(int(since), int(until)), self._hosts[source].index(host)
         requests = self._requests[source][cells].sum(SECOND).tolist()
         failed = self._failed[source][cells].sum(SECOND).tolist()
-        return dict(zip(self._parts, map(Count, requests, failed), strict=True))
+        return dict(zip(self._parts, map(Count, requests, failed, strict=True), strict=True))
 
     def log(self, source: str, part: str) -> list[Count]:
         """Return what all hosts of a source have counted in each second, of a part or of the whole service."""
@@ -42,7 +42,7 @@ class Load:
         hosts_and_parts = (1, 2)
         requests = self._requests[source][..., columns].sum(hosts_and_parts).tolist()
         failed = self._failed[source][..., columns].sum(hosts_and_parts).tolist()
-        return list(map(Count, requests, failed))
+        return list(map(Count, requests, failed, strict=True))
 
     def _sent(self) -> np.ndarray:
         rates = self._rates()

@@ -40,7 +40,7 @@ class SampleCounts(NamedTuple):
         counts.refused.update(parts.refused_successes)
         return counts
 
-    def split_off_failures(self, covered: Span) -> tuple["SampleCounts", "SampleCounts"]:
+    def split_off_failures(self, covered: Span) -> tuple[SampleCounts, SampleCounts]:
         """Return the sample without its failed requests, and those alone with another time."""
         others = self._replace(requests=self.requests - self.failures, failures=Counter(), statuses={})
         failed = self._replace(

@@ -70,7 +70,7 @@ def follow_remainder(part: str, failure: OpenFailure, counts: CountTable, tracke
 
 def _last_above(share: float, counts: CountTable, failure: OpenFailure) -> float:
     """Return the end of the failure's latest time in which more than a share of the requests failed."""
-    for row in reversed(np.flatnonzero(failure.covers(counts) & (counts.failed > share * counts.requests))):
+    for row in reversed(np.flatnonzero(failure.covers(counts) & (counts.failed > share * counts.requests)).tolist()):
         # A log's timeouts have counts of their own, so the other counts of the same time belong to them.
         if counts.between(*counts.span_of(row)).share > share:
             return float(counts.until[row])

@@ -30,7 +30,7 @@ class Tick(NamedTuple):
         """The end of the latest count."""
         return float(self.table.until[-1]) if len(self.table.until) else self.at
 
-    def up_to(self, end: float) -> "Tick":
+    def up_to(self, end: float) -> Tick:
         """Return the tick without the counts that end after a time."""
         return self._replace(table=self.table.rows(self.table.until <= end))
 

@@ -31,7 +31,7 @@ class UsualShares(msgspec.Struct):
         """Add the shares of the next half hours of a part or the whole."""
         self._set(part, [*self._shares(part), *shares])
 
-    def adopt(self, other: "UsualShares") -> None:
+    def adopt(self, other: UsualShares) -> None:
         """Take over the half hours of the series that have no usual share here."""
         for part, half_hours in other.half_hours.items():
             if half_hours and isnan(self.of(part)):

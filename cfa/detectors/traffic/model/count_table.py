@@ -58,30 +58,30 @@ class CountTable(NamedTuple):
     origins: tuple[Origin, ...]
 
     @classmethod
-    def of_one_count(cls, span: Span, sums: RequestSums) -> "CountTable":
+    def of_one_count(cls, span: Span, sums: RequestSums) -> CountTable:
         """Return the table of a single series with just these requests."""
         since, until, requests, failed, refused = (np.array([number], float) for number in (*span, *sums, 0.0))
         return cls(since, until, requests, failed, refused, origin=np.zeros(1, int), origins=(Origin(),))
 
-    def _with_numbers(self, change: Callable[[Array], Array]) -> "CountTable":
+    def _with_numbers(self, change: Callable[[Array], Array]) -> CountTable:
         numbers = change(self.requests), change(self.failed), change(self.refused)
         return CountTable(self.since, self.until, *numbers, self.origin, self.origins)
 
-    def select(self, columns: int | Array) -> "CountTable":
+    def select(self, columns: int | Array) -> CountTable:
         """Return the table of one part, or of several."""
         return self._with_numbers(lambda numbers: numbers[:, columns])
 
-    def together(self, is_included: Array | bool = True) -> "CountTable":
+    def together(self, is_included: Array | bool = True) -> CountTable:
         """Return the table of some parts as a single series."""
         weights = np.broadcast_to(is_included, self.requests.shape[1]).astype(self.requests.dtype)
         # This sums each row (r) over the included parts (p).
         return self._with_numbers(lambda numbers: np.einsum("rp,p", numbers, weights).astype(float))
 
-    def as_column(self) -> "CountTable":
+    def as_column(self) -> CountTable:
         """Return the table of a single series in the form of one with several parts."""
         return self._with_numbers(lambda numbers: numbers[:, None])
 
-    def rows(self, index: Array | slice) -> "CountTable":
+    def rows(self, index: Array | slice) -> CountTable:
         """Return the table with only some of its counts."""
         numbers = self.requests[index], self.failed[index], self.refused[index]
         return CountTable(self.since[index], self.until[index], *numbers, self.origin[index], self.origins)
@@ -91,7 +91,7 @@ class CountTable(NamedTuple):
         values: Array = np.array([value_of(origin) for origin in self.origins])[self.origin]
         return values
 
-    def aligned(self, end: float, awaited: Mapping[str, float]) -> "CountTable":
+    def aligned(self, end: float, awaited: Mapping[str, float]) -> CountTable:
         """Return the table with the counts of each ``awaited`` writer moved later, so that they reach to ``end``.
 
         ``awaited`` gives the end of the latest count of each writer whose next delivery is still to come. For example,

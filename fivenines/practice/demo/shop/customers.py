@@ -43,5 +43,5 @@ class Customers:
             async with self._session.get(self._url, params={"tenant": tenant, "balancer": balancer}) as response:
                 await response.read()
                 return response.ok
-        except (aiohttp.ClientError, OSError):
+        except aiohttp.ClientError, OSError:
             return False

@@ -41,7 +41,7 @@ class ServersStory(Story):
     def _parse(self, services, _sections):
         return parse(json.dumps({"services": services}), "story.yaml")
 
-    def play(self, seconds: int, **hosts: Serves | str) -> "ServersStory":
+    def play(self, seconds: int, **hosts: Serves | str) -> ServersStory:
         """Let time pass."""
         for _ in range(0, seconds, STEP):
             self.second += STEP
@@ -49,7 +49,7 @@ class ServersStory(Story):
             self._scrape("clients", {name: host for name, host in hosts.items() if name.startswith("lb")})
         return self
 
-    def miss(self, *phases: tuple[int, Serves]) -> "ServersStory":
+    def miss(self, *phases: tuple[int, Serves]) -> ServersStory:
         """Let fivenines be off for some seconds of each phase, and then read them back from Prometheus."""
         missed = []
         for seconds, host in phases:
@@ -62,7 +62,7 @@ class ServersStory(Story):
         self._deliver(Source.SERVER, traffic_times=times)
         return self
 
-    def catch_up(self, seconds: int, host: Serves) -> "ServersStory":
+    def catch_up(self, seconds: int, host: Serves) -> ServersStory:
         """Let the server ``web`` be unreadable, and then give one count for all that time."""
         self.play(seconds - STEP, web=CUT_OFF)
         self.second += STEP
@@ -70,7 +70,7 @@ class ServersStory(Story):
         self._deliver(Source.SERVER, by_part=(replace(count, covered_seconds=seconds),))
         return self
 
-    def with_a_week_of(self, per_second: float) -> "ServersStory":
+    def with_a_week_of(self, per_second: float) -> ServersStory:
         """Let the ledger know a steady week at the servers."""
         past = dict.fromkeys(range(int(START) // 300 * 300 - 8 * 86_400, int(START), 300), 300 * per_second)
         self.traffic.stops.flows["servers"].volume.adopt(past, self.evaluator.at)

@@ -29,7 +29,7 @@ class TenantsStory(ServersStory):
     def _parse(self, services, _sections):
         return parse(json.dumps({"services": services, **self._sections}), "story.yaml")
 
-    def serve(self, seconds: int, statuses=None, extra=None) -> "TenantsStory":
+    def serve(self, seconds: int, statuses=None, extra=None) -> TenantsStory:
         """Let time pass. ``extra`` are further requests a second, by tenant and status."""
         self._statuses = statuses or {}
         self._extra = extra or {}
@@ -55,7 +55,7 @@ class TenantsStory(ServersStory):
             refused_successes=dict(refused),
         )
 
-    def resolve(self) -> "TenantsStory":
+    def resolve(self) -> TenantsStory:
         """Resolve the latest incident by hand."""
         self.act("resolve", self.sent[-1].incident.id)
         return self

@@ -60,7 +60,7 @@ class WritersStory(Story):
         self._random = random.Random(seed)
         self._problem = None
 
-    def play(self, seconds: int, share_at: Callable[[int], float] = lambda _: 0.0) -> "WritersStory":
+    def play(self, seconds: int, share_at: Callable[[int], float] = lambda _: 0.0) -> WritersStory:
         """Let time pass. ``share_at`` gives the failed share of the server with each number."""
         for _ in range(seconds):
             now = START + self.second + 0.9

@@ -100,7 +100,7 @@ class Engine:
         """Note what it has sent so far, and kill it if its time has come."""
         try:
             status, body = ask(self.port, "GET", "/v1/pages")
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return
         if status != 200:
             return

@@ -65,7 +65,7 @@ def has_ended(pid):
     """Return whether a process is gone, or is an orphan's remains that a container's first process does not collect."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "Z"
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return True
 
 

@@ -1,14 +1,10 @@
 """Every format gives the same request, in every wrapper and whatever a stranger writes into it."""
 
-import importlib
-import inspect
 import pickle
-import pkgutil
 import re
 
 import pytest
 
-from collector.logs import lines
 from tests.collector.logs.lines.samples import GIVEN, KNOWN, SAMPLES, WRAPPERS, text_of, verdicts
 from tests.collector.logs.sample_lines import ENDED_AT, good, judged
 from tests.collector.logs.stored_log import Pushed, append
@@ -86,14 +82,3 @@ def test_no_line_address_or_query_string_is_stored(name, part, path, follow):
 
     assert not re.search(rb"private|198\.51", stored.replace(bytes(path), b""))
     assert pushed.unreadable == followed.unreadable <= 2
-
-
-def test_no_group_is_possessive():
-    """Python before 3.11.5 matches those wrongly."""
-    possessive = re.compile(r"(?<!\\)\)(?:[*+?]|\{+[\w,{}]+\})\+")
-    for module in pkgutil.iter_modules(lines.__path__, f"{lines.__name__}."):
-        imported = importlib.import_module(module.name)
-        values = [*vars(imported).values(), *getattr(imported, "TEXT_FORMATS", ())]
-        patterns = [getattr(value, "pattern", value) for value in values]
-        for text in [inspect.getsource(imported), *(each for each in patterns if isinstance(each, str))]:
-            assert not possessive.search(text), module.name
