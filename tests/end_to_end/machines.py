@@ -26,8 +26,8 @@ DOMAIN = "example.org"
 STAND_INS = r"""
 as_user() {
     local as="setpriv --reuid $1 --regid $2 --clear-groups"
-    # The checkout under test may be in a private folder.
-    $as test -r "$VENV/pyvenv.cfg" || as+=" --inh-caps +dac_read_search --ambient-caps +dac_read_search"
+    # The checkout under test, or the Python to which it links, may be in a private folder.
+    $as test -r "$VENV/bin/python" || as+=" --inh-caps +dac_read_search --ambient-caps +dac_read_search"
     echo "$as"
 }
 runuser() { $(as_user $2 $(id -g $2)) "${@:4}"; }
