@@ -18,6 +18,7 @@ from fivenines.config.setting_checks import check_file, check_form
 from fivenines.config.shorthand import Watched
 from fivenines.config.variable_needs import is_stand_in
 from fivenines_core.io.certificates import UnusableFile
+from fivenines_core.io.nats_access import require_packages
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
@@ -45,6 +46,7 @@ def find_problems(config: Config, files_of: Collection[str], *, permissions: boo
     """
     problems = list(_setting_problems(config, _settings_of(config, SECTIONS), files_of))
     yield from (problem for _, problem in problems)
+    yield from _jetstream_problems(config, files_of)
     reported_entries = {_entry_of(key) for key, _ in problems}
     if "canary" in files_of:
         yield from check_problems(config, skip=reported_entries, permissions=permissions)
@@ -88,6 +90,16 @@ def malformed_settings(config: Config) -> list[str]:
     settings = (setting for setting in _settings_of(config, SECTIONS) if not setting.key.startswith(checked_apart))
     problems = _setting_problems(config, settings, files_of=())
     return list(dict.fromkeys(problem for _, problem in problems))
+
+
+def _jetstream_problems(config: Config, sections: Collection[str]) -> Iterator[str]:
+    """Yield a line for each of these sections that uses JetStream, if this machine lacks its extra."""
+    for section, access in (("canary", config.canary.jetstream), ("collector", config.collector.jetstream)):
+        if access is not None and section in sections:
+            try:
+                require_packages(access, "JetStream")
+            except ValueError as error:
+                yield _at(config, (section, "jetstream"), str(error))
 
 
 def _apprise_problems(config: Config, skip: Collection[str]) -> Iterator[str]:

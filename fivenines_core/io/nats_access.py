@@ -48,7 +48,7 @@ class NatsAccess(Frozen):
 def require_packages(access: NatsAccess, setting: str) -> None:
     """Raise ``ValueError`` if a package that ``setting`` needs is not installed."""
     if find_spec("nats") is None:
-        raise ValueError(f"{setting} needs nats-py: python -m pip install 'nats-py>=2.10'")
+        raise ValueError(f"{setting} needs nats-py: python -m pip install 'nats-py>=2.13'")
     if (access.credentials_file or access.nkey_file) and find_spec("nkeys") is None:
         raise ValueError(f"{setting}: credentials and NKeys need nkeys: python -m pip install 'nats-py[nkeys]'")
 
