@@ -1,6 +1,7 @@
 """Discovery with a real API server and Traefik, at its default timing. The stories run side by side, in one cluster."""
 
 import json
+import math
 import re
 import time
 from collections.abc import Callable
@@ -14,6 +15,7 @@ from tests.deployed.routed_cluster import DOMAIN, RoutedCluster, http_route, rou
 pytestmark = pytest.mark.proof(part="deployments")
 SITES = ["steady", "dying", "deleted", "secure", "moving", "preview"]
 SHARED_PORT, DYING_PORT, STEADY_PORT = 9000, 9001, 9002
+STEP_SECONDS = 10
 
 
 def timed(what: str, condition: Callable[[], object], since: float) -> float:
@@ -65,6 +67,16 @@ def add_sites(routed: RoutedCluster) -> None:
     timed("all have a result", lambda: set(states(routed).values()) == {"ok"}, created_at)
 
 
+def finish_a_step_of_the_history() -> int:
+    """Wait until a step with some watched seconds has ended, and return its end.
+
+    A probe may fail while a host changes its route. That would also lower the uptime of a step that was still open.
+    """
+    end = math.ceil((time.time() + 2) / STEP_SECONDS) * STEP_SECONDS
+    wait_for("the end of the step", lambda: time.time() > end)
+    return end
+
+
 def lose_the_api(routed: RoutedCluster) -> None:
     """Take the API away in three ways. None may change what is watched."""
     watched = states(routed).keys()
@@ -105,10 +117,8 @@ def test_hosts_are_watched_through_changes_of_the_cluster_and_without_its_api(tm
         assert states(routed).keys() == {"written"}
         add_sites(routed)
 
-        watched_until = time.time()
-        history = (
-            f"/v1/history?service=moving.{DOMAIN}&only=uptime&start={watched_until - 60:.0f}&end={watched_until:.0f}"
-        )
+        watched_until = finish_a_step_of_the_history()
+        history = f"/v1/history?service=moving.{DOMAIN}&only=uptime&start={watched_until - 60}&end={watched_until}"
         routed.apply(http_route("moving"))
         routed.shell.run("""
             kubectl -n shop annotate ingress steady fivenines/page_after=10s
