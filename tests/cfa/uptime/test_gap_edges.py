@@ -75,6 +75,12 @@ async def test_a_dead_proxy_is_dated_for_each_service_of_its_log(tmp_path, monke
         logged = [lines(name, at) for at, name in sorted(requests) if not start <= at < end]
         append(path, "".join([*logged, lines("admin", start + 1_000, status=403)]))
 
+    async def find_gaps(site, name):
+        """Return the gaps and the left-out gaps within the log. The silence after its last line may be a gap too."""
+        found = await site.outages(name)
+        log_end = site.failed_at + 2 * HOUR
+        return [[gap for gap in found[kind] if gap[1] <= log_end] for kind in ("gaps", "left_out_gaps")]
+
     configure = LoggedMonth.configure
 
     def with_four_services(site, **_):
@@ -88,7 +94,5 @@ async def test_a_dead_proxy_is_dated_for_each_service_of_its_log(tmp_path, monke
         for name in per_hour:
             expected = [pytest.approx(dead(site), abs=180 if name == "admin" else 45)]
             # The engine may learn of the lines' times only after the ledger has their counts.
-            while (found := await site.outages(name))["gaps"] != expected or (
-                found["left_out_gaps"] != (expected if name == "admin" else [])
-            ):
+            while await find_gaps(site, name) != [expected, expected if name == "admin" else []]:
                 await asyncio.sleep(1)
