@@ -64,22 +64,18 @@ async def test_a_dead_proxy_is_dated_for_each_service_of_its_log(tmp_path, monke
         return site.failed_at + 1_020, site.failed_at + 1_020 + 3_300
 
     def write_log(site, path):
-        """Write two hours on each of three days. While the proxy is dead, a firewall still refuses admin's callers."""
+        """Write two hours of each day until now. While the proxy is dead, a firewall still refuses admin's callers."""
         start, end = dead(site)
+        # If the log ended with the outage's day, the silence since then would be a gap too, once it exceeds a week.
+        later_days = range(1, int(site.now() - site.failed_at) // DAY + 1)
         requests = [
-            (site.failed_at - days * DAY + dice.randrange(2 * HOUR), name)
-            for days in range(3)
+            (site.failed_at + days * DAY + dice.randrange(2 * HOUR), name)
+            for days in (0, -1, -2, *later_days)
             for name, count in per_hour.items()
             for _ in range(2 * count)
         ]
-        logged = [lines(name, at) for at, name in sorted(requests) if not start <= at < end]
+        logged = [lines(name, at) for at, name in sorted(requests) if at < site.now() and not start <= at < end]
         append(path, "".join([*logged, lines("admin", start + 1_000, status=403)]))
-
-    async def find_gaps(site, name):
-        """Return the gaps and the left-out gaps within the log. The silence after its last line may be a gap too."""
-        found = await site.outages(name)
-        log_end = site.failed_at + 2 * HOUR
-        return [[gap for gap in found[kind] if gap[1] <= log_end] for kind in ("gaps", "left_out_gaps")]
 
     configure = LoggedMonth.configure
 
@@ -94,5 +90,7 @@ async def test_a_dead_proxy_is_dated_for_each_service_of_its_log(tmp_path, monke
         for name in per_hour:
             expected = [pytest.approx(dead(site), abs=180 if name == "admin" else 45)]
             # The engine may learn of the lines' times only after the ledger has their counts.
-            while await find_gaps(site, name) != [expected, expected if name == "admin" else []]:
+            while (found := await site.outages(name))["gaps"] != expected or (
+                found["left_out_gaps"] != (expected if name == "admin" else [])
+            ):
                 await asyncio.sleep(1)
