@@ -3,9 +3,8 @@
 For example, the template ``$host [$time_local] "$request" $status`` becomes one regular expression with the groups
 ``host``, ``time``, ``method``, ``path`` and ``status``. Most variables match up to the character that follows them.
 
-Almost no pattern here backtracks (hence ``*+``), so a line takes linear time. Python looks for one character, as in
-``[^"]``, several times as fast as for one of a set, so the long fields are written in that way. Neither does a
-group in ``(?>…)`` backtrack.
+Almost no pattern here backtracks (hence ``*+`` and ``(?>…)``), so a line takes linear time. Python looks for one
+character, as in ``[^"]``, several times as fast as for one of a set, so the long fields are written in that way.
 """
 
 import re
