@@ -187,7 +187,9 @@ class Routes:
         """Return those of the ``names`` to which the routes send the incident. The log is always kept."""
         if not self._routes:
             return names
-        routes = [route for route in self._routes if _takes(route, incident, severity)]
+        # A route whose destinations accept only tickets is no route for a page, which would otherwise reach nobody.
+        usable = [route for route in self._routes if any(name in names for name in route.to)]
+        routes = [route for route in usable if _takes(route, incident, severity)]
         resources = _further_resources(incident, affected)
         # If api/acme and api/globex fail, the enclosing scope is the service api, and each tenant has a single scope.
         # ``for_all`` are the routes that match the enclosing scope. ``for_each`` has a list of routes for each single

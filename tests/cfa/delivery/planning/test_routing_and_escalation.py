@@ -282,6 +282,22 @@ def test_routes_choose_by_severity_scope_and_table() -> None:
     assert routed(settings, "ticket", incident(category="durability")) == ("log", "board")
 
 
+@pytest.mark.parametrize(
+    ("to", "paged", "ticketed"),
+    [
+        (["board"], ("log", "oncall"), ("log", "board")),
+        (["log"], ("log",), ("log",)),  # the log accepts pages, so this is what was asked for
+    ],
+)
+def test_a_route_to_destinations_for_tickets_does_not_swallow_pages(to, paged, ticketed) -> None:
+    settings = config(
+        {"name": "oncall"}, {"name": "board", "severities": ["ticket"]}, routes=[{"tables": ["shop"], "to": to}]
+    )
+    shop = incident(scope={"service": "shop"})
+    assert routed(settings, "page", shop) == paged
+    assert routed(settings, "ticket", shop) == ticketed
+
+
 def test_a_loss_of_monitoring_is_sent_to_every_destination() -> None:
     """Severities and routes do not apply, because no page could be sent in that state."""
     settings = config({"name": "oncall"}, {"name": "board"}, routes=[{"scope": {"zone": ["az1"]}, "to": ["board"]}])
