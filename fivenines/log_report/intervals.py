@@ -23,6 +23,8 @@ LEAST_LOST_SHARE = 1 / 4
 BURST_FACTOR = 5
 BURST_INTERVALS = 3
 BURST_FAILURES = 10
+ALIKE_FACTOR = 3
+"""Failures are about as many as the lost successes if they differ by at most this factor. Callers retry, or leave."""
 
 
 class Slump(NamedTuple):
@@ -73,7 +75,7 @@ class Intervals:
             for first, stop in _runs_of(2 * failed >= good):
                 count = stop - first
                 usual = (good[max(0, first - count) : first].sum() + good[stop : stop + count].sum()) / 2
-                if usual - good[first:stop].sum() >= max(LEAST_LOST_SUCCESSES, LEAST_LOST_SHARE * usual):
+                if _is_clear_loss(usual - good[first:stop].sum(), usual):
                     yield Slump(part, starts[first], starts[stop - 1] + INTERVAL_SECONDS, int(failed[first:stop].sum()))
 
     def have_burst_of(self, failures: Sums) -> bool:
@@ -93,6 +95,33 @@ class Intervals:
                     return True
         return False
 
+    def have_lost_successes_to(self, failures: Sums) -> bool:
+        """Return whether about as many successes are missing as there are ``failures``, from their first to their last.
+
+        That is asked of the whole service, and of the part with most of them. The usual successes are those of as long
+        a time before and after.
+        """
+        worst_part = int(np.bincount(failures.part, failures.failed).argmax())
+        for part in (WHOLE_SERVICE, worst_part):
+            own = Intervals(failures)._sums_of(part)
+            lost, usual = self._lost_and_usual_successes(part, own.start[0], own.start[-1] + INTERVAL_SECONDS)
+            if _is_clear_loss(lost, usual) and lost / ALIKE_FACTOR <= own.failed.sum() <= lost * ALIKE_FACTOR:
+                return True
+        return False
+
+    def _lost_and_usual_successes(self, part: int, start: int, end: int) -> tuple[float, float]:
+        seconds = end - start
+        earliest = max(start - seconds, self._sums.start[0])
+        latest = min(end + seconds, self._sums.start[-1] + INTERVAL_SECONDS)
+        seconds_around = latest - earliest - seconds
+        if 2 * seconds_around < seconds:  # the log has too little other time to show what is usual
+            return 0.0, 0.0
+        starts, good, _ = self._counts_of(part)
+        inside = good[(start <= starts) & (starts < end)].sum()
+        around = good[(earliest <= starts) & (starts < latest)].sum() - inside
+        usual = around * seconds / seconds_around
+        return usual - inside, usual
+
     def _counts_of(self, part: int) -> tuple[Ints, Ints, Ints]:
         """Return the start, the successes and the failures of each interval in which a part has requests."""
         own = self._sums_of(part)
@@ -104,6 +133,19 @@ class Intervals:
             return self._sums
         first, stop = self._sorted_parts.searchsorted([part, part + 1])
         return Sums._make(column[self._by_part[first:stop]] for column in self._sums)
+
+
+def difference(sums: Sums, others: Sums) -> Sums:
+    """Return the requests of ``sums`` that are not among the ``others``, as those of a single part."""
+    starts, rows = np.unique(np.concatenate([sums.start, others.start]), return_inverse=True)
+    good = np.bincount(rows, np.concatenate([sums.good, -others.good])).astype(np.int64)
+    failed = np.bincount(rows, np.concatenate([sums.failed, -others.failed])).astype(np.int64)
+    kept = np.flatnonzero(good + failed > 0)
+    return Sums(starts[kept], np.zeros_like(kept), good[kept], failed[kept])
+
+
+def _is_clear_loss(lost: float, usual: float) -> bool:
+    return lost >= max(LEAST_LOST_SUCCESSES, LEAST_LOST_SHARE * usual)
 
 
 def _runs_of(is_chosen: Mask) -> list[list[int]]:

@@ -14,7 +14,7 @@ from cfa.reports.model.report import Report, ReportedDowntime
 from cfa.uptime.timeline import Uptime
 from collector.logs.interval_sums import Sums
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog
-from fivenines.log_report.intervals import Intervals
+from fivenines.log_report.intervals import Intervals, difference
 from fivenines.log_report.kind_tally import WHOLE_SERVICE, KindTally, Suspect
 from fivenines_core.model.spans import length
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -107,15 +107,28 @@ def _try(suspects: Mapping[str, Suspect], judged: JudgedLog, judge_without: Judg
         return None
     first = suspects[names[0]]
     remaining = after[names[0]].figures if names[0] in after else None
-    return Doubt(first, names, remaining, may_hide_outage(judged, without, is_dead=first.is_dead), is_tried=True)
+    may_hide = may_hide_outage(judged, without, is_dead=first.is_dead) or _have_own_slump(judged, without)
+    return Doubt(first, names, remaining, may_hide, is_tried=True)
+
+
+def _have_own_slump(judged: JudgedLog, without: JudgedLog) -> bool:
+    """Return whether the requests that are left out have a slump among themselves.
+
+    The outage of a rarely used route is too small to make one in the service.
+    """
+    everything = judged.sums()
+    others = without.log.sums.between(everything.start[0], everything.start[-1] + INTERVAL_SECONDS)
+    return any(Intervals(difference(everything, others)).slumps())
 
 
 def _may_replace_successes(suspect: Suspect, tally: KindTally, sums: Sums) -> bool:
     """Return whether a suspect has a burst, or half of the failures in a slump, in the service or in any tenant."""
-    if suspect.is_dead:  # it had no successes to lose, and only seems to replace those of the day if it calls at night
-        return False
     own = tally.failures_of(suspect, sums)
     intervals = Intervals(sums)
+    if suspect.is_dead:
+        # Robots come in bursts, and at night they seem to make a slump. But a broken release under new paths, a new
+        # host or a new user agent has never worked either, and its failures are the successes that are missing.
+        return intervals.have_lost_successes_to(own)
     for slump in intervals.slumps():
         is_of_part = (own.part == slump.part) | (slump.part == WHOLE_SERVICE)
         if 2 * own.failed[is_of_part & (slump.start <= own.start) & (own.start < slump.end)].sum() >= slump.failed:

@@ -3,6 +3,7 @@
 import re
 import shlex
 from datetime import UTC, datetime, timedelta
+from itertools import cycle
 from pathlib import Path
 
 import pytest
@@ -209,6 +210,51 @@ def test_no_option_would_leave_out_failures_that_took_the_place_of_successes(out
     Path("fivenines.yaml").write_text(SLA)
     _, messages = report(REAL_OUTAGES[outage], *options)
     assert "missed" in messages
+    assert "excluded" not in messages
+
+
+def with_a_broken_release(seconds, **values):
+    """A request every ten seconds for four hours. Those of these ``seconds`` have other values, and fail."""
+    healthy = requests([second for second in range(0, 4 * HOUR, 10) if second not in seconds])
+    return healthy + requests(seconds, status=500, **values)
+
+
+ALL_MOVED = with_a_broken_release(SECOND_HOUR[::10], path="/v2/cart")
+NEW_PATHS = [each.replace("/v2/cart", f"/v2/{name}") for each, name in zip(ALL_MOVED, cycle(["cart", "pay", "help"]))]
+BROKEN_RELEASES = {
+    "new paths": (NEW_PATHS, "3 paths that never worked"),
+    "one tenant's new paths": (NEW_PATHS + BUSY_NEIGHBOUR, "3 paths that never worked"),
+    "a new app": (with_a_broken_release(SECOND_HOUR[::30], agent="ShopApp/2.0"), "the user agent “ShopApp/2.0”"),
+    "a new host": (with_a_broken_release(range(3 * HOUR, 4 * HOUR, 20), host="new"), "the host new"),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [DAY, ("--sla", "gold", *DAY)], ids=["objective", "SLA"])
+@pytest.mark.parametrize("release", BROKEN_RELEASES)
+def test_no_option_would_leave_out_a_release_that_has_never_worked(release, options):
+    Path("fivenines.yaml").write_text(SLA)
+    lines, kind = BROKEN_RELEASES[release]
+    _, messages = report(lines, *options)
+    assert re.search(f"rests on requests (for|from) {kind}.*this may be a real outage", messages)
+    assert "excluded" not in messages
+
+
+@pytest.mark.slow
+def test_a_sweep_on_top_of_the_usual_successes_gets_its_option():
+    lines = steady(range(0), 200) + requests(SECOND_HOUR[::10], status=503, agent="Crawler/1.0")
+    assert [said for _, said, _ in notes_in(report(lines)[1])] == ["requests from the user agent “Crawler/1.0”"]
+
+
+@pytest.mark.slow
+def test_no_option_would_leave_out_the_outage_of_a_rarely_used_route():
+    """Its requests are too few for a slump of the service, and too far apart for a burst."""
+    seconds = range(0, 2 * DAY_SECONDS, 1_500)
+    outage = seconds[40:70]
+    working = requests([second for second in seconds if second not in outage], path="/checkout")
+    lines = requests(range(0, 2 * DAY_SECONDS, 30)) + working + requests(outage, status=500, path="/checkout")
+    _, messages = report(lines)
+    assert re.search("rests on requests for /checkout.*this may be a real outage", messages)
     assert "excluded" not in messages
 
 
