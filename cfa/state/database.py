@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
+from threading import RLock
 from typing import Any, NamedTuple, Self
 
 import msgspec
@@ -146,6 +147,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
     def __init__(self, path: Path) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-state")
+        self._submitting = RLock()  # reentrant, because a simulation runs each call on the loop's own thread
         self._file = StateFile(path, _create_schema)
         self._db = self._file.db
         self._polled: dict[Callable[..., Any], _PolledResult] = {}
@@ -166,10 +168,21 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         return self._file.repairs
 
     async def run[**P, T](self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Run one of this database's methods on its thread. If the file fails, it runs again on the copy in memory."""
-        return await asyncio.get_running_loop().run_in_executor(
-            self._thread, self._call, partial(work, *args, **kwargs)
-        )
+        """Run one of this database's methods on its thread. If the file fails, it runs again on the copy in memory.
+
+        Callers go on in the order of their calls, so nobody acts on a query that is older than a finished write.
+        """
+
+        def when_submitted() -> T:
+            # If a call finished while it was still being submitted, asyncio would return its result at once, ahead of
+            # the earlier results that wait in the loop's queue.
+            with self._submitting:
+                pass
+            return self._call(partial(work, *args, **kwargs))
+
+        with self._submitting:
+            result = asyncio.get_running_loop().run_in_executor(self._thread, when_submitted)
+        return await result
 
     async def run_on_disk[**P, T](self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Like :meth:`run`, for one transaction that must outlast a restart.
