@@ -8,7 +8,7 @@ from fivenines.config import Config
 from fivenines.config.discover import KubernetesEntry
 from fivenines.kubernetes.api import ListingFailed, list_objects
 from fivenines.kubernetes.deleted import without_replaced
-from fivenines.kubernetes.listing import Listing, Remark, follow_listings, unanswered_queries
+from fivenines.kubernetes.listing import Listing, Remark, follow_listings, routes_to_try, unanswered_queries
 from fivenines.kubernetes.route import Route
 from fivenines.kubernetes.services import service_name, written_names
 from fivenines.kubernetes.trial import Trial
@@ -46,7 +46,7 @@ async def find_routes(remembered: Sequence[Route], config: Config, now: float, t
     routes, remarks = follow_listings(remembered, listings, now)
 
     written = written_names(config)
-    wanted = [route for route in routes if route.schemes_to_try and route.entry_among(config.discovery_entries)]
+    wanted = [route for route in routes_to_try(routes, remembered) if route.entry_among(config.discovery_entries)]
     trial = Trial(config)
     await trial.run([route for route in wanted if service_name(route.host) not in written], trial_seconds)
     routes = [route.working_over(trial.schemes.get(route.key)) for route in routes]

@@ -86,6 +86,19 @@ def follow_listings(
     return sorted(kept.values(), key=oldest_first), remarks
 
 
+def routes_to_try(routes: Sequence[Route], remembered: Sequence[Route]) -> Iterator[Route]:
+    """Yield the routes whose scheme a probe can show now.
+
+    One that has borrowed HTTPS waits until the lender is no longer ``remembered``, because the lender may answer in its
+    place, even just after its deletion. That success would bind the route to HTTPS, and it would later page falsely.
+    """
+    lenders = {route.place for route in remembered if route.scheme == "https" and not route.is_scheme_borrowed}
+    for route in routes:
+        has_to_wait = route.is_scheme_borrowed and route.place in lenders
+        if route.schemes_to_try and not has_to_wait:
+            yield route
+
+
 def _listed_routes(listings: Sequence[Listing], now: float) -> tuple[list[Route], list[Remark]]:
     """Return each route whose host may be probed once, for the first entry that covers it, and remarks on the others."""
     covered: dict[tuple[str, ...], Route] = {}

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from fivenines.config import ConfigError, parse
 from fivenines.kubernetes import listing
 from fivenines.kubernetes.deleted import without_expired, without_replaced
-from fivenines.kubernetes.listing import Listing, follow_listings, unanswered_queries
+from fivenines.kubernetes.listing import Listing, follow_listings, routes_to_try, unanswered_queries
 from fivenines.kubernetes.objects import HttpRoute, Ingress
 from fivenines.kubernetes.services import service_name, services_of
 from tests.fivenines.kubernetes.cluster import NEW, http_route, ingress
@@ -246,6 +246,20 @@ def test_a_route_that_has_taken_anothers_place_is_tried_until_it_has_a_scheme_of
     (route,) = story.routes
     assert (route.scheme, route.schemes_to_try) == ("https", ("https", "http"))
     assert (route.working_over("http").scheme, route.working_over("http").schemes_to_try) == ("http", ())
+
+
+def test_a_route_is_not_tried_while_the_one_whose_place_it_takes_may_still_answer():
+    story = _Story()
+    story.list(ingress(SHOP))
+
+    def tried_after(*objects):
+        remembered = story.routes
+        story.list(*objects, now=115, works=False)
+        return [route.kind for route in routes_to_try(story.routes, remembered)]
+
+    assert tried_after(ingress(SHOP), http_route(SHOP)) == []
+    assert tried_after(http_route(SHOP)) == []  # the proxy may not have seen the deletion yet
+    assert tried_after(http_route(SHOP)) == ["HTTPRoute"]
 
 
 def test_a_host_that_had_a_certificate_does_not_fall_back_to_http_after_a_move():
