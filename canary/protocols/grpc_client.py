@@ -4,7 +4,7 @@ import contextlib
 from collections.abc import Mapping
 from time import monotonic
 
-from google.protobuf.wrappers_pb2 import Int32Value, StringValue  # type: ignore[import-untyped]
+from google.protobuf.wrappers_pb2 import Int32Value, StringValue
 from grpclib.client import Channel, UnaryUnaryMethod
 from grpclib.const import Status
 from grpclib.exceptions import GRPCError, StreamTerminatedError
