@@ -4,9 +4,9 @@ from pathlib import Path
 
 from collector.config.selector import Matcher
 from fivenines.config.additions import add_to_config
-from fivenines.discovery.candidates import Candidate
-from fivenines.discovery.known_programs import PROGRAMS
-from fivenines.discovery.program import Program
+from fivenines.guessing.candidates import Candidate
+from fivenines.guessing.known_programs import PROGRAMS
+from fivenines.guessing.program import Program
 
 PAGE = Path(__file__).parents[1] / "docs/reference/programs.md"
 _EXAMPLES = {

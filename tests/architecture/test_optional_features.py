@@ -16,7 +16,7 @@ OPTIONAL = {
     "collector": "audit clients.metric_receivers dynamodb.bulk.storage dynamodb.sdk export gateway.routes history "
     "jetstream logs scrape",
     "dashboards": "boards rules subscribing",
-    "fivenines": "analysis backup discovery dynamodb importing kubernetes log_report practice",
+    "fivenines": "analysis backup dynamodb guessing importing kubernetes log_report practice",
 }
 PROGRAM = """
 import asyncio, json, sys

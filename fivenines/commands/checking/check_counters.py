@@ -28,7 +28,7 @@ from collector.scrape.reading import read_confirmed
 from collector.scrape.replicas import INDISTINCT
 from collector.scrape.roster import Roster
 from collector.scrape.service_reader import Scrape, ServiceReader
-from fivenines.discovery.comparing import departures
+from fivenines.guessing.comparing import departures
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.status_counts import StatusCounts
 

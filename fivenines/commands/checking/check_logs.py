@@ -13,9 +13,9 @@ from collector.logs.verdicts import Verdict
 from fivenines.commands.checking.check_counters import CounterCheckResult
 from fivenines.commands.shared.route_lines import route_lines
 from fivenines.config import Config
-from fivenines.discovery.log_doubts import doubts_about_log, settings_for
-from fivenines.discovery.log_sample import LogSample
-from fivenines.discovery.log_tail import sample_log
+from fivenines.guessing.log_doubts import doubts_about_log, settings_for
+from fivenines.guessing.log_sample import LogSample
+from fivenines.guessing.log_tail import sample_log
 from fivenines.log_report.refusal.explaining import Spelling, as_yaml, explain
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
 from fivenines_core.model.formatting import join_names

@@ -69,7 +69,7 @@ def _route_of(log: LoggedRequests, pushed_logs: list[LoggedRequests]) -> str:
 
 def _with_state(result: CounterCheckResult, state: ScrapeState) -> CounterCheckResult:
     """Add what the collector has made of a log's lines since it started, or its doubts about pushed metrics."""
-    from fivenines.discovery.log_doubts import errors_that_count_as_good  # noqa: PLC0415 -- only if there is a log
+    from fivenines.guessing.log_doubts import errors_that_count_as_good  # noqa: PLC0415 -- only if there is a log
 
     doubts = [*state.warnings, *result.doubts]
     if state.statuses:

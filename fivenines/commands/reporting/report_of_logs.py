@@ -46,8 +46,8 @@ from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines.commands.shared.route_lines import robot_lines
 from fivenines.config import Config, ConfigError, parse
 from fivenines.config.customers import names_of
-from fivenines.discovery.log_doubts import health_checks_in
-from fivenines.discovery.log_sample import LogSample
+from fivenines.guessing.log_doubts import health_checks_in
+from fivenines.guessing.log_sample import LogSample
 from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement

@@ -22,7 +22,7 @@ from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.typed_command import typed_command
 from fivenines.config import Config, default_file
 from fivenines.config.ratios import parse_objective
-from fivenines.discovery.past import PAST_DAYS
+from fivenines.guessing.past import PAST_DAYS
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.io.quantities import parse_seconds

@@ -19,11 +19,11 @@ from fivenines.commands.shared.options import FINDING, fail
 from fivenines.commands.shared.progress import spinner
 from fivenines.config import Config, ConfigError, parse
 from fivenines.config.additions import add_to_config
-from fivenines.discovery.candidates import Candidate
-from fivenines.discovery.finding import ChoiceNeededError, FoundSource, NotFoundError, find_source
-from fivenines.discovery.log_names import is_log, log_source
-from fivenines.discovery.program import requests_in
-from fivenines.discovery.unknown_programs import UNKNOWN
+from fivenines.guessing.candidates import Candidate
+from fivenines.guessing.finding import ChoiceNeededError, FoundSource, NotFoundError, find_source
+from fivenines.guessing.log_names import is_log, log_source
+from fivenines.guessing.program import requests_in
+from fivenines.guessing.unknown_programs import UNKNOWN
 from fivenines.log_report.refusal.explaining import as_options
 from fivenines.log_report.remedies import HEALTH_CHECKS_HARM
 from fivenines_core.model.input_kinds import ListOf

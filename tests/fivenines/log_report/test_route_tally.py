@@ -8,7 +8,7 @@ from cfa.reports.rendering.route_wording import table
 from collector.config.logs import LoggedRequests
 from collector.logs.judging import NO_TIME_LIMIT
 from collector.logs.reader import ValidTimes
-from fivenines.discovery.log_sample import LogSample
+from fivenines.guessing.log_sample import LogSample
 from fivenines.log_report.refusal.excerpt import Excerpt
 from tests.collector.logs.sample_lines import NOW, line
 

@@ -13,8 +13,8 @@ import yaml
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from fivenines.discovery.log_names import is_log
-from fivenines.discovery.log_tail import SAMPLE_BYTES
+from fivenines.guessing.log_names import is_log
+from fivenines.guessing.log_tail import SAMPLE_BYTES
 from tests.collector.logs.sample_lines import WITH_HOST, line
 from tests.ports import free_port
 
@@ -222,7 +222,7 @@ def test_ask_proposes_settings_and_keeps_the_line_out_of_json():
 
 @pytest.mark.slow
 def test_a_line_of_a_long_file_is_numbered_from_the_end(monkeypatch):
-    monkeypatch.setattr("fivenines.discovery.log_tail.SAMPLE_BYTES", 1000)
+    monkeypatch.setattr("fivenines.guessing.log_tail.SAMPLE_BYTES", 1000)
     assert "access.log, line 9 from the end:" in ask(line() * 50 + "noise\n" * 9, status=1)
 
 

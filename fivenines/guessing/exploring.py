@@ -17,8 +17,8 @@ from collector.scrape.fetching import ScrapeError, fetch_url
 from collector.scrape.metrics_page import counter_names, list_counters, samples_of
 from collector.scrape.prometheus_response import parse_response
 from collector.scrape.reader import FetchLimits
-from fivenines.discovery.known_programs import KNOWN_METRICS
-from fivenines.discovery.program import Metrics, Samples
+from fivenines.guessing.known_programs import KNOWN_METRICS
+from fivenines.guessing.program import Metrics, Samples
 
 PAGE_PATHS = ("/metrics", "/actuator/prometheus", "/stats/prometheus")
 UNKNOWN_METRICS_MAX = 30

@@ -12,7 +12,7 @@ from collector.logs.open_file import OpenFile
 from collector.logs.positions import SeenFile, before_rotation
 from collector.logs.reader import ValidTimes
 from collector.logs.time_limit import PatternTimeLimit
-from fivenines.discovery.log_sample import LogSample
+from fivenines.guessing.log_sample import LogSample
 from fivenines.log_report.refusal.excerpt import Excerpt
 
 SAMPLE_BYTES = 8 * 1024 * 1024

@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from fivenines.config.counters import PUSHED_LOG
-from fivenines.discovery.finding import FoundSource
-from fivenines.discovery.past import PAST
+from fivenines.guessing.finding import FoundSource
+from fivenines.guessing.past import PAST
 from fivenines_core.model.input_kinds import ListOf
 
 _SCHEME_OR_PORT = re.compile(r"[^/]*:")

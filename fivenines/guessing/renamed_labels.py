@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from collector.config.selector import format_matchers, parse_matchers
 from collector.scrape.statuses import EXPORTED
-from fivenines.discovery.program import Failures, Program, Samples
+from fivenines.guessing.program import Failures, Program, Samples
 
 
 def with_renamed_labels(program: Program, samples: Samples) -> Program:

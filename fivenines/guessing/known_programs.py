@@ -1,6 +1,6 @@
 """The table of the programs whose counters ``watch`` knows. ``docs/reference/programs.md`` is generated from it (pure).
 
-Of several rows for one counter, the first that applies is taken. :class:`~fivenines.discovery.program.Program` explains
+Of several rows for one counter, the first that applies is taken. :class:`~fivenines.guessing.program.Program` explains
 the fields of a row.
 """
 
@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from collector.scrape.counter_doubts import CADDY_ERRORS
 from collector.scrape.websockets import RESETS
-from fivenines.discovery.program import Failures, Metrics, Program, grpc_codes, http_codes, requests_in
+from fivenines.guessing.program import Failures, Metrics, Program, grpc_codes, http_codes, requests_in
 
 _CADDY_RESPONSES = "caddy_http_request_duration_seconds_count"
 _CADDY_REQUESTS = "caddy_http_requests_total"

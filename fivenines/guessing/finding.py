@@ -13,12 +13,12 @@ from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import ScrapeError
 from collector.scrape.network import Network
 from fivenines.config.counters import server_url
-from fivenines.discovery.candidates import Candidate, candidates_in
-from fivenines.discovery.exploring import Explored, Explorer
-from fivenines.discovery.known_programs import LATE_RESPONSE, PROGRAMS, UNREPORTED_BY_CALLERS
-from fivenines.discovery.past import PAST
-from fivenines.discovery.program import USUAL_ROUTES
-from fivenines.discovery.unknown_programs import UNKNOWN
+from fivenines.guessing.candidates import Candidate, candidates_in
+from fivenines.guessing.exploring import Explored, Explorer
+from fivenines.guessing.known_programs import LATE_RESPONSE, PROGRAMS, UNREPORTED_BY_CALLERS
+from fivenines.guessing.past import PAST
+from fivenines.guessing.program import USUAL_ROUTES
+from fivenines.guessing.unknown_programs import UNKNOWN
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.traffic import TrafficSource
 

@@ -10,10 +10,10 @@ from collector.scrape.doubts import monitoring_label
 from collector.scrape.metrics_page import counter_names, samples_of
 from collector.scrape.outcomes import OutcomeRules
 from collector.scrape.statuses import spelt_out
-from fivenines.discovery.candidates import Candidate, candidates_in
-from fivenines.discovery.known_programs import KNOWN_METRICS
-from fivenines.discovery.program import Samples, requests_in
-from fivenines.discovery.unknown_programs import UNKNOWN
+from fivenines.guessing.candidates import Candidate, candidates_in
+from fivenines.guessing.known_programs import KNOWN_METRICS
+from fivenines.guessing.program import Samples, requests_in
+from fivenines.guessing.unknown_programs import UNKNOWN
 from fivenines_core.wire.categories import Outcome
 
 _REMEDY = "compare with the manual's page 'Known programs'"

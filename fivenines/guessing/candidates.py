@@ -14,10 +14,10 @@ from collector.config.selector import Matcher, Matchers, format_matchers, match_
 from collector.scrape.doubts import MONITORING_PATHS, is_monitoring_listener
 from collector.scrape.metrics_page import counter_names
 from collector.scrape.statuses import EXPORTED, possible_values
-from fivenines.discovery.known_programs import PROGRAMS
-from fivenines.discovery.program import Metrics, Program, Samples, requests_in
-from fivenines.discovery.renamed_labels import with_renamed_labels
-from fivenines.discovery.unknown_programs import UNKNOWN, program_of
+from fivenines.guessing.known_programs import PROGRAMS
+from fivenines.guessing.program import Metrics, Program, Samples, requests_in
+from fivenines.guessing.renamed_labels import with_renamed_labels
+from fivenines.guessing.unknown_programs import UNKNOWN, program_of
 from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.traffic import TrafficSource
 

@@ -12,7 +12,7 @@ from collector.config.selector import Matcher, format_matchers, match_any, parse
 from collector.logs.lines.log_format import DURATION, PATH, USER_AGENT
 from collector.logs.verdicts import COUNTED, LEFT_OUT, Verdict
 from collector.scrape.doubts import MONITORING_PATHS
-from fivenines.discovery.log_sample import LogSample
+from fivenines.guessing.log_sample import LogSample
 from fivenines.log_report.kind_tally import WHOLE_SERVICE
 from fivenines.log_report.remedies import HEALTH_CHECKS_HARM, describe_absent
 from fivenines_core.model.masking import without_secrets
