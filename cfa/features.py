@@ -4,8 +4,6 @@ Each feature is imported here only: at the start if it has work of its own, and 
 Its routes and the name of its task exist either way.
 """
 
-# ruff: noqa: PLC0415
-
 import asyncio
 from collections.abc import Callable
 from contextlib import AsyncExitStack
@@ -37,19 +35,26 @@ from fivenines_core.wire.api_subscriptions import (
     SUBSCRIBERS_PATH,
     UNSUBSCRIBE_PATH,
 )
+lazy from cfa.customers.contract_pages.live import ContractPages
+lazy from cfa.customers.pages import with_customer_pages
+lazy from cfa.customers.releasing import needs_review
+lazy from cfa.customers.service import Customers
+lazy from cfa.customers.subscriptions.service import Subscriptions
+lazy from cfa.delivery.customer_mail.account import MailAccount
+lazy from cfa.delivery.fire_drills.runner import FireDrillRunner
+lazy from cfa.deployments.gate.routes import GateApi
+lazy from cfa.deployments.mitigation import hooks
+lazy from cfa.deployments.mitigation.mitigator import Journal, Mitigator
+lazy from cfa.detectors.tables_and_latency.routes import TablesApi
+lazy from cfa.excluding.computing import Computer
+lazy from cfa.excluding.recording_routes import RecordingApi
+lazy from cfa.excluding.routes import ExclusionsApi
+lazy from cfa.pagerduty.reader import AcknowledgementReader
+lazy from cfa.reports.publishing.weekly import ScheduledReports
+lazy from cfa.reports.routes import ReportsApi
 
-if TYPE_CHECKING:
-    from cfa.customers.service import Customers
-    from cfa.customers.subscriptions.service import Subscriptions
-    from cfa.delivery.customer_mail.account import MailAccount
-    from cfa.delivery.fire_drills.runner import FireDrillRunner
-    from cfa.deployments.gate.routes import GateApi
-    from cfa.deployments.mitigation.mitigator import CallHook, Mitigator
-    from cfa.detectors.tables_and_latency.routes import TablesApi
-    from cfa.excluding.computing import Computer
-    from cfa.excluding.recording_routes import RecordingApi
-    from cfa.excluding.routes import ExclusionsApi
-    from cfa.reports.routes import ReportsApi
+if TYPE_CHECKING:  # a dataclass reads the types of its fields, which would carry out a lazy import
+    from cfa.deployments.mitigation.mitigator import CallHook
 
 MITIGATION_JOURNAL = "mitigation.json"
 
@@ -137,8 +142,6 @@ class Features:
         planner = self.engine.committer.planner
         tasks: dict[str, Work] = {}
         for name, settings in planner.routes.with_api_key.items():
-            from cfa.pagerduty.reader import AcknowledgementReader
-
             reader = AcknowledgementReader(name, settings, self.engine, self.database, monotonic)
             stack.push_async_callback(reader.close)
             # Reminders and escalations wait briefly while the reader asks whether the page was acknowledged there.
@@ -151,8 +154,6 @@ class Features:
     @cached_property
     def gate(self) -> GateApi:
         """The deployment gate."""
-        from cfa.deployments.gate.routes import GateApi
-
         return GateApi(self.engine, self.store_name)
 
     @cached_property
@@ -164,9 +165,6 @@ class Features:
     @cached_property
     def mitigator(self) -> Mitigator:
         """Automatic mitigation."""
-        from cfa.deployments.mitigation import hooks
-        from cfa.deployments.mitigation.mitigator import Journal, Mitigator
-
         engine = self.engine
 
         async def note(incident: str, text: str) -> None:
@@ -192,8 +190,6 @@ class Features:
 
     @cached_property
     def _drills(self) -> FireDrillRunner:
-        from cfa.delivery.fire_drills.runner import FireDrillRunner
-
         config = self.engine.config
         drills = FireDrillRunner(
             config.fire_drill, config.region, self.database, self.engine.committer, clock=self.clock
@@ -216,8 +212,6 @@ class Features:
 
     @cached_property
     def _reports(self) -> ReportsApi:
-        from cfa.reports.routes import ReportsApi
-
         api = ReportsApi(self.engine.config, self.database, self.uptime, self.clock)
         self.stack.push_async_callback(api.close)
         return api
@@ -227,16 +221,12 @@ class Features:
         if not config.all_reports:
             # Forget how far each report had got, so that one that is added again starts with its next edition.
             return lambda: database.run(database.set_report_marks, {})
-        from cfa.reports.publishing.weekly import ScheduledReports
-
         return ScheduledReports(config, database, self.uptime.record, self.clock, self.permit).run
 
     # --- customers and exclusions ---
 
     @cached_property
     def _customers(self) -> Customers:
-        from cfa.customers.service import Customers
-
         return Customers(
             self.engine, self.database, self.uptime, self.terms, account=self._mail_account, clock=self.clock
         )
@@ -245,8 +235,6 @@ class Features:
     def _mail_account(self) -> MailAccount | None:
         if self.engine.config.customer_mail_server is None:
             return None
-        from cfa.delivery.customer_mail.account import MailAccount
-
         return MailAccount(self.engine.config, self.clock, self.permit)
 
     async def customer_tasks(self, stack: AsyncExitStack) -> dict[str, Work]:
@@ -269,9 +257,6 @@ class Features:
         """Let status pages follow their customers' contracts, and return the task that computes their figures."""
         if not self.engine.config.customers:
             return {}
-        from cfa.customers.contract_pages.live import ContractPages
-        from cfa.customers.releasing import needs_review
-
         sent = self._customers.sent
         pages = ContractPages(
             self.engine, self.uptime, self.terms, sent_versions=sent.versions, needs_review=needs_review
@@ -290,20 +275,14 @@ class Features:
 
     @cached_property
     def _exclusions(self) -> ExclusionsApi:
-        from cfa.excluding.routes import ExclusionsApi
-
         return ExclusionsApi(self.engine, self.uptime, self.operators, self._computer)
 
     @cached_property
     def _recording(self) -> RecordingApi:
-        from cfa.excluding.recording_routes import RecordingApi
-
         return RecordingApi(self.engine, self.uptime, self.operators, self._computer)
 
     @cached_property
     def _computer(self) -> Computer:
-        from cfa.excluding.computing import Computer
-
         def was_sent(customer: str, period: str) -> bool:
             return bool(self._customers.sent.versions(customer, period))
 
@@ -313,8 +292,6 @@ class Features:
 
     @cached_property
     def _subscriptions(self) -> Subscriptions:
-        from cfa.customers.subscriptions.service import Subscriptions
-
         return Subscriptions(self.engine, self.database, self.status_pages, self._mail_account)
 
     async def _load_subscriptions(self) -> Work:
@@ -331,13 +308,9 @@ class Features:
     @cached_property
     def _tables(self) -> TablesApi:
         """Queries of the evaluator's counters. The counter pipeline replaces them with queries of its own."""
-        from cfa.detectors.tables_and_latency.routes import TablesApi
-
         return TablesApi(lambda: self.engine.evaluator.require_counters().counter_set)
 
     async def _open_counter_pipeline(self, collector: CollectorClient) -> Work:
-        from cfa.detectors.tables_and_latency.routes import TablesApi
-
         engine = self.engine
         objective = engine.evaluator.statistics.objective
         pipeline = await open_counter_pipeline(engine.config, objective, self.database, collector, engine.committer)
@@ -351,8 +324,6 @@ async def with_generated_pages(config: CfaConfig, database: EngineDatabase) -> C
     """Return the configuration with the customers' status pages, whose names are kept with the engine's state."""
     if not config.customers:
         return config
-    from cfa.customers.pages import with_customer_pages
-
     return with_customer_pages(config, await database.run(database.page_key))
 
 

@@ -64,10 +64,13 @@ from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.status_page import parts_on
 from fivenines_core.wire.api_monitoring import Delivery
+lazy from cfa.engine.past_volumes import PastVolumeReader
+lazy from cfa.engine.usual_shares import UsualShareReader
+lazy from cfa.feeds.merged_feed import MergedFeed
+lazy from cfa.standby.pair import PairMember
 
-if TYPE_CHECKING:
+if TYPE_CHECKING:  # a dataclass reads the types of its fields, which would carry out a lazy import
     from cfa.deployments.mitigation.mitigator import CallHook
-    from cfa.standby.pair import PairMember
 
 logger = logging.getLogger("cfa")
 
@@ -82,8 +85,6 @@ async def open_feed(config: CfaConfig, database: EngineDatabase, stack: AsyncExi
     merge_order = await database.run(database.merge_order)
     if len(config.feed_urls) == 1 and not merge_order:
         return clients[config.feed_urls[0]]
-    from cfa.feeds.merged_feed import MergedFeed  # noqa: PLC0415
-
     merged = MergedFeed(clients, merge_order)
     stack.push_async_callback(merged.close)
     return merged
@@ -123,12 +124,8 @@ def look_after_engine(
         "rebuild": StatisticsRebuilder(engine, database, ledgers).run,
     }
     if services := engine.evaluator.services_without_usual_shares():
-        from cfa.engine.usual_shares import UsualShareReader  # noqa: PLC0415
-
         tasks["usual-shares"] = UsualShareReader(engine, ledgers, services).run
     if any(service.polled_sources for service in config.inventory.services.values()):
-        from cfa.engine.past_volumes import PastVolumeReader  # noqa: PLC0415
-
         tasks["past-volumes"] = PastVolumeReader(engine, ledgers).run
     return tasks
 
@@ -184,8 +181,6 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
         if config.pair is None:
             await run_active()
         else:
-            from cfa.standby.pair import PairMember  # noqa: PLC0415
-
             await database.run(database.track_changes)
             tls = collector_tls(config.collector_tls, *config.feed_urls)
             await PairMember(config, database, tls, build_access(config)).run(run_active, ready)

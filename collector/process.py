@@ -1,10 +1,7 @@
 """Entry point of the collector process: build its components and run them behind the HTTP server (shell).
 
-An optional feature is imported by the function that wires it, and only if it is configured. Where ``ledger`` is a
-string, it is the ledger's name.
+An optional feature is imported only if it is configured. Where ``ledger`` is a string, it is the ledger's name.
 """
-
-# ruff: noqa: PLC0415
 
 import asyncio
 import time
@@ -39,8 +36,18 @@ from fivenines_core.io import disk_watch
 from fivenines_core.io.http_client import http_session
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.series import ScrapeState
+lazy from collector.export.metrics import RemoteWriteMetrics
+lazy from collector.export.sender import RemoteWriteSender
+lazy from collector.history.index import HistoryIndex
+lazy from collector.history.retention import HistoryMaintainer, open_history
+lazy from collector.jetstream.intake import JetStreamIntake
+lazy from collector.logs.wiring import AccessLogs
+lazy from collector.scrape.checkpoint_files import CheckpointFiles
+lazy from collector.scrape.network import Network
+lazy from collector.scrape.scraper import Scraper
+lazy from collector.scrape.server_outcomes import ServerOutcomeJoiner
 
-if TYPE_CHECKING:
+if TYPE_CHECKING:  # a dataclass reads the types of its fields, which would carry out a lazy import
     from collector.history.reading import History
 
 Task = Callable[[], Coroutine[Any, Any, None]]
@@ -145,8 +152,6 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         clients.add_routes,
     ]
     if config.own_logs:
-        from collector.logs.wiring import AccessLogs
-
         logs = AccessLogs(shared, access.may_write)
         tasks.append(logs.run)
         list_states.append(logs.states)
@@ -156,8 +161,6 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     tasks += [counters.run, reader.keep_parts_rolled_up]
     tasks += _build_maintenance(config, ports, ledger, writer, history=history, metrics=metrics)
     if config.jetstream is not None:
-        from collector.jetstream.intake import JetStreamIntake
-
         folder, late = config.data_dir, config.late_seconds
         intake = JetStreamIntake(config.jetstream, writer, metrics, data_dir=folder, late_seconds=late, clock=clock)
         confirmations.add_listener(intake.queue_confirmations)
@@ -205,8 +208,6 @@ def _build_maintenance(
         partial(ports.watch_disk, config.data_dir, "collector"),
     ]
     if history is not None:
-        from collector.history.retention import HistoryMaintainer
-
         tasks.append(HistoryMaintainer(config, history, writer, metrics, clock=ports.clock).run)
     return tasks
 
@@ -215,9 +216,6 @@ def _open_history_if_enabled(config: CollectorConfig) -> History | None:
     """Open the history if it is enabled. It is imported late, because the Parquet library takes 30 MB of memory."""
     if not config.history.enabled:
         return None
-    from collector.history.index import HistoryIndex
-    from collector.history.retention import open_history
-
     return open_history(config, HistoryIndex(config.data_dir))
 
 
@@ -232,11 +230,6 @@ def _build_scraping(
         # With no router to ask about a failed probe, only the metric of such look-ups is kept up to date.
         writer.status.on_stored.append(metrics.count_unknown_routers)
         return list, []  # calling ``list`` gives no states
-    from collector.scrape.checkpoint_files import CheckpointFiles
-    from collector.scrape.network import Network
-    from collector.scrape.scraper import Scraper
-    from collector.scrape.server_outcomes import ServerOutcomeJoiner
-
     checkpoints = CheckpointFiles(
         config.data_dir / "scraped",
         ledger,
@@ -266,9 +259,6 @@ def _build_remote_write_senders(
     """
     if not config.remote_write:
         return []
-    from collector.export.metrics import RemoteWriteMetrics
-    from collector.export.sender import RemoteWriteSender
-
     metrics = RemoteWriteMetrics(registry)
     return [
         RemoteWriteSender(

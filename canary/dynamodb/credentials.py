@@ -12,6 +12,9 @@ import os
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+lazy from botocore.credentials import RefreshableCredentials
+lazy from botocore.session import Session
+
 from canary.dynamodb.signature import Signer
 
 logger = logging.getLogger("canary")
@@ -98,9 +101,6 @@ class SdkCredentials:
 
     def find(self) -> AccessKey:
         """Return the current key. Blocks on files, metadata services and STS. Raises :class:`NoCredentials`."""
-        from botocore.credentials import RefreshableCredentials  # noqa: PLC0415
-        from botocore.session import Session  # noqa: PLC0415
-
         try:
             if not isinstance(self._credentials, RefreshableCredentials):
                 self._credentials = Session(profile=self._profile).get_credentials()

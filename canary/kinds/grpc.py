@@ -14,6 +14,7 @@ from canary.kinds.server import ServerCheck, require_driver
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.input_kinds import Line
 from fivenines_core.model.settings import Holds, TokenFile
+lazy from canary.protocols.grpc_client import check_health  # needs an extra
 
 _RESERVED_NAMES = re.compile(r"grpc-.*|.*-bin|te|content-type|user-agent")
 
@@ -83,6 +84,4 @@ class GrpcCheck(ServerCheck):
 
     async def run(self, probe: Probe) -> None:
         """Make the call."""
-        from canary.protocols.grpc_client import check_health  # noqa: PLC0415 -- needs an extra
-
         await check_health(probe, self, self if self.tls else None, self.grpc_service, self._metadata())

@@ -17,6 +17,7 @@ from canary.kinds.server import require_driver
 from fivenines_core.model.host_names import NO_UNIX_SOCKETS
 from fivenines_core.model.input_kinds import Line
 from fivenines_core.model.settings import Public
+lazy from canary.protocols.postgres_client import Login, Route, open_session  # needs an extra
 
 _URL_PARAMETERS = {
     "user": "username",
@@ -115,8 +116,6 @@ class PostgresCheck(DatabaseCheck):
 
     async def run(self, probe: Probe) -> None:
         """Log in, run the query, and write."""
-        from canary.protocols.postgres_client import Login, Route, open_session  # noqa: PLC0415 -- needs an extra
-
         login = Login(self.username or "postgres", self.current_password(), self.database)
         async with open_session(Route(probe, self, self._tls_settings, self.sslmode), login) as session:
             if self.query:

@@ -5,7 +5,7 @@ import re
 from functools import cached_property
 from pathlib import Path
 from time import monotonic
-from typing import TYPE_CHECKING, Annotated, Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, JsonValue
 
@@ -18,9 +18,8 @@ from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.settings import File, Holds
 from fivenines_core.wire.categories import Phase
-
-if TYPE_CHECKING:
-    from canary.probes.function import Function
+lazy from canary.probes.function import Function, function_of
+lazy from canary.probes.process import Code
 
 
 class PythonCheck(SimpleKind):
@@ -68,9 +67,6 @@ class PythonCheck(SimpleKind):
     @cached_property
     def function(self) -> Function:
         """The function, as its file was at first use. Raises ``ValueError`` with the remedy."""
-        from canary.probes.function import function_of  # noqa: PLC0415 -- only for Python checks
-        from canary.probes.process import Code  # noqa: PLC0415
-
         code = Code(self.probe, *_read_file(self.probe)) if _names_file(self.probe) else Code(self.probe)
         return function_of(code, self.name)
 

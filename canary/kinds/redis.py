@@ -13,6 +13,7 @@ from canary.kinds.database import DatabaseCheck
 from canary.kinds.server import require_driver
 from fivenines_core.model.input_kinds import Line
 from fivenines_core.model.settings import Holds
+lazy from canary.protocols.redis_client import open_session  # needs an extra
 
 _READING_COMMANDS = frozenset(
     "DBSIZE ECHO EXISTS GET HEXISTS HGET HGETALL HLEN INFO LASTSAVE LINDEX LLEN LRANGE MGET PING PTTL ROLE SCARD "  # noqa: SIM905
@@ -89,8 +90,6 @@ class RedisCheck(DatabaseCheck):
 
     async def run(self, probe: Probe) -> None:
         """Log in, send the command, and write."""
-        from canary.protocols.redis_client import open_session  # noqa: PLC0415 -- needs an extra
-
         async with probe.stream(self) as streams:
             if self.tls:
                 await probe.start_tls(streams[1], self, self.host)

@@ -19,6 +19,7 @@ from pathlib import Path
 from time import monotonic
 from types import ModuleType
 from typing import Any
+lazy from importlib.metadata import entry_points
 
 from canary.probes.python import GROUP, Probe, ProbeContext, ProbeFailed
 
@@ -111,8 +112,6 @@ def _load(name: str, path: str, source: bytes) -> Probe:
 
 
 def _from_entry_point(name: str) -> object:
-    from importlib.metadata import entry_points  # noqa: PLC0415 -- a function in a file does not need its memory
-
     offered = {entry.name: entry for entry in entry_points(group=GROUP)}
     if name not in offered:
         raise ValueError(

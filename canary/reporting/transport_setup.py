@@ -19,6 +19,7 @@ from canary.reporting.transport import Transport
 from canary.schedule.plan import Host
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.full_disk import unless_disk_full
+lazy from canary.reporting.jetstream import JetStreamConfirmationSource, JetStreamTransport
 
 logger = logging.getLogger("canary")
 
@@ -87,8 +88,6 @@ def build_transports(config: CanaryConfig, token: Secret, rank: int) -> list[Tra
     Raises ``ValueError`` when JetStream is configured and its client is not installed.
     """
     if config.jetstream is not None:
-        from canary.reporting.jetstream import JetStreamTransport  # noqa: PLC0415 -- only for JetStream
-
         return [JetStreamTransport(config.jetstream)]
     urls = config.collectors
     first = rank % len(urls)
@@ -101,8 +100,6 @@ def confirmation_sources(config: CanaryConfig, token: Secret) -> list[Confirmati
     if not config.confirm_probes_per_minute:
         return []
     if config.jetstream is not None:
-        from canary.reporting.jetstream import JetStreamConfirmationSource  # noqa: PLC0415 -- only for JetStream
-
         return [JetStreamConfirmationSource(config.jetstream)]
     tls = _tls(config)
     return [HttpConfirmationSource(url, token, tls) for url in config.collectors]

@@ -48,6 +48,7 @@ from fivenines_core.wire.api_requests import WARNING_HEADER
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.api_subscriptions import VISITOR_PATHS
 from fivenines_core.wire.ping import PING_PATH
+lazy from cfa.api.openapi.description import describe
 
 logger = logging.getLogger("cfa.api")
 
@@ -316,8 +317,6 @@ class Api:
 
 
 async def _openapi(_: web.Request) -> web.Response:
-    from cfa.api.openapi.description import describe  # noqa: PLC0415 -- most engines are never asked
-
     return json_response(await asyncio.to_thread(describe))
 
 

@@ -42,6 +42,7 @@ from fivenines_core.model.settings import (
 from fivenines_core.model.status_page import StatusPage, parts_on
 from fivenines_core.model.time_zones import TimeZone
 from fivenines_core.wire.part import parse_name, parts_among
+lazy from cfa.config.openslo import parse_objectives
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
 
@@ -80,8 +81,6 @@ class Objectives(Frozen):
         files = data.get("openslo") if isinstance(data, dict) else None
         if not files or not isinstance(files, list | tuple):
             return data
-        from cfa.config.openslo import parse_objectives  # noqa: PLC0415
-
         texts = [(str(name), read_text_file(Path(str(name)))) for name in files]
         imported = parse_objectives(texts, services=info.context or ())
         # What is written in this section takes precedence over the files.

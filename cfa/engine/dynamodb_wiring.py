@@ -1,28 +1,23 @@
 """The only place where the alarm engine imports :mod:`cfa.dynamodb` (wiring).
 
-The imports are local, so that an engine without DynamoDB tables loads none of that code.
+The imports are lazy, so that an engine without DynamoDB tables loads none of that code.
 """
 
-# ruff: noqa: PLC0414, PLC0415
-
-from typing import TYPE_CHECKING
+# ruff: noqa: PLC0414
 
 from cfa.config import CfaConfig
-
-if TYPE_CHECKING:
-    from cfa.delivery.committing.commit import Committer
-    from cfa.dynamodb.bulk.runner import CounterPipeline
-    from cfa.dynamodb.probes.alert import ProbeAlert as ProbeAlert
-    from cfa.dynamodb.probes.table_probes import TableProbeDetector as TableProbeDetector
-    from cfa.feeds.collector_client import CollectorClient
-    from cfa.state.database import EngineDatabase
-    from cfa.statistics.objective import Objective
+lazy from cfa.delivery.committing.commit import Committer
+lazy from cfa.dynamodb.bulk.runner import CounterPipeline
+lazy from cfa.dynamodb.bulk.source import CountersSource
+lazy from cfa.dynamodb.probes.alert import ProbeAlert as ProbeAlert
+lazy from cfa.dynamodb.probes.table_probes import TableProbeDetector
+lazy from cfa.feeds.collector_client import CollectorClient
+lazy from cfa.state.database import EngineDatabase
+lazy from cfa.statistics.objective import Objective
 
 
 def table_probe_detector_class() -> type[TableProbeDetector]:
     """Return the class of the detector for failed probes of tables."""
-    from cfa.dynamodb.probes.table_probes import TableProbeDetector
-
     return TableProbeDetector
 
 
@@ -34,9 +29,6 @@ async def open_counter_pipeline(
     committer: Committer,
 ) -> CounterPipeline:
     """Return the second loop, which evaluates the bulk counters of very many tables, restored from its checkpoint."""
-    from cfa.dynamodb.bulk.runner import CounterPipeline
-    from cfa.dynamodb.bulk.source import CountersSource
-
     settings = (config.region, objective, config.false_pages_each, config.table_groups)
     return await CounterPipeline.open(
         config.data_dir / "tables", database, CountersSource(collector), settings, committer

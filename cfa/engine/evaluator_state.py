@@ -9,7 +9,7 @@ counters are imported and created only when they are first needed.
 """
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
 import numpy as np
 
@@ -44,12 +44,12 @@ from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 from fivenines_core.wire.marks import NEVER
-
-if TYPE_CHECKING:
-    from cfa.detectors.tables_and_latency.request_failures import RequestFailureDetector
-    from cfa.detectors.tables_and_latency.slow import SlowResponseDetector
-    from cfa.detectors.traffic.detector import TrafficDetector
-    from cfa.engine.dynamodb_wiring import TableProbeDetector
+lazy from cfa.detectors.tables_and_latency import slow as slow_responses
+lazy from cfa.detectors.tables_and_latency.request_failures import RequestFailureDetector
+lazy from cfa.detectors.tables_and_latency.slow import SlowResponseDetector
+lazy from cfa.detectors.tables_and_latency.suspects import newly_failing_tables
+lazy from cfa.detectors.traffic.detector import TrafficDetector
+lazy from cfa.engine.dynamodb_wiring import TableProbeDetector
 
 
 class Detector(Protocol):
@@ -139,8 +139,6 @@ class EvaluatorState:
         self.counters: RequestFailureDetector | None = None
         self.slow: SlowResponseDetector | None = None
         if slow := config.objectives.slow:
-            from cfa.detectors.tables_and_latency import slow as slow_responses  # noqa: PLC0415
-
             self.slow = slow_responses.SlowResponseDetector(
                 config.region, slow, config.false_pages_each, self.triage, config.inventory
             )
@@ -177,8 +175,6 @@ class EvaluatorState:
     def require_traffic(self) -> TrafficDetector:
         """Return ``traffic``, which is created if need be."""
         if self.traffic is None:
-            from cfa.detectors.traffic.detector import TrafficDetector  # noqa: PLC0415
-
             self.traffic = TrafficDetector(self.config, self.faults)
         return self.traffic
 
@@ -213,8 +209,6 @@ class EvaluatorState:
     def require_counters(self) -> RequestFailureDetector:
         """Return ``counters``, which is created if need be."""
         if self.counters is None:
-            from cfa.detectors.tables_and_latency.request_failures import RequestFailureDetector  # noqa: PLC0415
-
             config = self.config
             settings = (config.region, self.statistics.objective, config.false_pages_each, config.table_groups)
             self.counters = RequestFailureDetector(settings, self.triage, config.inventory, self.probed_resources)
@@ -338,8 +332,6 @@ class EvaluatorState:
             for resource in self.store_probes.suspected_tables(at):
                 suspects.add(Suspect(owner_of_resource(resource, inventory), DetectorKind.TABLE_PROBES))
         if self.counters:
-            from cfa.detectors.tables_and_latency.suspects import newly_failing_tables  # noqa: PLC0415
-
             for resource in newly_failing_tables(self.counters.counter_set, self.counters.alerts.open, at):
                 suspects.add(Suspect(owner_of_resource(resource, inventory), DetectorKind.COUNTERS))
         return suspects

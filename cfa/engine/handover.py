@@ -6,7 +6,7 @@ The work for each service runs behind the fault barrier, so that an exception do
 
 from functools import partial
 from math import inf
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from cfa.alerts.model.alert import Alert
 from cfa.alerts.older_releases import without_paged_failures
@@ -18,9 +18,7 @@ from cfa.engine.failing_times import follow_failing_times, record_past_times
 from cfa.incidents.incident import IncidentEvent
 from cfa.uptime.record import StoppedTime
 from fivenines_core.wire.series import FeedEntry
-
-if TYPE_CHECKING:
-    from cfa.detectors.traffic.detector import TrafficDetector
+lazy from cfa.detectors.traffic.detector import TrafficDetector
 
 
 class _Found(NamedTuple):

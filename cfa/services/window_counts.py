@@ -1,7 +1,7 @@
 """Sum the evaluator's rolling counts of probes and requests by service (pure)."""
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,10 +12,8 @@ from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.wire.api_status import WindowCounts
-
-if TYPE_CHECKING:
-    from cfa.detectors.tables_and_latency.counter_set import CounterSet
-    from cfa.engine.evaluator import Evaluator
+lazy from cfa.detectors.tables_and_latency.counter_set import CounterSet
+lazy from cfa.engine.evaluator import Evaluator
 
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]
 SHOWN_WINDOWS = {name: index for index, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}

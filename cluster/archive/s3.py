@@ -15,6 +15,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+lazy from botocore.exceptions import BotoCoreError, ClientError
+
 from cluster.archive.store import LIST_KEYS, ArchiveUnavailable
 
 CONNECT_SECONDS = 5.0
@@ -118,8 +120,6 @@ class S3Store:
 
     async def _do[T](self, work: Callable[[], T], *, nothing_when: frozenset[str] = frozenset()) -> T | None:
         """Run a boto3 call in a thread. Return None if it fails with one of the error codes in ``nothing_when``."""
-        from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
-
         try:
             return await asyncio.to_thread(work)
         except ClientError as error:

@@ -6,6 +6,8 @@ import zlib
 from collections.abc import Iterator
 from email.message import Message
 
+lazy import pyarrow as pa  # 30 MB that few collectors need
+
 from collector.clients import otlp, otlp_json, otlp_protobuf, remote_write
 from collector.clients.protobuf import varint
 
@@ -94,8 +96,6 @@ def inflate(body: bytes, encoding: str, bytes_max: int = INFLATED_BYTES_MAX) -> 
 
 def decompress_snappy(body: bytes) -> bytes:
     """Decompress a snappy block, after checking the uncompressed size in its header."""
-    import pyarrow as pa  # noqa: PLC0415 (30 MB that few collectors need)
-
     try:
         size, _ = varint(memoryview(body), 0)
         if size > INFLATED_BYTES_MAX:

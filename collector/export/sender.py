@@ -18,6 +18,7 @@ from pathlib import Path
 
 import aiohttp
 import msgspec
+lazy from pyarrow import compress  # 30 MB that few collectors need
 
 from collector.config.remote_write import RemoteWriteConfig
 from collector.export.batches import EntryArrival, Frame, SamplePacker, WriteBatch, plan_frames
@@ -69,8 +70,6 @@ class RemoteWriteClient:
             ),
             auto_decompress=False,
         )
-        from pyarrow import compress  # noqa: PLC0415 (30 MB that few collectors need)
-
         self._compress = compress
 
     async def close(self) -> None:

@@ -17,6 +17,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
+lazy import msgspec
 
 from collector.history.layout import COUNT_COLUMNS, DIMENSIONS, ROLLUPS, SUMMED
 from collector.ledger.arrow_arrays import from_numpy, from_strings, split_dictionary_column, to_numpy
@@ -276,8 +277,6 @@ def read_starts(table: pa.Table) -> Ints:
 
 def to_ledger_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Table]:
     """Convert Arrow tables by zone to a list of series and a ledger table whose first column is an index into it."""
-    import msgspec  # noqa: PLC0415
-
     index_by_series: dict[Series, int] = {}
     pieces: list[Table] = []
     for zone, zone_table in tables.items():

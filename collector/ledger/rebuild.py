@@ -16,6 +16,7 @@ from pathlib import Path
 from collector.ledger.file import LedgerError, is_damage, open_for_writing
 from fivenines_core.io.durable_files import sync_file, sync_folder
 from fivenines_core.io.read_only_database import connect_read_only
+lazy from collector.ledger.salvage import copy_rows, has_damaged_rows
 
 SPARE_BYTES = 1024 * 1024
 DAMAGED_FILES_MAX = 3
@@ -73,8 +74,6 @@ def find_damage(path: Path, *, thorough: bool = False) -> str:
         with contextlib.closing(connect_read_only(path)) as database:
             (message,) = database.execute(f"PRAGMA {'integrity' if thorough else 'quick'}_check(1)").fetchone()
             if thorough and message == "ok":
-                from collector.ledger.salvage import has_damaged_rows  # noqa: PLC0415 (only a command is thorough)
-
                 return "a row's contents are damaged" if has_damaged_rows(database) else ""
     except sqlite3.Error as error:
         if not is_damage(error):
@@ -87,8 +86,6 @@ def write_copy(path: Path, name: str, *, damaged: bool) -> Rebuilt:
     """Copy the readable rows of the ledger ``name`` into a draft. Raises :class:`LedgerError`, leaving nothing behind."""
     draft = path.with_suffix(".draft")
     try:
-        from collector.ledger.salvage import copy_rows  # noqa: PLC0415 (rarely needed; a failure is retried)
-
         _remove(draft)
         _require_space(path)
         with contextlib.closing(open_for_writing(draft)) as database:

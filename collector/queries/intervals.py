@@ -6,7 +6,6 @@ fewer dimensions. Everything here runs on the reader's query thread.
 
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING
 
 import msgspec
 import numpy as np
@@ -27,9 +26,8 @@ from fivenines_core.wire.categories import Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import counts_of, latency_of
 from fivenines_core.wire.series import Series
-
-if TYPE_CHECKING:
-    from collector.history.reading import History
+lazy from collector.history.manifest import ManifestError
+lazy from collector.history.reading import History
 
 SMALL_SUMMARY_BYTES = 8 * 1024
 """A summary up to this size, a few thousand series, costs less to sum than to query by itself."""
@@ -112,8 +110,6 @@ class IntervalReader:
     def load_history(self, database: sqlite3.Connection, first: float, end: float) -> History | None:
         """Return the history with its manifests loaded; raises :class:`HistoryUnavailable` if needed but unreadable."""
         if self._history is not None:
-            from collector.history.manifest import ManifestError  # noqa: PLC0415 (loaded with the history)
-
             try:
                 self._history.ensure_loaded()
             except (HistoryUnavailable, ManifestError) as error:

@@ -16,7 +16,7 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 
@@ -46,9 +46,7 @@ from fivenines_core.wire.progress import ServiceSource
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals, merge_totals
 from fivenines_core.wire.traffic import NAME_OF_SOURCE
-
-if TYPE_CHECKING:
-    from collector.history.reading import History
+lazy from collector.history.reading import History
 
 logger = logging.getLogger("collector.ledger")
 

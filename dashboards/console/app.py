@@ -33,6 +33,7 @@ from fivenines_core.io.http_client import http_session
 from fivenines_core.io.listener import ListenerOptions, listening
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.model.listening import listener_url
+lazy from dashboards.subscribing.routes import SubscriptionRoutes
 
 logger = logging.getLogger("dashboards")
 
@@ -96,8 +97,6 @@ class Console:
         status_routes = StatusRoutes(self._config, self._engine.get)
         status_routes.add_routes(app)
         if self._config.has_subscriptions:
-            from dashboards.subscribing.routes import SubscriptionRoutes  # noqa: PLC0415 - an optional feature
-
             SubscriptionRoutes(self._engine.send_for_visitor).add_routes(app, status_routes)
         self._links.add_routes(app.router)
         ActionRoutes(self._engine, self._visitors, renderer.clear_cache).add_routes(app.router)

@@ -6,6 +6,8 @@ import shutil
 from pathlib import Path
 from typing import Any, Protocol
 
+lazy from pyarrow.fs import FileSelector
+
 from fivenines.backup.archive import CHUNK_BYTES, looks_like_backup
 from fivenines.backup.manifest import BackupError
 from fivenines.backup.naming import newest_of_each_ledger
@@ -124,8 +126,6 @@ class Bucket(Storage):
 
     def names(self) -> list[str]:
         """Return the names of the objects directly under the prefix."""
-        from pyarrow.fs import FileSelector  # noqa: PLC0415 -- slow to load
-
         return [entry.base_name for entry in self._filesystem.get_file_info(FileSelector(self._root)) if entry.is_file]
 
     def delete(self, name: str) -> None:

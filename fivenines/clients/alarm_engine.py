@@ -16,7 +16,7 @@ import urllib.request
 from collections.abc import Callable, Sequence
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
 import msgspec
 
@@ -42,10 +42,7 @@ from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.notice import Notice
 from fivenines_core.wire.recorded_times import RecordBody, RecordedTime, RecordedTimes, RecordingChoices
-
-if TYPE_CHECKING:
-    from cfa.config import CfaConfig
-
+lazy from cfa.config import CfaConfig
 
 TIMEOUT_SECONDS = 3.0
 MAX_RESPONSE_BYTES = 64 * 1024 * 1024

@@ -5,14 +5,12 @@ these few settings in its note (:mod:`fivenines.clients.running`), from where th
 """
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 import msgspec
 
 from fivenines_core.model.listening import listener_url
-
-if TYPE_CHECKING:
-    from fivenines.config import Config
+lazy from fivenines.config import Config
 
 WRONG_INSTANCE_REMEDY = "run this in the folder in which fivenines was started, and with the same --config"
 """A relative state folder or token file starts at the current folder, and not at the configuration's."""

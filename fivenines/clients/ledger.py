@@ -1,15 +1,15 @@
 """Async HTTP client for a collector's ledger, its database of request counts (shell)."""
 
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
 import msgspec
+lazy import aiohttp
 
 from fivenines.clients.instance import WRONG_INSTANCE_REMEDY, LedgerAccess
 from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.secret_file import read_token
-
-if TYPE_CHECKING:
-    from fivenines.config import Config
+lazy from fivenines.config import Config
+lazy from fivenines_core.io.http_client import http_session
 
 TIMEOUT_SECONDS = 120.0
 
@@ -43,11 +43,6 @@ class LedgerClient:
         return await self._request("POST", path, json=value)
 
     async def _request(self, method: str, path: str, **options: Any) -> Any:
-        # These are slow to import, and `silence` and `maintenance` seldom send a request to the ledger.
-        import aiohttp  # noqa: PLC0415
-
-        from fivenines_core.io.http_client import http_session  # noqa: PLC0415
-
         headers = {}
         token_file = self._access.token_file
         if token_file is not None and token_file.exists():

@@ -76,6 +76,7 @@ from fivenines_core.model.masking import Secret, register_secrets
 from fivenines_core.model.resources import owner_of
 from fivenines_core.model.settings import Folder, Holds, NeededBy, Reload
 from fivenines_core.model.status_page import StatusPage
+lazy from cfa.config.openslo import annotation_warnings, parse_objectives
 
 # Pydantic builds a model's schema on first use. If the schema of each kind of check is built first, the three models
 # that hold checks share it, which saves 1 MB.
@@ -398,8 +399,6 @@ def _file_warnings(config: Config, tree: Node) -> list[str]:
 def _openslo_warnings(config: Config) -> list[str]:
     if not (files := config.cfa.objectives.openslo):
         return []
-    from cfa.config.openslo import annotation_warnings, parse_objectives  # noqa: PLC0415
-
     texts = [(str(file), read_config_text(file)) for file in files]
     services = config.cfa.services
     warnings = [warning for file, text in texts for warning in annotation_warnings(text, file, services)]

@@ -13,6 +13,7 @@ from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.restarts import keep_running
 from fivenines_core.io.tasks import in_background
 from fivenines_core.wire.internal_problems import InternalProblemKind
+lazy from fivenines.backup.schedule import BackupSchedule, run_job
 
 
 @contextlib.asynccontextmanager
@@ -23,8 +24,6 @@ async def taking_backups(reloader: Reloader, *, run_by_up: bool) -> AsyncIterato
         if reloader.config.backup is None:  # a ticket may be open from before a restart
             INTERNAL_PROBLEMS.clear(InternalProblemKind.BACKUP_FAILED, "backup")
         await reloader.wait_for(lambda config: config.backup is not None)
-        from fivenines.backup.schedule import BackupSchedule, run_job  # noqa: PLC0415
-
         await BackupSchedule(lambda: reloader.config, partial(run_job, run_by_up=run_by_up)).run()
 
     async with in_background(keep_running("backup", follow_schedule), name="backup"):

@@ -6,7 +6,6 @@ from abc import abstractmethod
 from collections import defaultdict
 from collections.abc import AsyncIterator, Awaitable
 from functools import cached_property, partial
-from typing import TYPE_CHECKING
 
 from canary.running.live_config import LiveConfig
 from fivenines.config import Config
@@ -17,9 +16,7 @@ from fivenines_core.io.handover import Handover
 from fivenines_core.io.restarts import keep_running
 from fivenines_core.io.tasks import wait_at_most
 from fivenines_core.model.listening import ListenAddress
-
-if TYPE_CHECKING:
-    from fivenines.embedded.gateway import EmbeddedGateway
+lazy from fivenines.embedded.gateway import EmbeddedGateway
 
 READY_TIMEOUT_SECONDS = 10.0
 
@@ -44,8 +41,6 @@ class ComponentTasks(ComponentRunner):
 
     @cached_property
     def _gateway(self) -> EmbeddedGateway:
-        from fivenines.embedded.gateway import EmbeddedGateway  # noqa: PLC0415 - most processes run none
-
         return EmbeddedGateway(self.listen)
 
     @abstractmethod

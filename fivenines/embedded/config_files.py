@@ -24,6 +24,7 @@ from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import expand_home
 from fivenines_core.model.masking import without_login_and_query, without_secrets
 from fivenines_core.model.settings import NeededBy, Setting, fields_with, walk
+lazy from cfa.delivery.destinations.by_apprise import url_problem
 
 # These settings are copied into the components' sections, and are checked there.
 _COPIED_INTO_SECTIONS = (*Watched.model_fields, "supplier", "customer_mail")
@@ -106,12 +107,11 @@ def _apprise_problems(config: Config, skip: Collection[str]) -> Iterator[str]:
     """Yield what Apprise objects to. Only the library knows which URLs are valid."""
     for index, destination in enumerate(config.cfa.destinations):
         written = str(destination.url_file or destination.url)
-        if destination.kind == "apprise" and f"cfa.destinations.{index}" not in skip and not is_stand_in(written):
-            from cfa.delivery.destinations.by_apprise import url_problem  # noqa: PLC0415 -- only if it is configured
-
-            if problem := url_problem(destination):
-                places = (path for path, leaf in config.origin.tree.leaves() if Path(leaf.text()) == Path(written))
-                yield _at(config, next(places, ("notify",)), problem)
+        if destination.kind != "apprise" or f"cfa.destinations.{index}" in skip or is_stand_in(written):
+            continue
+        if problem := url_problem(destination):
+            places = (path for path, leaf in config.origin.tree.leaves() if Path(leaf.text()) == Path(written))
+            yield _at(config, next(places, ("notify",)), problem)
 
 
 def place_of(config: Config, key: str) -> str:

@@ -3,16 +3,13 @@
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
 from fivenines.embedded.reloading import Reloader
 from fivenines_core.io.restarts import keep_running
 from fivenines_core.io.tasks import in_background
-
-if TYPE_CHECKING:
-    from fivenines.kubernetes.polling import Discovery
+lazy from fivenines.kubernetes.polling import Discovery, RunningUp
 
 
 class Discovering:
@@ -23,8 +20,6 @@ class Discovering:
 
     @cached_property
     def _discovery(self) -> Discovery:
-        from fivenines.kubernetes.polling import Discovery  # noqa: PLC0415
-
         return Discovery(self._reloader.config.state_dir)
 
     def join(self, config: Config) -> Config:
@@ -40,8 +35,6 @@ class Discovering:
         async def poll() -> None:
             while True:
                 await self._reloader.wait_for(lambda config: config.discover is not None)
-                from fivenines.kubernetes.polling import RunningUp  # noqa: PLC0415
-
                 await self._discovery.run(RunningUp(lambda: self._reloader.config, engine, reload))
 
         async with in_background(keep_running("discovery", poll), name="discovery"):

@@ -3,17 +3,16 @@
 Nothing of those is imported before it is used. A command is given as ``MODULE:NAME``, as in the table of commands.
 """
 
-# ruff: noqa: PLC0415
-
 from collections.abc import Awaitable
-from typing import TYPE_CHECKING
+lazy import asyncio
 
-if TYPE_CHECKING:
-    import asyncio
-
-    from canary.config import CanaryConfig
-    from canary.config.tables import Table
-    from cluster.config import ClusterConfig
+lazy from canary.config import CanaryConfig
+lazy from canary.config.tables import Table
+lazy from canary.dynamodb.credentials import MissingBotocore
+lazy from canary.dynamodb.table import TableFailed, TableMaker
+lazy from cluster.config import ClusterConfig
+lazy from cluster.dns.server import run as run_dns
+lazy from cluster.process import run as run_zone
 
 DEMO_COMMANDS = {
     "demo": "practice.commands.demo:demo",
@@ -37,23 +36,16 @@ RENDER_DEMO_REGIONS = "practice.commands.region_status:render_regions"
 
 def run_store(config: ClusterConfig, zone: str, ready: asyncio.Event | None) -> Awaitable[None]:
     """Return the main coroutine of one zone of the bundled store."""
-    from cluster.process import run
-
-    return run(config, zone, ready)
+    return run_zone(config, zone, ready)
 
 
 def run_store_dns(config: ClusterConfig, ready: asyncio.Event | None) -> Awaitable[None]:
     """Return the main coroutine of the bundled store's name server."""
-    from cluster.dns.server import run
-
-    return run(config, ready)
+    return run_dns(config, ready)
 
 
 async def find_table_problem(table: Table, canary: CanaryConfig) -> str | None:
     """Return why the canaries cannot probe a table, or None if it exists and is defined correctly."""
-    from canary.dynamodb.credentials import MissingBotocore
-    from canary.dynamodb.table import TableFailed, TableMaker
-
     try:
         await TableMaker(table, canary).verify()
     except (TableFailed, MissingBotocore, OSError) as failure:

@@ -12,12 +12,16 @@ from fivenines.embedded.dynamodb_wiring import run_store, run_store_dns
 from fivenines.embedded.removed import with_removed
 from fivenines.embedded.sample_folders import set_sample_aside
 from fivenines_core.io.process_metrics import PROCESS
+lazy from canary.running.process import run as run_canary
+lazy from cfa.process import run as run_cfa
+lazy from collector.process import run as run_collector
+lazy from dashboards.console.app import run as run_console
 
 
 def component_coroutine(
     kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None, live: LiveConfig | None = None
 ) -> Awaitable[None]:
-    """Return the main coroutine of a component. Imports are local, so that a process loads only what it runs.
+    """Return the main coroutine of a component. A process imports only the components that it runs.
 
     A canary takes its settings from ``live``, if that is given.
     """
@@ -28,22 +32,14 @@ def component_coroutine(
         case "dns":
             return run_store_dns(config.cluster, ready)
         case "canary":
-            from canary.running.process import run as run_canary  # noqa: PLC0415
-
             return run_canary(live or config.canary, zone_name, ready)
         case "collector":
-            from collector.process import run as run_collector  # noqa: PLC0415
-
             _leave_sample_to_demo(config, config.collector.data_dir)
             return run_collector(config.collector, ready)
         case "cfa":
-            from cfa.process import run as run_cfa  # noqa: PLC0415
-
             _leave_sample_to_demo(config, config.cfa.data_dir)
             return run_cfa(with_removed(config), ready)
         case "console":
-            from dashboards.console.app import run as run_console  # noqa: PLC0415
-
             registry = CollectorRegistry()
             registry.register(PROCESS)
             return run_console(config.console, ready, registry)

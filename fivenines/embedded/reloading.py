@@ -20,7 +20,7 @@ from collections.abc import AsyncIterator, Callable, Collection
 from functools import partial
 from pathlib import Path
 from time import monotonic
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from collector.gateway.folder import CachedRegistry
 from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
@@ -43,9 +43,8 @@ from fivenines_core.io.handover import wait_for_lull
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.internal_problems import InternalProblemKind
-
-if TYPE_CHECKING:
-    from fivenines.embedded.auto_reload import AutoReload
+lazy from fivenines.config.reach import paging_by_digest
+lazy from fivenines.embedded.auto_reload import AutoReload
 
 logger = logging.getLogger("fivenines")
 
@@ -183,8 +182,6 @@ class Reloader:
         old = runner.resolve(self.config)
         paging = None
         if any(component.kind == "cfa" for component in runner.components(old)):
-            from fivenines.config.reach import paging_by_digest  # noqa: PLC0415 -- it imports parts of the engine
-
             paging = paging_by_digest(old.cfa)
         try:
             new_config = self._load_file()

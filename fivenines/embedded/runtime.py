@@ -10,6 +10,7 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine
 from functools import cache
 from typing import Any
+lazy import ctypes
 
 from fivenines.embedded.logs import RepeatLimit
 from fivenines_core.io.open_files import raise_file_limit
@@ -49,8 +50,6 @@ def keep_heap_small(large_bytes: int = 128 * 1024) -> None:
 
     By default, the buffers of a burst of TLS connections stay resident for good (mallopt(3)).
     """
-    import ctypes  # noqa: PLC0415
-
     with contextlib.suppress(AttributeError, OSError):  # another C library
         mallopt = ctypes.CDLL(None).mallopt
         mallopt(_M_ARENA_MAX, 1)
@@ -59,8 +58,6 @@ def keep_heap_small(large_bytes: int = 128 * 1024) -> None:
 
 def release_free_memory() -> None:
     """Free what a start or a reload has left behind, and make glibc return the free parts of its heap to the system."""
-    import ctypes  # noqa: PLC0415
-
     gc.collect()  # a stopped component is full of cycles, and full collections are rare
     with contextlib.suppress(AttributeError, OSError):  # another C library
         ctypes.CDLL(None).malloc_trim(0)

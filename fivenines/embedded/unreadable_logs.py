@@ -4,13 +4,12 @@ from collections.abc import Iterator
 from contextlib import closing
 
 from fivenines.config import Config
+lazy from collector.logs.listing import Listing
 
 
 def unreadable_logs(config: Config) -> Iterator[str]:
     """Yield the first problem of each log that has one."""
     for log in config.collector.logs:
-        from collector.logs.listing import Listing  # noqa: PLC0415 -- only if there is a log
-
         with closing(Listing(log.files)) as listing:
             listing.look()
         if listing.problems:

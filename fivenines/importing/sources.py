@@ -14,6 +14,7 @@ from fivenines.importing.texts import scalars
 from fivenines.importing.upptime import import_upptime
 from fivenines.importing.url_list import read_url_list
 from fivenines_core.io.yaml_node import Node
+lazy from fivenines.importing.slos import import_slos
 
 _BODY_SEARCHES = ("expect_body", "expect_body_pattern", "lacks", "lacks_pattern")
 _OTHER_FORMATS = {
@@ -73,8 +74,6 @@ def read_sources(
     import_blackbox(nodes, files, environ, findings)
     import_upptime(nodes, environ, findings)
     if slos := find_slos(nodes, findings):
-        from fivenines.importing.slos import import_slos  # noqa: PLC0415 -- only SLO files need the PromQL parser
-
         import_slos(slos, prometheus, findings)
     for entry in findings.entries:
         if any(key in _BODY_SEARCHES for key, _ in scalars(entry.checks)):

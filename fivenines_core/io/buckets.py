@@ -4,11 +4,11 @@ import contextlib
 import os
 from typing import Any
 
+lazy from pyarrow import fs
+
 
 def connect_to_bucket(url: str, endpoint_url: str | None = None, region: str | None = None) -> Any:
     """Return a pyarrow file system for ``s3://BUCKET/PREFIX``. Without a region, AWS is asked for the bucket's own."""
-    from pyarrow import fs  # noqa: PLC0415 -- slow to load
-
     endpoint_url = endpoint_url or os.environ.get("AWS_ENDPOINT_URL_S3") or os.environ.get("AWS_ENDPOINT_URL")
     if endpoint_url:
         region = region or os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION") or "us-east-1"

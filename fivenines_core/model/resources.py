@@ -6,14 +6,12 @@ its ``address`` is a router. Only the operation tells the two apart, and no othe
 """
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from fivenines_core.wire.categories import OperationClass
 from fivenines_core.wire.part import parse_part
 from fivenines_core.wire.series import Reading, Series
-
-if TYPE_CHECKING:
-    from fivenines_core.wire.totals import TotalKey
+lazy from fivenines_core.wire.totals import TotalKey
 
 STORE = "store"
 """The service of the database tables that belong to no other."""

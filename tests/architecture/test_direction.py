@@ -8,7 +8,7 @@ import pytest
 
 from tests.architecture.source_tree import ROOT
 
-IMPORT = re.compile(r"^ *(?:from (cfa[\w.]*) )?import (\([^)]*|[^#\n]*)", re.MULTILINE)
+IMPORT = re.compile(r"^ *(?:lazy )?(?:from (cfa[\w.]*) )?import (\([^)]*|[^#\n]*)", re.MULTILINE)
 """Parsing every file would take seconds."""
 
 

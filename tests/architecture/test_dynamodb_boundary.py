@@ -32,8 +32,8 @@ WIRING = {
 }
 LEADS_THERE = re.compile(
     r"""
-    ^\ *(?:from|import)\ (?:\w+\.(?:dynamodb|practice)\b|cluster\b(?!\.config)|collector\.(?:bulk|customers)\b)
-    | ^\ *from\ \w+\ import\ .*\b(?:dynamodb|practice)\b
+    ^\ *(?:lazy\ )?(?:from|import)\ (?:\w+\.(?:dynamodb|practice)\b|cluster\b(?!\.config)|collector\.(?:bulk|customers)\b)
+    | ^\ *(?:lazy\ )?from\ \w+\ import\ .*\b(?:dynamodb|practice)\b
     | "(?:dynamodb|practice)\.[\w.]+:\w+"  # a command that is imported by its name
     """,
     re.MULTILINE | re.VERBOSE,

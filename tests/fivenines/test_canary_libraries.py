@@ -81,12 +81,12 @@ def test_a_missing_module_of_fivenines_itself_is_not_blamed_on_the_installation(
 
 
 @pytest.mark.slow
-def test_the_canary_imports_no_other_library_even_inside_a_function():
+def test_the_canary_imports_no_other_library_even_lazily():
     imports = {"import fivenines.commands.running.join"}
     for file in (ROOT / "canary").rglob("*.py"):
         for node in ast.walk(ast.parse(file.read_text())):
             if isinstance(node, ast.Import | ast.ImportFrom):
-                statement = ast.unparse(node)
+                statement = ast.unparse(node).removeprefix("lazy ")
                 library = statement.split()[1].partition(".")[0]
                 if library not in EXTRAS | sys.stdlib_module_names:
                     imports.add(statement)

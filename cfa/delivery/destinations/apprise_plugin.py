@@ -21,6 +21,8 @@ from http import HTTPStatus
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
+lazy import requests
+
 from cfa.delivery.destinations.apprise_failure import failure_from_log, logged_status
 from cfa.delivery.destinations.apprise_receivers import for_each_target, receiver_name
 from cfa.delivery.destinations.chat_markup import CONVERTED_MARKDOWN, PLAIN, WHATSAPP
@@ -179,8 +181,6 @@ class Plugin:
                 self._call(partial(self._change_alert, url, request.text), harmless_status=HTTPStatus.NOT_FOUND)
 
     def _change_alert(self, url: str, note: str) -> bool:
-        import requests  # noqa: PLC0415 -- like Apprise, it is loaded only when it is used
-
         body = {"source": self._plugin.app_desc}
         if note:
             body["note"] = note

@@ -15,6 +15,7 @@ from cfa.delivery.destinations.port import DeliveryFailed
 from fivenines_core.io.http_client import proxy_of
 from fivenines_core.io.lookup_threads import in_own_thread
 from fivenines_core.io.names import addresses_of
+lazy from cfa.delivery.destinations.mail_greeting import machine_name
 
 REFRESH_SECONDS = 60.0
 
@@ -32,8 +33,6 @@ async def _look_up(destination: Destination) -> None:
         if url := _url_of(destination):
             await addresses_of(urlsplit(proxy_of(url) or url).hostname or "", socket.AI_ADDRCONFIG)
         if destination.smtp:
-            from cfa.delivery.destinations.mail_greeting import machine_name  # noqa: PLC0415 -- imports smtplib
-
             await addresses_of(destination.smtp.host)
             await in_own_thread(machine_name)  # it keeps its result
 

@@ -14,6 +14,7 @@ from cfa.delivery.destinations.port import AccountRefused, DeliveryFailed
 from cfa.reports.generating.job_process import run_in_child
 from cfa.reports.publishing.edition import MAIL_HTML, MAIL_SUBJECT, MAIL_TEXT, Edition, media_type
 from fivenines_core.model.plain_text import one_line, shorten
+lazy from cfa.delivery.destinations.mail import message_id, new_message, send_mail
 
 MAX_SUBJECT_CHARS = 200
 MAX_ATTACHMENT_BYTES = 7_000_000
@@ -68,8 +69,6 @@ async def deliver(
         if to.smtp is None:
             await run_in_child("copy", folder, edition.files, to)
             return {}
-        from cfa.delivery.destinations.mail import send_mail  # noqa: PLC0415 -- not loaded at rest
-
         refused = await send_mail(to.smtp, await asyncio.to_thread(build_mail, edition, folder, to.smtp, now), names)
     except DeliveryFailed as error:
         if to.smtp and is_about_quota(str(error)):  # it quotes the server's reply
@@ -98,8 +97,6 @@ def _subject(edition: Edition, folder: Path) -> str:
 
 def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
     """Build the mail. The same report gets the same Message-ID, so a mailbox can drop a repeat sent after a crash."""
-    from cfa.delivery.destinations.mail import message_id, new_message  # noqa: PLC0415 -- not loaded at rest
-
     text, html = ((folder / name).read_text(encoding="utf-8") for name in (MAIL_TEXT, MAIL_HTML))
     mail = new_message(smtp.sender, smtp.recipients, now)
     mail["Subject"] = _subject(edition, folder)

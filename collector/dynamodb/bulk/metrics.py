@@ -1,15 +1,13 @@
 """Prometheus metrics about bulk counters: request counts posted in binary messages called frames (shell)."""
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
 from collector.dynamodb.bulk.rejections import BulkRejectionReason
 from collector.ingest.metrics import COMMIT_BUCKETS
-
-if TYPE_CHECKING:
-    from collector.dynamodb.bulk.writer import CounterWriter
+lazy from collector.dynamodb.bulk.senders import count_missing
+lazy from collector.dynamodb.bulk.writer import CounterWriter
 
 
 class BulkMetrics:
@@ -48,8 +46,6 @@ class BulkMetrics:
 
     def watch(self, writer: CounterWriter) -> None:
         """Make the gauges read the state of ``writer`` on every scrape."""
-        from collector.dynamodb.bulk.senders import count_missing  # noqa: PLC0415 (loaded with the writer)
-
         storage = writer.storage
         self.series.set_function(lambda: len(storage.admission.dictionary))
         self.open_intervals.set_function(lambda: len(storage.admission.open_intervals) + len(storage.sealing))

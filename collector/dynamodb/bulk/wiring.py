@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING
 
 from aiohttp import web
 from prometheus_client import CollectorRegistry
@@ -12,9 +11,7 @@ from collector.api.http import answer_expect
 from collector.config import CollectorConfig
 from collector.dynamodb.bulk.metrics import BulkMetrics
 from collector.dynamodb.bulk.rejections import MAX_BODY_BYTES
-
-if TYPE_CHECKING:
-    from collector.dynamodb.bulk.routes import CountersApi
+lazy from collector.dynamodb.bulk.routes import CountersApi
 
 
 class BulkCounters:
@@ -29,8 +26,6 @@ class BulkCounters:
 
     def _load(self) -> CountersApi:
         if self._api is None:
-            from collector.dynamodb.bulk.routes import CountersApi  # noqa: PLC0415
-
             self._api = CountersApi(self._config, self._folder, self._metrics, self._clock)
             self._loaded.set()
         return self._api

@@ -4,6 +4,7 @@ import msgspec
 
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.private_ca import private_ca_advice
+lazy from cfa.delivery.customer_mail.connection import MailConnection
 
 
 class MailAccountResult(msgspec.Struct, frozen=True):
@@ -19,8 +20,6 @@ async def check_customer_mail(config: CfaConfig) -> MailAccountResult | None:
     is_set = config.has_own_customer_mail_server or config.customer_mail_sender
     if server is None or not (is_set or config.customers):
         return None
-    from cfa.delivery.customer_mail.connection import MailConnection  # noqa: PLC0415 -- only if there is an account
-
     failure = await MailConnection(server).try_account()
     if failure is None:
         return MailAccountResult(server.sender)

@@ -20,6 +20,7 @@ from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import ScrapeState
 from fivenines_core.wire.traffic import OTHER, TrafficSource
+lazy from fivenines.guessing.log_doubts import errors_that_count_as_good
 
 
 async def check_pushed(config: Config) -> list[CounterCheckResult]:
@@ -69,8 +70,6 @@ def _route_of(log: LoggedRequests, pushed_logs: list[LoggedRequests]) -> str:
 
 def _with_state(result: CounterCheckResult, state: ScrapeState) -> CounterCheckResult:
     """Add what the collector has made of a log's lines since it started, or its doubts about pushed metrics."""
-    from fivenines.guessing.log_doubts import errors_that_count_as_good  # noqa: PLC0415 -- only if there is a log
-
     doubts = [*state.warnings, *result.doubts]
     if state.statuses:
         doubts += errors_that_count_as_good(state.statuses)

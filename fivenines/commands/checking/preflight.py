@@ -28,6 +28,8 @@ from fivenines.commands.checking.running_settings import RunningSettings
 from fivenines.commands.checking.send_test_page import PageDeliveryResult, send_test_pages
 from fivenines.config import Config
 from fivenines.config.reach import is_meant_for_pages, paged_destinations
+lazy from fivenines.commands.checking.check_discovery import check_discovery
+lazy from fivenines.commands.checking.check_logs import check_log
 
 
 class PreflightResults(msgspec.Struct, frozen=True):
@@ -160,16 +162,12 @@ async def run_preflight(config: Config, by: str, running: RunningSettings) -> Pr
 async def _check_discovery(config: Config) -> list[DiscoveryResult]:
     if config.discover is None:
         return []
-    from fivenines.commands.checking.check_discovery import check_discovery  # noqa: PLC0415 -- only if it is used
-
     return await check_discovery(config)
 
 
 def _check_log_files(config: Config) -> Iterator[CounterCheckResult]:
     for log in config.collector.logs:
         if log.files:
-            from fivenines.commands.checking.check_logs import check_log  # noqa: PLC0415 -- only if there is a log
-
             yield check_log(log, config)
 
 

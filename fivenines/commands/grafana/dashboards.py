@@ -10,6 +10,12 @@ from fivenines.commands.shared.options import FINDING, ConfigOption, fail, load_
 from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.writing import writing_to
 from fivenines.config.origin import Purpose
+lazy from dashboards.build import GENERATED
+lazy from dashboards.build import build as build_boards
+lazy from dashboards.check import check as check_boards
+lazy from dashboards.grafana import GrafanaError
+lazy from dashboards.grafana import push as push_boards
+lazy from fivenines.commands.grafana.provisioning import write_provisioning
 
 app = typer.Typer(
     help="Generate, check and upload Grafana dashboards.\n\nExample: fivenines dashboards push", no_args_is_help=True
@@ -30,10 +36,6 @@ def build(
 
     Example: fivenines dashboards build --out /var/lib/grafana/dashboards/fivenines
     """
-    from dashboards.build import GENERATED  # noqa: PLC0415
-    from dashboards.build import build as build_boards  # noqa: PLC0415
-    from fivenines.commands.grafana.provisioning import write_provisioning  # noqa: PLC0415
-
     if not prometheus.startswith(("http://", "https://")) or "@" in prometheus:
         fail(f"--prometheus: write an address without a login, such as {PROMETHEUS_URL}")
     out = out.expanduser()
@@ -54,8 +56,6 @@ def check() -> None:
 
     Example: fivenines dashboards check
     """
-    from dashboards.check import check as check_boards  # noqa: PLC0415
-
     problems = check_boards()
     for problem in problems:
         typer.echo(problem)
@@ -70,8 +70,5 @@ def push(config: ConfigOption = None) -> None:
 
     Example: fivenines dashboards push --config fivenines.yaml
     """
-    from dashboards.grafana import GrafanaError  # noqa: PLC0415
-    from dashboards.grafana import push as push_boards  # noqa: PLC0415
-
     with exit_on(GrafanaError, prefix="fivenines dashboards push"):
         push_boards(load_config_or_exit(config, purpose=Purpose(("grafana",))).grafana, on_pushed=typer.echo)

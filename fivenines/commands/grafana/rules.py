@@ -7,6 +7,8 @@ import typer
 
 from fivenines.commands.shared.options import FINDING
 from fivenines.commands.shared.writing import writing_to
+lazy from dashboards.rules.build import build as build_rules
+lazy from dashboards.rules.build import check as check_rules
 
 app = typer.Typer(
     help="Generate and check Prometheus recording and alert rules.\n\nExample: fivenines rules build --out rules",
@@ -25,8 +27,6 @@ def build(out: OutOption = RULES) -> None:
 
     Example: fivenines rules build --out /etc/prometheus/rules
     """
-    from dashboards.rules.build import build as build_rules  # noqa: PLC0415
-
     out = out.expanduser()
     with writing_to("rules build", out):
         paths = build_rules(out)
@@ -42,8 +42,6 @@ def check(out: OutOption = RULES) -> None:
 
     Example: fivenines rules check
     """
-    from dashboards.rules.build import check as check_rules  # noqa: PLC0415
-
     problems = check_rules(out.expanduser())
     for problem in problems:
         typer.echo(problem)

@@ -52,6 +52,7 @@ from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.part import Part
+lazy from fivenines_core.model.time_zones import canonical_time_zone, time_zone_doubt
 
 maintenance = typer.Typer(
     help="Schedule and manage maintenance windows.\n\nA window covers services, a group, a team, or a zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope service=shop --for 2h",
@@ -127,8 +128,6 @@ def add(
 
 
 def _parse_time_zone(text: str) -> ZoneInfo:
-    from fivenines_core.model.time_zones import canonical_time_zone, time_zone_doubt  # noqa: PLC0415 - slow to import
-
     with exit_on(ValueError, prefix="--time-zone"):
         name = canonical_time_zone(text)
     if doubt := time_zone_doubt(name):

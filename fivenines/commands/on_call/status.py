@@ -32,6 +32,7 @@ from fivenines_core.wire.api_services import ServiceDetail
 from fivenines_core.wire.by_location import ByLocation
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.part import parse_part
+lazy from fivenines.commands.shared.options import load_region_configs
 
 PARTS_WAIT_SECONDS = 3.0
 
@@ -107,8 +108,6 @@ def _connect(path: Path | None, url: str | None) -> tuple[AlarmEngineClient, Scr
     client = reading_client(instance, url)
     if not instance.has_other_regions:
         return client, None
-    from fivenines.commands.shared.options import load_region_configs  # noqa: PLC0415 - slow
-
     configs = load_region_configs(path)
     if len(configs) <= 1:
         return client, None

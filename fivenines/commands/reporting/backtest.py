@@ -51,6 +51,16 @@ from fivenines_core.io.client_tls import collector_tls
 from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.text_file import read_text_file
+lazy from cfa.feeds.collector_client import CollectorClient
+lazy from collector.history.retention import open_history
+lazy from collector.ledger.file import database_path
+lazy from fivenines.commands.reporting.backtest_sources import (
+    FolderSource,
+    HttpSource,
+    fetch_incidents,
+    merge_entries,
+    read_incidents,
+)
 
 PROGRESS_SECONDS = 2.0
 DEFAULT_FROM = Time("--from", "6h ago")
@@ -124,8 +134,6 @@ def _load_policy(current: CfaConfig, path: Path) -> CfaConfig:
 
 
 def _recorded_incidents(settings: Config, since: float, until: float, *, offline: bool) -> list[Incident]:
-    from fivenines.commands.reporting.backtest_sources import fetch_incidents, read_incidents  # noqa: PLC0415
-
     renames = settings.cfa.inventory.renames
     if not offline:
         return fetch_incidents(AlarmEngineClient.from_config(settings.cfa), since, until, renames)
@@ -140,8 +148,6 @@ async def _replay(
     settings: Config, backtests: Sequence[Backtest], since: float, until: float, *, offline: bool
 ) -> float:
     """Pass every recorded entry to each backtest; return the fraction of entries that did not have to be rebuilt."""
-    from fivenines.commands.reporting.backtest_sources import merge_entries  # noqa: PLC0415
-
     originals = total = 0
     last_progress_at = time.monotonic()
     zone = ZoneInfo(settings.cfa.time_zone)
@@ -167,11 +173,6 @@ async def _replay(
 @contextlib.asynccontextmanager
 async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[list[Any]]:
     """Yield the sources of recorded results: the data directory if ``offline``, otherwise each running collector."""
-    from cfa.feeds.collector_client import CollectorClient  # noqa: PLC0415
-    from collector.history.retention import open_history  # noqa: PLC0415
-    from collector.ledger.file import database_path  # noqa: PLC0415
-    from fivenines.commands.reporting.backtest_sources import FolderSource, HttpSource  # noqa: PLC0415
-
     if offline:
         if not database_path(settings.collector.data_dir).exists():
             raise OSError(f"{database_path(settings.collector.data_dir)} does not exist: set collector.data_dir")

@@ -17,6 +17,8 @@ from fivenines_core.model.part_name import part_name
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.wire.recorded_times import RecordedKind
+lazy from fivenines.commands.shared.name_checks import suggest_names
+lazy from fivenines.commands.shared.options_operators import escape_invalid_utf8
 
 _VALUE = re.compile(r"(?:from\s+)?(?P<start>.+?)\s+to\s+(?P<end>.+?)(?:\s+for\s+(?P<part>.+))?", re.IGNORECASE)
 _REMEDY = (
@@ -35,8 +37,6 @@ def read_given_times(options: LogOptions, zone: str) -> list[GivenTime]:
 
 
 def _read(kind: RecordedKind, text: str, zone: str) -> GivenTime:
-    from fivenines.commands.shared.options_operators import escape_invalid_utf8  # noqa: PLC0415 -- slow to import
-
     flag = f"--{kind}"
     match = _VALUE.fullmatch(text.strip())
     if match is None:
@@ -55,8 +55,6 @@ def require_known_parts(given: Iterable[GivenTime], parts: Collection[str]) -> N
     """Raise ``ValueError`` for a misspelt tenant, who would silently miss the downtime."""
     for each in given:
         if each.part and each.part not in parts:
-            from fivenines.commands.shared.name_checks import suggest_names  # noqa: PLC0415 -- slow to import
-
             raise ValueError(
                 one_line(f"--downtime: the logs have no tenant {each.part!r}. {suggest_names(each.part, parts)}")
             )

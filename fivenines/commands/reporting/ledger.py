@@ -11,7 +11,7 @@ import asyncio
 import json
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import typer
@@ -29,9 +29,12 @@ from fivenines.commands.shared.progress import spinner
 from fivenines.commands.shared.times import format_time, format_time_range, read_past_range
 from fivenines_core.model.part_scopes import listed_services, stored_filter, typed_scope
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-
-if TYPE_CHECKING:
-    from fivenines.config import Config
+lazy from collector.history.storage import open_storage
+lazy from collector.verify import verify
+lazy from fivenines.commands.reporting import ledger_preview
+lazy from fivenines.commands.shared.ledger_offline import exclude_offline, exclusions_offline, repair_offline
+lazy from fivenines.commands.shared.options import load_effective_config
+lazy from fivenines.config import Config
 
 ledger = typer.Typer(
     help="Exclude downtime from the figures, or verify and query the recorded counts.\n\nThe ledger is the collector's database of request counts, from which availability is calculated.\n\nExample: fivenines ledger verify",
@@ -76,8 +79,6 @@ def verify_(
 
     Example: fivenines ledger verify --data-dir .fivenines/collector --json
     """
-    from collector.verify import verify  # noqa: PLC0415
-
     settings = _load_settings(config)
     collector = settings.collector
     with exit_on(OSError, ValueError, prefix="fivenines ledger verify"):
@@ -120,8 +121,6 @@ def repair(
 
     Example: fivenines ledger repair
     """
-    from fivenines.commands.shared.ledger_offline import repair_offline  # noqa: PLC0415
-
     with exit_on(OSError, prefix="fivenines ledger repair"), spinner("repairing the ledger"):
         result = repair_offline(data_dir or _load_settings(config).collector.data_dir)
     if as_json:
@@ -158,8 +157,6 @@ def exclude(
 
     Example: fivenines ledger exclude --service shop --start "yesterday 14:00" --end 14:30 --reason "upgrade"
     """
-    from fivenines.commands.reporting import ledger_preview  # noqa: PLC0415 - slow to import
-
     settings = _load_settings(config)
     if list_:
         _list_exclusions(settings, as_json)
@@ -276,15 +273,11 @@ def _availability_line(row: dict[str, Any]) -> str:
 
 
 def _load_settings(path: Path | None) -> Config:
-    from fivenines.commands.shared.options import load_effective_config  # noqa: PLC0415 - slow to import
-
     return load_effective_config(path)
 
 
 def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
     """Send the exclusion to the collector, or write it to the data directory if none is running; return its id."""
-    from fivenines.commands.shared.ledger_offline import exclude_offline  # noqa: PLC0415 (imports the Parquet reader)
-
     try:
         return int(asyncio.run(LedgerClient.from_config(settings).post("/v1/exclusions", request))["id"])
     except CollectorUnreachable:
@@ -295,8 +288,6 @@ def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
 
 
 def _list_exclusions(settings: Config, as_json: bool) -> None:
-    from fivenines.commands.shared.ledger_offline import exclusions_offline  # noqa: PLC0415
-
     with exit_on(OSError, prefix="fivenines ledger exclude"):
         exclusions = exclusions_offline(settings.collector.data_dir)
     if as_json:
@@ -321,8 +312,6 @@ def _list_exclusions(settings: Config, as_json: bool) -> None:
 
 
 def _open_history_storage(settings: Config, address: str) -> Any:
-    from collector.history.storage import open_storage  # noqa: PLC0415
-
     history = settings.collector.history
     return open_storage(address, endpoint_url=history.endpoint_url, region=history.region)
 

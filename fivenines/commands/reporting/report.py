@@ -30,6 +30,20 @@ from fivenines_core.model.gap_wording import MAX_NAMED, left_out_by_service, tim
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.plain_text import one_line
+lazy from cfa.reports.generating.fetching import Query, fetch_report
+lazy from cfa.reports.generating.files import check_formats
+lazy from cfa.reports.jobs import save_edition
+lazy from cfa.reports.publishing.receivers import deliver, list_receivers
+lazy from cfa.reports.publishing.saving import save_files
+lazy from cfa.reports.rendering.layout import counted_until, one_line_summary
+lazy from collector.history.storage import open_storage
+lazy from fivenines.clients.alarm_engine import AlarmEngineClient
+lazy from fivenines.commands.reporting.command_of_service import print_commands_of_services
+lazy from fivenines.commands.reporting.contracts_of_logs import load_contracts, named_sla
+lazy from fivenines.commands.reporting.history_report import build_history_report
+lazy from fivenines.commands.reporting.report_of_logs import report_of_logs, report_under_sla
+lazy from fivenines.log_report.statement_files import safe_name, write_statements
+lazy from fivenines.log_report.wording import downtime_and_divisor
 
 ServicesOption = Annotated[
     list[str] | None, names_option("--service", "Limit the report to these services, or to parts such as api/acme.")
@@ -109,8 +123,6 @@ def report(
 
     Example: fivenines report --log 'access.log*' --downtime '2026-12-22 10:15 to 11:40'
     """
-    from cfa.reports.generating.files import check_formats  # noqa: PLC0415
-
     format_names = " ".join(formats or ["html", "csv"]).lower().split()
     # The period depends on the report's time zone, which is not known yet. ``period_in(zone)`` parses it later.
     period_in = partial(
@@ -175,13 +187,6 @@ def _write_report_of_logs(
     formats: list[str],
     out: Path,
 ) -> None:
-    from cfa.reports.generating.files import check_formats  # noqa: PLC0415
-    from fivenines.commands.reporting.command_of_service import print_commands_of_services  # noqa: PLC0415
-    from fivenines.commands.reporting.contracts_of_logs import load_contracts, named_sla  # noqa: PLC0415
-    from fivenines.commands.reporting.report_of_logs import report_of_logs, report_under_sla  # noqa: PLC0415
-    from fivenines.log_report.statement_files import safe_name, write_statements  # noqa: PLC0415
-    from fivenines.log_report.wording import downtime_and_divisor  # noqa: PLC0415
-
     key = options.name or "log"  # it becomes part of the files' names
     with exit_on(ValueError, OSError, prefix="fivenines report"):
         check_formats(formats)
@@ -284,9 +289,6 @@ def _load_report(
 
 def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services: list[str]) -> Report:
     """Fetch the report of the ``services`` as they were typed, or else the chosen one."""
-    from cfa.reports.generating.fetching import Query, fetch_report  # noqa: PLC0415
-    from fivenines.clients.alarm_engine import AlarmEngineClient  # noqa: PLC0415
-
     url, headers = listener_url(cfa.host, cfa.port), AlarmEngineClient.from_config(cfa).headers
     is_configured = chosen in cfa.all_reports
     query: Query
@@ -327,9 +329,6 @@ def _write_files(
     ``key`` is the part of the files' names that sets this report apart from others. ``basis`` is appended to the
     summary, and says what the uptime follows from, such as "down 3 min in 12 d of watched time".
     """
-    from cfa.reports.publishing.saving import save_files  # noqa: PLC0415
-    from cfa.reports.rendering.layout import counted_until, one_line_summary  # noqa: PLC0415
-
     with writing_to("report", out.expanduser()), spinner(f"Writing {', '.join(formats)}"):
         names = save_files(content, key, formats, out.expanduser(), logo_file=logo_file)
     typer.echo(f"{content.span}{': provisional' if content.provisional else ''}{counted_until(content)}", err=True)
@@ -340,9 +339,6 @@ def _write_files(
 
 async def _send(settings: Config, chosen: ReportConfig, content: Report) -> bool:
     """Send the report and return True if every recipient got it. The scheduled delivery is not affected."""
-    from cfa.reports.jobs import save_edition  # noqa: PLC0415
-    from cfa.reports.publishing.receivers import deliver, list_receivers  # noqa: PLC0415
-
     errors: dict[str, Exception | None] = {}
     with tempfile.TemporaryDirectory() as folder, spinner("Sending"):
         edition = save_edition(chosen, content, Path(folder), logo_file=settings.cfa.supplier.logo_file)
@@ -362,9 +358,6 @@ def _no_results_message(unit: str, last: Period, current: Period) -> str:
 
 
 def _from_history(settings: Config, address: str, chosen: ReportConfig, period: Period) -> Report:
-    from collector.history.storage import open_storage  # noqa: PLC0415
-    from fivenines.commands.reporting.history_report import build_history_report  # noqa: PLC0415
-
     history = settings.collector.history
     storage = open_storage(address, endpoint_url=history.endpoint_url, region=history.region)
     return asyncio.run(build_history_report(settings.cfa, storage, chosen, period))

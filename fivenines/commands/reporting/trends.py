@@ -24,6 +24,13 @@ from fivenines.config import Config
 from fivenines_core.model.formatting import sample_note
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+lazy from cfa.reports.figures.trend_counts import TrendCounts
+lazy from cfa.reports.figures.trends import build_trends
+lazy from cfa.reports.generating.build import ReportTerms
+lazy from cfa.uptime.calculator import UptimeRecord
+lazy from fivenines.clients.records import Records
+lazy from fivenines.clients.trend_reading import fill_counts
+lazy from fivenines.commands.display.trend_views import render_trends
 
 MAX_WEEKS = 520
 MAX_NAMES = 8
@@ -72,8 +79,6 @@ def trends(
     """
     # pyarrow's own allocator would hold on to freed memory in every thread. It reads this when it is loaded.
     os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")
-    from fivenines.commands.display.trend_views import render_trends  # noqa: PLC0415 -- loads the report's modules
-
     settings = load_effective_config(config)
     with exit_on(ValueError, OSError, prefix="fivenines trends"), progress_bar("Reading the ledger") as progress:
         result = asyncio.run(_compute(settings, _end_of(until, settings), weeks, progress))
@@ -98,13 +103,6 @@ def _end_of(until: str | None, settings: Config) -> int:
 
 
 async def _compute(settings: Config, until: int, weeks: int, progress: Callable[[float], None]) -> Trends:
-    from cfa.reports.figures.trend_counts import TrendCounts  # noqa: PLC0415
-    from cfa.reports.figures.trends import build_trends  # noqa: PLC0415
-    from cfa.reports.generating.build import ReportTerms  # noqa: PLC0415 -- slow to load, like the following
-    from cfa.uptime.calculator import UptimeRecord  # noqa: PLC0415
-    from fivenines.clients.records import Records  # noqa: PLC0415
-    from fivenines.clients.trend_reading import fill_counts  # noqa: PLC0415
-
     records, counts = Records.of(settings), TrendCounts(until, weeks, settings.cfa.report_zone)
     now = time.time()
     try:

@@ -23,6 +23,8 @@ from fivenines.embedded.sign_in import open_console_warnings
 from fivenines.embedded.supervision import Supervision
 from fivenines.embedded.unreadable_logs import unreadable_logs
 from fivenines_core.io.optional_output import make_output_optional
+lazy from fivenines.commands.running.live_status import show_live_status
+lazy from fivenines.embedded.auto_reload import AutoReload
 
 
 def print_progress(line: str) -> None:
@@ -35,8 +37,6 @@ def make_reloader(path: Path | None, state_dir: Path | None, *, auto_reload: boo
     make_output_optional()
     auto = None
     if auto_reload:
-        from fivenines.embedded.auto_reload import AutoReload  # noqa: PLC0415
-
         auto = AutoReload(file_to_reload(path))
     config = load_config_or_exit(path, state_dir, EVERYTHING)
     print_warnings([*config.origin.warnings, *malformed_settings(config), *open_console_warnings(config)])
@@ -77,8 +77,6 @@ async def run_in_foreground[Running](
                 if quiet or not sys.stdout.isatty():
                     await print_incident_changes(reloader, since, stop, print_progress)
                 else:
-                    from fivenines.commands.running.live_status import show_live_status  # noqa: PLC0415 - 3 MB
-
                     await show_live_status(reloader, stop)
             print_progress("stopping")
     print_progress("stopped; nothing is left running")

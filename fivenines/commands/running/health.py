@@ -14,6 +14,7 @@ from fivenines.clients.running import written_state_dir
 from fivenines.commands.shared.config_options import ConfigOption, StateDirOption
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines_core.io.default_paths import DEFAULT_FILES, DEFAULT_STATE_DIR
+lazy from fivenines.commands.shared.options import load_instance_config
 
 _WORDS: dict[State, str] = {
     "healthy": "is healthy",
@@ -58,7 +59,5 @@ def _find_state_dir(config: Path | None) -> Path:
     guess = written_state_dir(file)
     if os.access(file, os.R_OK) and os.access(health_folder(guess), os.F_OK):
         return guess
-
-    from fivenines.commands.shared.options import load_instance_config  # noqa: PLC0415
 
     return load_instance_config(file, None).state_dir

@@ -28,6 +28,7 @@ from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.io.quantities import parse_seconds
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.versions import header_text, version_text
+lazy from fivenines.commands.running.watch_sources import SourceOptions, source_settings
 
 NotifyOption = Annotated[
     list[Recipients] | None,
@@ -170,8 +171,6 @@ def watch(
     checks, services = new_checks(targets, loaded, version_header, ca_file)
     settings = service_settings(services, checks, service_options, loaded)
     if addresses:
-        from fivenines.commands.running.watch_sources import SourceOptions, source_settings  # noqa: PLC0415 -- most runs need none of it
-
         service = name or _only_service(services)
         source_options = SourceOptions(
             addresses=addresses,

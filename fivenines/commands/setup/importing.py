@@ -25,6 +25,7 @@ from fivenines.importing.texts import VARIABLE, scalars
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.yaml_node import Node
 from fivenines_core.model.plain_text import one_line
+lazy from cfa.delivery.destinations.by_apprise import url_problem
 
 _NOTHING_FOUND = (
     "fivenines import: no checks found. It reads a Gatus configuration, a blackbox.yml together with its "
@@ -100,8 +101,6 @@ def _check_apprise_urls(findings: Findings) -> None:
     for destination in findings.destinations:
         url = destination.notify.get("apprise", {}).get("url_file")
         if isinstance(url, Secret):
-            from cfa.delivery.destinations.by_apprise import url_problem  # noqa: PLC0415 -- most imports do not need it
-
             # ``translating`` catches the error, and records it as the reason why the destination is left out.
             with destination.translating():
                 if url_problem(Destination(kind="apprise", url=url.value)):

@@ -8,6 +8,7 @@ from contextlib import closing, suppress
 from fnmatch import fnmatch
 from itertools import count
 from pathlib import Path, PurePosixPath
+lazy import sqlite3
 
 from fivenines.importing.model import Secret, Settings
 from fivenines.importing.texts import service_name
@@ -96,8 +97,6 @@ class SourceFiles:
 
 def _read_kuma_database(path: Path) -> Settings:
     """Return the monitors, notifications and status pages, including those that are still in the write-ahead log."""
-    import sqlite3  # noqa: PLC0415 -- other commands do not need it
-
     lacks_log = not Path(f"{path.resolve()}-wal").exists()
     # A database without a write-ahead log is opened as immutable, or else SQLite would create one beside it.
     uri = f"{path.resolve().as_uri()}?mode=ro&immutable={lacks_log:d}"

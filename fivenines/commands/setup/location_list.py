@@ -17,6 +17,7 @@ from fivenines.commands.shared.output import FINDING, JsonOption, align_columns,
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.wire.fleet import Fleet, LocationStatus
+lazy from fivenines.commands.shared.options import load_instance_config
 
 _HEADINGS = ("LOCATION", "STATE", "LAST SEEN", "VERSION", "HOSTS", "CHECKS", "UP TO DATE")
 
@@ -100,8 +101,6 @@ def _with_new_locations(fleet: Fleet, joined: tuple[str, ...]) -> Fleet:
 
 def _print_configured(path: Path | None, state_dir: Path | None, *, as_json: bool) -> None:
     """Print only the names of the locations, for when the alarm engine cannot be asked for their state."""
-    from fivenines.commands.shared.options import load_instance_config  # noqa: PLC0415 - slow to import
-
     config = load_instance_config(path, state_dir)
     inventory = config.cfa.inventory
     names = inventory.locations if config.services else inventory.joined

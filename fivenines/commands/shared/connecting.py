@@ -12,6 +12,7 @@ from fivenines.commands.shared.config_options import REGION
 from fivenines.commands.shared.output import fail
 from fivenines.commands.shared.unapplied_edit import warn_of_unapplied_edit
 from fivenines_core.io.secret_file import read_token
+lazy from fivenines.commands.shared.options import load_effective_config
 
 OPERATOR_TIMEOUT_SECONDS = 15.0
 """People act during an outage, which is when the alarm engine is busiest."""
@@ -28,8 +29,6 @@ def find_instance(path: Path | None, state_dir: Path | None = None, *, warn_of_e
         return running.instance
     # Only a running ``up`` notes in its state directory how to reach it; separate components do not. And only the
     # configuration says which regions there are.
-    from fivenines.commands.shared.options import load_effective_config  # noqa: PLC0415 - slow to import
-
     return Instance.from_config(load_effective_config(path, state_dir))
 
 

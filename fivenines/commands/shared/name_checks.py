@@ -12,6 +12,7 @@ from collections.abc import Collection, Mapping
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Annotated
+lazy import asyncio
 
 import typer
 
@@ -27,6 +28,7 @@ from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.categories import OperationClass, Source
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.scope import Scope
+lazy from fivenines.commands.shared.ledger_offline import names_offline
 
 AnywayOption = Annotated[bool, typer.Option("--anyway", help="Accept a name that does not exist yet.")]
 
@@ -94,8 +96,6 @@ def check_exclusion_filters(
     filters: Mapping[str, str], start: float, end: float, client: LedgerClient, folder: Path
 ) -> None:
     """Exit with status 2 if an exclusion names something that is not in the ledger; may raise ``OSError``."""
-    from fivenines.commands.shared.ledger_offline import names_offline  # noqa: PLC0415 (imports the Parquet reader)
-
     now = time.time()
     fixed_values: dict[str, set[str]] = {"vantage": set(Source), "operation": set(OperationClass)}
     for key, value in filters.items():
@@ -111,8 +111,6 @@ def check_exclusion_filters(
 
 
 def _names_in_ledger(client: LedgerClient, key: str, start: float, end: float) -> set[str]:
-    import asyncio  # noqa: PLC0415 - slow to import, and `silence` does not need it
-
     params = {"start": f"{max(start, 0):.0f}", "end": f"{end:.0f}", "by": key}
     return {name for row in asyncio.run(client.get("/v1/intervals", params)) if (name := row["series"].get(key))}
 

@@ -16,6 +16,7 @@ from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
 from fivenines_core.model.listening import ListenAddress, listener_url, without_wildcard
+lazy from fivenines.embedded.config_files import check_problems, endpoint_problems
 
 # Most commands import these from here.
 __all__ = [
@@ -65,8 +66,6 @@ def public_url(settings: GatewayConfig, address: ListenAddress) -> str:
 
 def warn_of_unusable_checks(config: Config) -> None:
     """Print a warning for each check or table that lacks a file or a library here. The others run all the same."""
-    from fivenines.embedded.config_files import check_problems, endpoint_problems  # noqa: PLC0415 - slow to import
-
     print_warnings(f"a check cannot run: {problem}" for problem in check_problems(config))
     print_warnings(f"a table cannot be probed: {problem}" for problem in endpoint_problems(config))
 

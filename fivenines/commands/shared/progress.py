@@ -4,10 +4,10 @@ import contextlib
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from rich.progress import Progress
+lazy from rich import progress
+lazy from rich.console import Console
+lazy from rich.progress import Progress
 
 QUIET_SECONDS = 1.0
 
@@ -53,9 +53,6 @@ class _Display:
             self._progress.update(self._progress.task_ids[0], completed=fraction, total=1.0)
 
     def _start(self) -> None:
-        from rich import progress  # noqa: PLC0415 -- most work is done before there is anything to show
-        from rich.console import Console  # noqa: PLC0415
-
         console = Console(stderr=True)
         if not console.is_interactive:
             return

@@ -7,6 +7,7 @@ from zoneinfo import ZoneInfo
 
 from fivenines_core.io.quantities import parse_duration
 from fivenines_core.model.clock_times import parse_time_of_day, parse_weekday
+lazy from fivenines_core.model.time_zones import canonical_time_zone
 
 _DAYS_FROM_TODAY = {"yesterday": -1, "today": 0, "tomorrow": 1}
 _UNIX_TIME = re.compile(r"[1-9]\d{9}(\.\d+)?")
@@ -67,8 +68,6 @@ def _split_zone(words: str, now: dt.datetime) -> tuple[str, dt.tzinfo | None]:
     if name in ("utc", "gmt", "z"):
         return rest, dt.UTC
     if re.match(r"[a-z]+/", name):  # such as europe/berlin
-        from fivenines_core.model.time_zones import canonical_time_zone  # noqa: PLC0415 - imports pydantic
-
         return rest, ZoneInfo(canonical_time_zone(name))
     # The pattern matches what looks like a zone's abbreviation, such as cet or pt. "sat" is Saturday.
     if not rest or not re.fullmatch(r"(?!sat)[a-z]{2,3}t|[ecmp]t|msk", name):

@@ -39,6 +39,7 @@ from fivenines.practice.drills.start import builtin_names, load_builtin, load_fi
 from fivenines.practice.drills.verdict import could_not_run
 from fivenines.practice.drills.watch import DrillFailed
 from fivenines_core.model.exception_groups import first_cause
+lazy from fivenines.practice.commands.drill_simulated import run_all
 
 SimulatedOption = Annotated[
     bool,
@@ -147,8 +148,6 @@ def _run_simulated(
 
     ``replay_options`` are repeated in the command that is printed for replaying a failed drill.
     """
-    from fivenines.practice.commands.drill_simulated import run_all  # noqa: PLC0415 (imports the whole stack)
-
     replay_args: list[str] = []
     for option, value in replay_options.items():
         if value is not None:

@@ -24,6 +24,11 @@ from fivenines.embedded.runtime import configure_logging, run, run_until_stopped
 from fivenines.embedded.saved_variables import saved_variables
 from fivenines_core.io.optional_output import make_output_optional
 from fivenines_core.model.listening import listener_url
+lazy from fivenines.practice.demo.console import run as run_console
+lazy from fivenines.practice.demo.sample.engine_state import write_sample_engine_state
+lazy from fivenines.practice.demo.sample.ledger import write_sample_ledger
+lazy from fivenines.practice.demo.shop.config import has_shop
+lazy from fivenines.practice.demo.traffic import run as run_traffic
 
 KINDS = ("canary", "collector", "cfa", "console", "traffic")
 RELOAD_REJECTED_FILE = "reload.refused"
@@ -55,16 +60,11 @@ async def _updated_by_supervisor(canary: Awaitable[None], live: LiveConfig, stat
 
 
 def _traffic(config: Config) -> Awaitable[None]:
-    from fivenines.practice.demo.shop.config import has_shop  # noqa: PLC0415
-    from fivenines.practice.demo.traffic import run as run_traffic  # noqa: PLC0415
-
     console_url = listener_url(config.console.host, config.console.port)
     return run_traffic(config.traffic, console_url if has_shop(config) else None)
 
 
 def _console(config: Config) -> Awaitable[None]:
-    from fivenines.practice.demo.console import run as run_console  # noqa: PLC0415
-
     return run_console(config)
 
 
@@ -74,12 +74,8 @@ def _write_sample_history(kind: str, config: Config) -> None:
     This is done here, and not in the supervisor, because the component has to load the same modules anyway.
     """
     if kind == "collector":
-        from fivenines.practice.demo.sample.ledger import write_sample_ledger  # noqa: PLC0415
-
         write_sample_ledger(config)
     elif kind == "cfa":
-        from fivenines.practice.demo.sample.engine_state import write_sample_engine_state  # noqa: PLC0415
-
         write_sample_engine_state(config)
 
 

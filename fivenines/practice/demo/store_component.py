@@ -15,6 +15,8 @@ from fivenines.embedded.runtime import configure_logging, run, run_until_stopped
 from fivenines.embedded.saved_variables import saved_variables
 from fivenines_core.io.durable_files import replacing
 from fivenines_core.io.optional_output import make_output_optional
+lazy from cluster.dns.server import run as run_dns
+lazy from cluster.process import run as run_zone
 
 KINDS = ("zone", "dns")
 SETTINGS_FILE = "store.json"
@@ -28,12 +30,8 @@ def save_store_settings(state_dir: Path, cluster: ClusterConfig) -> None:
 
 def _coroutine(kind: str, cluster: ClusterConfig, zone: str) -> Awaitable[None]:
     if kind == "dns":
-        from cluster.dns.server import run as run_dns  # noqa: PLC0415 -- a process loads only what it runs
-
         coroutine = run_dns(cluster)
     else:
-        from cluster.process import run as run_zone  # noqa: PLC0415
-
         coroutine = run_zone(cluster, zone)
     tune_gc()
     return coroutine
