@@ -6,7 +6,6 @@ A placeholder whose name is not among the values stays as written, so a check ou
 import json
 import re
 from collections.abc import Callable, Mapping
-from types import MappingProxyType
 from urllib.parse import quote
 
 NAME = r"[A-Za-z_][A-Za-z0-9_-]*"
@@ -16,7 +15,7 @@ _JSON_PART = re.compile(rf'"(?:[^"\\]|\\.)*"(\s*:)?|{PLACEHOLDER.pattern}')
 
 Values = Mapping[str, object]
 """Kept values by name. Those from JSON have their JSON type."""
-NO_VALUES: Values = MappingProxyType({})
+NO_VALUES: Values = frozendict()
 
 
 def as_text(value: object) -> str:

@@ -15,7 +15,6 @@ Tags name the origin of a value:
 """
 
 from dataclasses import dataclass
-from types import MappingProxyType
 
 SECONDS_PER_YEAR = 365.25 * 86_400
 
@@ -258,7 +257,7 @@ class ScopePolicy:
     storage: bool = False
 
 
-KINDS: MappingProxyType[str, ScopePolicy] = MappingProxyType(
+KINDS: frozendict[str, ScopePolicy] = frozendict(
     {
         # Before region and zone: one service's failure is reported as its own; the wider kinds win when several
         # services fail.

@@ -5,7 +5,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from math import inf
-from types import MappingProxyType
 from typing import NamedTuple
 
 import msgspec
@@ -44,7 +43,7 @@ class Computed(NamedTuple):
     expires_at: float
     reading_past: frozenset[str] = frozenset()
     """The services whose past was still being read when the computation began."""
-    progress: ProgressByService = MappingProxyType({})
+    progress: ProgressByService = frozendict()
     """How far the requests had been read by then."""
     unstored: Unstored = Unstored()
     """The counts that had been read by then, but may be missing from the figures."""

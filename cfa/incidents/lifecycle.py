@@ -9,7 +9,6 @@ A closed incident can reopen, which begins a new episode.
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from types import MappingProxyType
 from typing import Any, NamedTuple, NotRequired, TypedDict
 
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -77,7 +76,7 @@ class Transition(NamedTuple):
     events: tuple[EventName, ...] = ()
 
 
-TRANSITIONS: MappingProxyType[tuple[AlarmState, AlarmSignal], Transition] = MappingProxyType(
+TRANSITIONS: frozendict[tuple[AlarmState, AlarmSignal], Transition] = frozendict(
     {
         (AlarmState.OK, AlarmSignal.PAGE): Transition(AlarmState.ALARM, ("opened", "paged")),
         (AlarmState.OK, AlarmSignal.TICKET): Transition(AlarmState.ALARM, ("opened",)),
@@ -95,7 +94,7 @@ TRANSITIONS: MappingProxyType[tuple[AlarmState, AlarmSignal], Transition] = Mapp
 )
 """The transition table; pairs that are not listed change nothing and emit no event."""
 
-SEVERITIES: MappingProxyType[AlarmSignal, Severity] = MappingProxyType(
+SEVERITIES: frozendict[AlarmSignal, Severity] = frozendict(
     {
         AlarmSignal.PAGE: "page",
         AlarmSignal.PAGE_AGAIN: "page",

@@ -11,7 +11,6 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from math import inf
-from types import MappingProxyType
 from typing import Literal, Self
 
 from cfa.incidents.incident import with_service_as_resource
@@ -205,7 +204,7 @@ def lies_inside(scope: Mapping[str, str], patterns: Iterable[tuple[str, str]]) -
 
 
 def expand_scope(
-    scope: Mapping[str, str], region: str, zones: Mapping[str, str], services: Mapping[str, str] = MappingProxyType({})
+    scope: Mapping[str, str], region: str, zones: Mapping[str, str], services: Mapping[str, str] = frozendict()
 ) -> Scope:
     """Return a scope with its enclosing scopes added, such as an address's zone or a check's service.
 

@@ -4,7 +4,6 @@ A test keeps the tables of ``docs/reference/reasons.md`` and ``docs/dynamodb/pro
 """
 
 from collections.abc import Container
-from types import MappingProxyType
 from typing import NamedTuple
 
 from fivenines_core.wire.categories import Outcome
@@ -193,7 +192,7 @@ STORE_REASONS = {
 }
 """DynamoDB or the bundled store responded with an error, or wrongly."""
 
-REASONS = MappingProxyType(NETWORK_REASONS | CHECK_REASONS | STORE_REASONS)
+REASONS = frozendict(NETWORK_REASONS | CHECK_REASONS | STORE_REASONS)
 
 STATUS_STEPS: tuple[tuple[Container[int], str], ...] = (
     (range(300, 400), "check for a changed route, or a login page in front of it"),

@@ -3,15 +3,13 @@
 The service may be healthy, so such probes count as unobserved (neither good nor bad), with one of these reasons.
 """
 
-from types import MappingProxyType
-
 NO_NETWORK, OUT_OF_FILES, CANARY_FAULT = "no_network", "out_of_files", "canary_fault"
 NO_NAME_SERVER = "no_name_server"
 PATTERN_NOT_SEARCHED = "pattern_not_searched"
 HOST_FAULTS = frozenset({NO_NETWORK, NO_NAME_SERVER, OUT_OF_FILES})
 """The faults of the canary's machine, which no response of the target can disprove."""
 
-OWN_FAULTS = MappingProxyType(
+OWN_FAULTS = frozendict(
     {
         NO_NETWORK: "the canary's machine has no network",
         NO_NAME_SERVER: "no name server of the canary's machine answers: check those in /etc/resolv.conf",

@@ -12,7 +12,6 @@ The rules in the modules of those names create the alerts and fill their fields.
 from collections.abc import Collection
 from dataclasses import replace
 from enum import StrEnum
-from types import MappingProxyType
 from typing import Literal
 
 import msgspec
@@ -59,7 +58,7 @@ class Signal(StrEnum):
     RECOVERED = "recovered"
 
 
-TRANSITIONS: MappingProxyType[tuple[AlertState, Signal], AlertState] = MappingProxyType(
+TRANSITIONS: frozendict[tuple[AlertState, Signal], AlertState] = frozendict(
     {
         (AlertState.HEALTHY, Signal.DOWN): AlertState.PENDING,
         (AlertState.HEALTHY, Signal.DUE): AlertState.FIRING,

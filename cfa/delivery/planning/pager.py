@@ -9,7 +9,6 @@ The return of a flapping service is announced by an update, and gets a page only
 
 from collections.abc import Mapping
 from enum import Enum, auto
-from types import MappingProxyType
 
 from cfa.delivery.planning.comparison import Steps, services_still_open
 from cfa.delivery.planning.record import Record
@@ -57,7 +56,7 @@ class PagerAction(Enum):
     NOTHING = auto()
 
 
-ACTIONS: Mapping[tuple[PageState, PagerSignal], PagerAction] = MappingProxyType(
+ACTIONS: Mapping[tuple[PageState, PagerSignal], PagerAction] = frozendict(
     {
         (PageState.CLOSED, PagerSignal.PAGE): PagerAction.OPEN_PAGE,
         (PageState.CLOSED, PagerSignal.PAGE_FOR_KNOWN_FAILURE): PagerAction.OPEN_PAGE,

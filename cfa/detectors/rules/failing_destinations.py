@@ -5,7 +5,6 @@ from the alarm engine's self-monitoring, not from probe results; see :mod:`cfa.d
 """
 
 from collections.abc import Iterable, Mapping
-from types import MappingProxyType
 
 from cfa.config.destinations import Destination
 from cfa.incidents.actions import RESOLVED
@@ -49,7 +48,7 @@ def evaluate(
     open_now: Iterable[Incident],
     now: float,
     *,
-    resolved: Mapping[str, float] = MappingProxyType({}),
+    resolved: Mapping[str, float] = frozendict(),
 ) -> list[IncidentEvent]:
     """Open an incident for each broken destination; close it once a delivery succeeds and nothing is overdue.
 
