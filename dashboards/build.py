@@ -26,13 +26,13 @@ def build(out_dir: Path = GENERATED) -> list[Path]:
     files = {out_dir / f"{name}.json": to_text(board) for name, board in BOARDS.items()}
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(text, encoding="utf-8")
+        path.write_text(text)
     return list(files)
 
 
 def provisioning_files(boards: Path, prometheus_url: str) -> dict[str, str]:
     """Return the files for Grafana and Alertmanager by name, for dashboards in the folder ``boards``."""
-    files = {source.name: source.read_text(encoding="utf-8") for source in sorted(PROVISIONING.iterdir())}
+    files = {source.name: source.read_text() for source in sorted(PROVISIONING.iterdir())}
     for name, default, value in (
         ("dashboards.yaml", "/var/lib/grafana/dashboards/fivenines", str(boards.resolve())),
         ("datasources.yaml", PROMETHEUS_URL, prometheus_url),

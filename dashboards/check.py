@@ -15,7 +15,7 @@ def check(generated: Path = GENERATED) -> list[str]:
     for name, board in BOARDS.items():
         problems += [f"{name}: {problem}" for problem in [*lint(board), *_syntax_errors(board)]]
         path = generated / f"{name}.json"
-        if not path.is_file() or path.read_text(encoding="utf-8") != to_text(board):
+        if not path.is_file() or path.read_text() != to_text(board):
             problems.append(f"{name}: {path} is not current; run: fivenines dashboards build")
     return problems
 

@@ -78,7 +78,7 @@ class GatewayFolder:
     @contextlib.contextmanager
     def listening_on(self, address: ListenAddress) -> Iterator[None]:
         """Record the gateway's address, and mark it as in use during the block."""
-        with self._address_file.open("w", encoding="utf-8") as file:
+        with self._address_file.open("w") as file:
             fcntl.flock(file, fcntl.LOCK_SH)
             print(address, file=file, flush=True)
             yield
@@ -86,7 +86,7 @@ class GatewayFolder:
     def last_address(self) -> ListenAddress | None:
         """Return the address on which a gateway last listened, if one ever did."""
         try:
-            return ListenAddress.parse(self._address_file.read_text(encoding="utf-8"))
+            return ListenAddress.parse(self._address_file.read_text())
         except OSError, ValueError:
             return None
 

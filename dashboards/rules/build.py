@@ -39,7 +39,7 @@ def build(out_dir: Path = GENERATED) -> list[Path]:
     written = []
     for name, text in render_files().items():
         path = out_dir / name
-        path.write_text(text, encoding="utf-8")
+        path.write_text(text)
         written.append(path)
     return written
 
@@ -49,7 +49,7 @@ def check(folder: Path = GENERATED) -> list[str]:
     problems = []
     for name, text in render_files().items():
         path = folder / name
-        if not path.is_file() or path.read_text(encoding="utf-8") != text:
+        if not path.is_file() or path.read_text() != text:
             problems.append(f"{path} is not current; run: fivenines rules build --out {folder}")
     promtool = shutil.which("promtool")
     if promtool is None or problems:

@@ -28,7 +28,7 @@ def lock_state_dir(state_dir: Path, console_url: str) -> Iterator[None]:
     """Hold the lock of ``state_dir``; raise :class:`StartupConflict` if it is unwritable or another stack holds it."""
     try:
         state_dir.mkdir(parents=True, exist_ok=True)
-        file = (state_dir / "lock").open("a+", encoding="utf-8")
+        file = (state_dir / "lock").open("a+")
     except OSError as error:
         remedy = f"make it writable for user {os.getuid()}, or choose another state_dir"
         raise StartupConflict(f"{state_dir} cannot be written ({error.strerror}); {remedy}") from error
@@ -48,7 +48,7 @@ def lock_state_dir(state_dir: Path, console_url: str) -> Iterator[None]:
 
 def _already_running_message(state_dir: Path, lock: str) -> str:
     try:
-        holder = json.loads(Path(lock).read_text(encoding="utf-8"))
+        holder = json.loads(Path(lock).read_text())
     except OSError, ValueError:
         return f"another fivenines is using {state_dir}"
     return (

@@ -71,7 +71,7 @@ def _write_private(path: Path, text: str) -> None:
 def read_resolved(config: Config) -> Config:
     """Return the saved resolved configuration if it was derived from ``config``, otherwise ``config`` itself."""
     try:
-        same = (config.state_dir / GIVEN).read_text(encoding="utf-8") == _serialize(config)
+        same = (config.state_dir / GIVEN).read_text() == _serialize(config)
     except FileNotFoundError, PermissionError:  # missing, or owned by another user
         return config
     return load(config.state_dir / RESOLVED, NO_COMPONENT) if same else config

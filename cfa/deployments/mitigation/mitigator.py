@@ -62,7 +62,7 @@ class Journal:
         self._path = path
         self.taken: list[MitigationRecord] = []
         if path.exists():
-            self.taken = [MitigationRecord(**entry) for entry in json.loads(path.read_text(encoding="utf-8"))]
+            self.taken = [MitigationRecord(**entry) for entry in json.loads(path.read_text())]
 
     def put(self, action: MitigationRecord) -> None:
         """Add an action, or replace the one with the same key, and write the file before returning."""

@@ -90,14 +90,14 @@ def _refusal(code: int, reply: str) -> DeliveryFailed:
 
 def _subject(edition: Edition, folder: Path) -> str:
     if (folder / MAIL_SUBJECT).is_file():
-        return (folder / MAIL_SUBJECT).read_text(encoding="utf-8")
+        return (folder / MAIL_SUBJECT).read_text()
     subject = f"{edition.title or 'Availability'} {edition.period}: {edition.headline}"
     return shorten(one_line(subject), MAX_SUBJECT_CHARS)
 
 
 def build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
     """Build the mail. The same report gets the same Message-ID, so a mailbox can drop a repeat sent after a crash."""
-    text, html = ((folder / name).read_text(encoding="utf-8") for name in (MAIL_TEXT, MAIL_HTML))
+    text, html = ((folder / name).read_text() for name in (MAIL_TEXT, MAIL_HTML))
     mail = new_message(smtp.sender, smtp.recipients, now)
     mail["Subject"] = _subject(edition, folder)
     if edition.reply_to:

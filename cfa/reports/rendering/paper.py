@@ -13,6 +13,6 @@ def paper_size(zone: str) -> str:
 
 @cache
 def _letter_zones() -> frozenset[str]:
-    table = files("tzdata").joinpath("zoneinfo/zone.tab").read_text(encoding="utf-8")
+    table = files("tzdata").joinpath("zoneinfo/zone.tab").read_text()
     rows = (line.split("\t") for line in table.splitlines() if line.startswith(LETTER_COUNTRIES))
     return frozenset(zone for _country, _coordinates, zone, *_ in rows)

@@ -62,7 +62,7 @@ class WorkbookFile:
             assert self._rows.keys() <= set(source.namelist())
             for name in source.namelist():
                 xml = source.read(name).decode()
-                with io.TextIOWrapper(target.open(name, "w"), encoding="utf-8", newline="") as part:
+                with io.TextIOWrapper(target.open(name, "w"), newline="") as part:
                     part.writelines(_with_rows(xml, self._rows[name]) if name in self._rows else [xml])
         return data.getvalue()
 

@@ -129,7 +129,7 @@ def _write_chart(path: Path, scenario: Scenario, row: DrillRow) -> None:
     if row.verdict is None or row.verdict.figures is None:
         fail(f"fivenines drill: no chart, because the drill did not run: {row.reason}")
     try:
-        path.write_text(render_chart(scenario, row.verdict.figures), encoding="utf-8")
+        path.write_text(render_chart(scenario, row.verdict.figures))
     except OSError as error:
         fail(f"fivenines drill: cannot write {path}: {error.strerror}")
     typer.echo(f"Wrote {path}", err=True)

@@ -48,7 +48,7 @@ def _run_single(drill: DrillJob, config: Config, trace: Path | None) -> Iterator
         keeps_trace=trace is not None,
     )
     if trace is not None:
-        trace.write_text("\n".join(result.lines) + "\n", encoding="utf-8")
+        trace.write_text("\n".join(result.lines) + "\n")
     yield drill, result
 
 

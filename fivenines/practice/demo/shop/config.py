@@ -44,7 +44,7 @@ def shop_yaml(resolved: Config) -> str:
 
 
 def _read(config: Config) -> str:
-    text = Path(__file__).with_name("shop.yaml").read_text(encoding="utf-8")
+    text = Path(__file__).with_name("shop.yaml").read_text()
     return text.replace(PLACEHOLDER_URL, listener_url(config.traffic.admin_host, config.traffic.admin_port))
 
 
