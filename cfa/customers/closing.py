@@ -107,7 +107,7 @@ class Closing:
             await sleep(POLL_SECONDS)
 
     async def set_baselines(self) -> None:
-        """Give a baseline to each report that an older version of fivenines sent (see :mod:`cfa.customers.sent`).
+        """Give a baseline to each sent report that has none by the present rules (see :mod:`cfa.customers.sent`).
 
         The desk stores it when it computes the period's drafts. That must happen soon after an upgrade, or an exclusion
         or a late count would become part of the baseline, and the report would not be marked as changed.

@@ -1,15 +1,14 @@
 """Pack a customer's report, so that a thousand fit in memory and years of them in the database (pure)."""
 
-import zlib
-from compression import zstd
 from dataclasses import replace
 
 import msgspec
 
+from cfa.migrations.readers.sent_reports import in_todays_shape, json_as_sent
 from cfa.reports.model.public_fields import from_document, to_document
 from cfa.reports.model.report import Report
 from fivenines_core.wire.api_customers import CustomerRow, SentVersion
-from fivenines_core.wire.compression import compress, is_compressed
+from fivenines_core.wire.compression import compress
 
 
 class Draft(msgspec.Struct, frozen=True):
@@ -26,17 +25,12 @@ def pack(report: Report) -> bytes:
 
 def unpack(document: bytes) -> Report:
     """Return the report that was packed."""
-    return from_document(msgspec.json.decode(_decompressed(document)))
+    return from_document(in_todays_shape(document))
 
 
 def as_json(document: bytes) -> bytes:
     """Return a packed report as a JSON file."""
-    return msgspec.json.format(_decompressed(document), indent=2) + b"\n"
-
-
-def _decompressed(document: bytes) -> bytes:
-    # Releases up to 0.5.0 deflated their reports, and what was sent stays as it is.
-    return zstd.decompress(document) if is_compressed(document) else zlib.decompress(document)
+    return msgspec.json.format(json_as_sent(document), indent=2) + b"\n"
 
 
 def as_correction(document: bytes, version: int, corrected: SentVersion) -> bytes:

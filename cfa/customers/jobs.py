@@ -45,7 +45,7 @@ def write_edition(released: Released, logo_file: Path | None) -> None:
         return
     formats = _page_formats()
     report = unpack(released.document)
-    if report.proof:  # a report that release 0.4.0 has queued has none
+    if report.proof:  # the workbook is made from it
         formats = (*formats, "xlsx")
     shutil.rmtree(released.folder, ignore_errors=True)
     make_folder(released.folder)

@@ -83,7 +83,7 @@ class ReportRoutes:
             raise RequestRejected(501, "no_pdf", detail)
         report = await asyncio.to_thread(unpack, document)
         if file_format in PROOF_FORMATS and not report.proof:
-            detail = "this version was sent by fivenines 0.4.0, which kept no workbook: ask for html, pdf or json"
+            detail = "this version was sent without a workbook: ask for html, pdf or json"
             raise RequestRejected(404, "no_workbook", detail)
         body = await self._files.render(document, file_format)
         return _response(file_name(report, file_format), body)

@@ -43,16 +43,16 @@ class SentReport(msgspec.Struct, frozen=True):
     period: str
     sent: SentVersion
     baseline: Stated | None = None
-    """A report that an older version of fivenines sent has no valid one until its period has been computed again."""
+    """Once the rules have changed, it is not valid until its period has been computed again."""
     rules: int = 0
-    """The version of the rules that gave the ``baseline``. Releases up to 0.5.0 did not store it."""
+    """The version of the rules that gave the ``baseline``, or 0 while there is none."""
     refused_at: float | None = None
-    """When an address was last refused. Earlier releases did not store it, and their refusals open no ticket."""
+    """When an address was last refused."""
 
     @property
     def has_baseline(self) -> bool:
         """True if the ``baseline`` is that of the present rules."""
-        return self.baseline is not None and self.rules == RULES_VERSION
+        return self.rules == RULES_VERSION
 
     def with_baseline(self, baseline: Stated) -> SentReport:
         """Return a copy with the figures that the present rules give."""

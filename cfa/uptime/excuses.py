@@ -74,7 +74,7 @@ def excluded_windows(windows: Iterable[MaintenanceWindow], region: str) -> list[
     pieces = [piece for window in windows for piece in window.pieces()]
     for piece in pieces:
         mute = piece.mute
-        # A window of an older release has only its exclusion to show that it was added with --exclude.
+        # The API takes ``exclusion`` without ``exclude``, and the window then counts as excluded too.
         is_excluded = mute.exclude or mute.exclusion is not None
         scope = dict(mute.scope)
         region_pattern = scope.pop("region", "*")

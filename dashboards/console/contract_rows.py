@@ -79,7 +79,7 @@ class ListedDowntime(msgspec.Struct, frozen=True):
 
 
 class ReportProof(msgspec.Struct, frozen=True):
-    """The fields of a customer's report that the console needs. Those sent by releases up to 0.4.0 have no ``proof``."""
+    """The fields of a customer's report that the console needs."""
 
     time_zone: str
     accounting: list[str]

@@ -158,7 +158,7 @@ class _Join:
             reported = ReportedDowntime(**asdict(row))
             incident = self._incident_of(row) if reported.is_recorded else self._page_during(row)
             # A "counted" row has the failed requests outside recorded outages. It belongs to a page only if that page
-            # has no recorded outage at all, as under older releases, which recorded none for real traffic.
+            # has no recorded outage at all.
             is_scattered = row.kind == "counted" and (incident is None or incident.id in incidents_with_rows)
             if is_scattered:
                 yield reported
@@ -172,7 +172,7 @@ class _Join:
     def _incident_of(self, row: DowntimeRow) -> ReportedIncident | None:
         """Return a row's incident or, if that was merged into another, the other one."""
         if row.kind == "outage" and not row.incident and "checks" not in row.seen_by:
-            return self._page_during(row)  # the first releases did not record when an incident's requests failed
+            return self._page_during(row)  # only the counts show this outage, so no record names its incident
         incident = self._incidents.get(row.incident or "")
         return self._incidents.get(incident.folded_into or "", incident) if incident else None
 

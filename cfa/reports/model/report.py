@@ -286,7 +286,7 @@ class ServiceUptime(Uptime):
     credit_is_minimum: bool = False
     credit_rests_on_estimate: bool = False
     failed_requests: int | None = None  # type: ignore[assignment]
-    """None for a whole service in a public report, and in the reports of releases up to 0.4.0."""
+    """None for a whole service in a public report."""
     credit_days: float | None = None
     requests: int | None = None
     """Under a contract, a part's requests in the period. With ``interval: period``, only those of the counted time."""
@@ -297,7 +297,7 @@ class ServiceUptime(Uptime):
     unwatched_gap_seconds: float = 0.0
     """The time in those gaps that was not watched, as in a pushed log or in a silence of over a week."""
     possible_gap_seconds: float = 0.0
-    """The most downtime that those gaps could be. The reports of releases up to 0.6.0 lack it."""
+    """The most downtime that those gaps could be."""
     long_gaps: tuple[tuple[float, float], ...] = ()
     left_out_gaps: tuple[tuple[float, float], ...] = ()
     """``CustomerLine`` explains this and ``long_gaps``."""
@@ -305,7 +305,7 @@ class ServiceUptime(Uptime):
     has_open_run: bool = False
     """This and ``uncounted_run`` are set only under a contract. ``CustomerLine`` explains both."""
     unwatched: tuple[tuple[float, float], ...] | None = None
-    """Under a contract, the counted times that were not watched. The reports of releases up to 0.5.0 lack it."""
+    """Under a contract, the counted times that were not watched."""
     members: tuple[ServiceUptime, ...] = ()
     """Under a combined contract, its services and parts. Each has its own figures, but no verdict and no credit."""
     unread: tuple[UnreadTime, ...] = ()
@@ -368,8 +368,8 @@ class ContractTerms:
     max_credit: float | None = None
     failure_rules: tuple[str, ...] = ()
     """Which requests count as failed, and which are left out."""
-    counted_seconds: float | None = None
-    """The period's length within the contract's hours. The reports of releases up to 0.4.0 lack it."""
+    counted_seconds: float
+    """The period's length within the contract's hours."""
     counted_until: int | None = None
     """Set if the contract has a last day. In the last period, it may be before the period's end."""
 
@@ -381,7 +381,7 @@ class ReportedDowntime(DowntimeRow):
     caused_by: tuple[str, ...] = ()
     updates: tuple[str, ...] = ()
     failed_requests: int | None = None  # type: ignore[assignment]
-    """None for a whole service in a public report, and in the reports of releases up to 0.4.0."""
+    """None for a whole service in a public report."""
     services: tuple[str, ...] = ()
     """If ``service`` combines several services or parts, those that the outage hit."""
 
@@ -469,7 +469,7 @@ class Report:
     * ``exclusions``: the downtime that operators have taken out afterwards, with their reasons.
     * ``supplier``, ``contract``: who sends a public report, and the terms of the customer whose parts it names.
     * ``supplier_contact``, ``supplier_note``: the sender's address for questions, and a paragraph of its own.
-    * ``rule``: under a contract, the ``accounting`` in brief. The reports of releases up to 0.5.0 lack it.
+    * ``rule``: under a contract, the ``accounting`` in brief.
     * ``customers_at_risk``: those who have missed their target, or have used three quarters of their time.
     * ``customers``: all those from whom ``customers_at_risk`` were chosen.
     * ``proof``: under a contract, the intervals from which each line's figures follow.
@@ -561,8 +561,7 @@ class Report:
         """The length of the period, or as much of it as its contract counts."""
         if self.contract is None:
             return self.end - self.start
-        seconds = self.contract.counted_seconds
-        return self.end - self.contract.counted_from if seconds is None else seconds
+        return self.contract.counted_seconds
 
     @property
     def counted_until(self) -> int:

@@ -13,7 +13,7 @@ from cfa.reports.model.period import Period
 
 DESCRIPTION_FILE, MAIL_TEXT, MAIL_HTML = "edition.json", "mail.txt", "mail.html"
 MAIL_SUBJECT = "subject.txt"
-"""A customer's statement has no such file, and neither has an edition of the releases up to 0.6.0."""
+"""A customer's statement has no such file. Without it, the subject is made from the description."""
 KEPT_WEEKS, KEPT_MONTHS, KEPT_QUARTERS = 57, 13, 5
 """As many as the 400 days for which the counts and incidents are kept."""
 

@@ -27,7 +27,7 @@ def gaps_in_brief(gaps: Sequence[Span]) -> str:
 def doubt_about(verdicts: Sequence[Uptime], line: ServiceUptime) -> str:
     """Return the words to put after some verdicts, or "" if the gaps of a line could change none of them."""
     gaps = line.gaps
-    if not gaps or not any(could_miss(each, _possible_seconds(line)) for each in verdicts):
+    if not gaps or not any(could_miss(each, line.possible_gap_seconds) for each in verdicts):
         return ""
     if any(each.uptime_verdict == "missed" for each in verdicts):  # no gap can undo a miss
         return f"{gaps_in_brief(gaps)} could make more of them miss"
@@ -82,15 +82,11 @@ def _described(subject: str, lines: Sequence[ServiceUptime], report: Report) -> 
     gaps = _gaps_of(lines)
     left_out = union(gap for line in lines for gap in line.left_out_gaps)
     sentences = [no_requests(subject, gaps, report.time_zone, left_out), _how_counted(lines, report)]
-    possible_seconds = max(map(_possible_seconds, lines))
+    possible_seconds = max(line.possible_gap_seconds for line in lines)
     # The reader would wonder how a gap that is shorter than the remaining budget could cause a miss.
-    if any(could_miss(line, _possible_seconds(line)) and not could_miss(line, length(line.gaps)) for line in lines):
+    if any(could_miss(line, line.possible_gap_seconds) and not could_miss(line, length(line.gaps)) for line in lines):
         sentences.append(f"As downtime, it could count for up to {wording.duration(possible_seconds)}.")
     return " ".join(sentences)
-
-
-def _possible_seconds(line: ServiceUptime) -> float:
-    return line.possible_gap_seconds or length(line.gaps)  # a sent report of an older release has only its gaps
 
 
 def _effect(lines: Sequence[ServiceUptime], report: Report) -> str:
@@ -119,7 +115,7 @@ def _at_stake(lines: Sequence[ServiceUptime], report: Report) -> str:
     contract, the verdict of one of its parts.
     """
     is_only_line = len(report.uptime) == 1
-    if any(could_miss(line, _possible_seconds(line)) for line in lines):
+    if any(could_miss(line, line.possible_gap_seconds) for line in lines):
         return "the result" if is_only_line else "a result"
     if report.contract:
         return "the credit" if is_only_line else "a credit"

@@ -92,8 +92,7 @@ def _method(report: Report) -> Iterator[str]:
 
 
 def _for_engineers(report: Report) -> Iterator[str]:
-    # Without a brief ``rule``, the method shows the whole accounting, which includes the failure rules.
-    if report.contract and report.rule:
+    if report.contract:
         yield from report.contract.failure_rules
     if report.proof:
         yield WORKBOOK_NOTE

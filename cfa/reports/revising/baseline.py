@@ -5,6 +5,7 @@ from pathlib import Path
 
 import msgspec
 
+from cfa.migrations.readers.editions import report_with_figures
 from cfa.reports.generating.order import Order
 from cfa.reports.model.report import Report
 from cfa.reports.revising.corrections import corrections_of, digest_of
@@ -38,10 +39,10 @@ def save_baseline(folder: Path, order: Order, exclusions: Iterable[LedgerExclusi
 
 
 def read_figures(folder: Path) -> StatedFigures | None:
-    """Return what an edition stated. Releases up to 0.6.0 have that only in its JSON, and perhaps not at all."""
-    for name in (FIGURES_FILE, f"fivenines-{folder.name}.json"):
+    """Return what an edition stated, or None if that cannot be read."""
+    for path in (folder / FIGURES_FILE, report_with_figures(folder)):
         try:
-            return msgspec.json.decode((folder / name).read_bytes(), type=StatedFigures)
+            return msgspec.json.decode(path.read_bytes(), type=StatedFigures)
         except OSError, msgspec.DecodeError:
             continue
     return None

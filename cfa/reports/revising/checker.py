@@ -95,7 +95,7 @@ class EditionChecker:
     def _first_check(
         self, edition: Edition, record: UptimeRecord, exclusions: Sequence[LedgerExclusion]
     ) -> Check | None:
-        """Take an edition of an earlier release to have had all corrections, except those known to be newer."""
+        """Take an edition without a readable check to have had all corrections, except those known to be newer."""
         folder = self.folder_of(edition)
         figures = read_figures(folder)
         if figures is None:

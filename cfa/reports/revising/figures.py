@@ -1,6 +1,6 @@
 """Hold the figures by which two reports of one period are compared (pure).
 
-They have the names of the report's JSON, so they can be read from that of any release.
+They have the names of the report's own fields, so they can be taken from a report or from its JSON.
 """
 
 import msgspec

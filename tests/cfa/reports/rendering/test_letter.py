@@ -76,14 +76,6 @@ async def test_the_letter_says_why_an_outage_does_not_count_as_long_as_it_lasted
     assert "can count for longer than it lasted" in longer
 
 
-async def test_a_report_of_an_older_release_gets_no_picture_that_it_cannot_support():
-    report = await report_of(down(300))
-    older = replace(report, rule="", uptime=(replace(report.uptime[0], unwatched=None),))
-    assert "Downtime by day" in render(report)
-    assert "Downtime by day" not in render(older)
-    assert "slots of ten seconds" in render(older)
-
-
 async def test_the_exact_rule_is_left_to_the_workbook():
     report = await report_under(sla(Counting()), down_in((600, 720)))
     assert "slot" not in render(report)

@@ -1,0 +1,1 @@
+"""Turn the decoded values of earlier releases into today's shapes. Nothing here writes."""
