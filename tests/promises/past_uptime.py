@@ -18,6 +18,13 @@ DOWNTIME = {
     "2a55aea3-contracts": {"api": 512.5, "files": 0},
     "a50135cf-minutes": {"api": 539.4, "portal": 1350},
     "177161be-statements": {"api": 3615, "portal": 480},
+    "5a8cf96e-groups": {
+        "api": 1020,
+        "portal": 1000,
+        "blog.example.org": 0,
+        "old.example.org": 0,
+        "shop.example.org": 5,
+    },
 }
 """Each service's seconds of downtime until the release stopped."""
 MOVED = {

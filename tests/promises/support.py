@@ -6,6 +6,7 @@ import copy
 import fcntl
 import json
 import os
+import tempfile
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
@@ -110,8 +111,9 @@ async def wait_until_stopped(process: asyncio.subprocess.Process) -> None:
 
 @contextlib.contextmanager
 def reserved_ports(module_file: str) -> Iterator[None]:
-    """Wait until no parallel test process uses a module's fixed ports, and keep them out meanwhile."""
-    with Path(module_file).open("rb") as file:
+    """Wait until no test process of any checkout uses a module's fixed ports, and keep them out meanwhile."""
+    lock = Path(tempfile.gettempdir(), f"fivenines-{os.getuid()}-{Path(module_file).stem}.lock")
+    with lock.open("a") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         yield
 

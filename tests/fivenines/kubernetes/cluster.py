@@ -27,8 +27,8 @@ def http_route(host, name="web", namespace="shop", created=NEW, rules=None, **an
 class Cluster(ThreadingHTTPServer):
     """Lists ``objects`` one to a page, and as a proxy answers for the hosts with their ``statuses``, or else 404."""
 
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), _Handler)
+    def __init__(self, port=0):
+        super().__init__(("127.0.0.1", port), _Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.objects = []
         self.statuses = {}
