@@ -11,7 +11,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
-from tests.forked_jobs import run_forked
+from tests.forked_jobs import ForkedChild
 from tests.proof_parts import PARTS, SIMULATED, names_part
 
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # as the command does
@@ -54,7 +54,7 @@ def _templates_are_compiled_once(tmp_path_factory):
 def _jobs_are_forked():
     """Fork the jobs of reports, instead of starting Python for each."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("cfa.reports.generating.job_process.run_module", run_forked)
+        patch.setattr("cfa.reports.generating.job_process.Child", ForkedChild)
         yield
 
 

@@ -1,21 +1,20 @@
 """Fork the jobs of reports from a process that has already imported their libraries.
 
 Starting Python takes longer than most jobs do. A forked job is still a process of its own, which gets its arguments
-pickled and runs its program as ``__main__``.
+and returns its result pickled.
 """
 
 import asyncio
 import multiprocessing
 import os
 import pickle
-import runpy
 import sys
 import tempfile
-import warnings
 from functools import cache
 from pathlib import Path
 
-from fivenines_core.io.child_process import ChildFailed, run_module
+from cfa.reports.generating.job_process import run_job
+from fivenines_core.io.child_process import Child, ChildFailed
 
 PROGRAMS = ("cfa.reports.jobs", "cfa.customers.jobs", "cfa.customers.contract_pages.job", "cfa.excluding.jobs")
 POLL_SECONDS = 0.02
@@ -23,29 +22,35 @@ POLL_SECONDS = 0.02
 _started_programs = set()
 
 
-async def run_forked(command, arguments, timeout_seconds, *, end) -> bytes:
-    """Do as ``run_module`` does. A program's first job gets a new Python, so its real start is tested too."""
-    program = command[0]
-    if program not in PROGRAMS or program not in _started_programs:
-        _started_programs.add(program)
-        return await run_module(command, arguments, timeout_seconds, end=end)
+class ForkedChild(Child):
+    """A program's first job gets a new Python, so its real start is tested too."""
 
-    context = await asyncio.to_thread(_start_server)
-    with tempfile.TemporaryDirectory() as name:
-        folder = Path(name)
-        (folder / "input").write_bytes(pickle.dumps(arguments))
-        child = context.Process(target=_run_program, args=(command, folder, dict(os.environ)))
-        child.start()
-        try:
-            async with asyncio.timeout(timeout_seconds):
+    def __init__(self, function, program, job, *, niceness) -> None:
+        super().__init__(function, program, job, niceness=niceness)
+        self._program = program
+        self._job = job
+
+    async def call_once(self, *arguments):
+        """Run the job, and return its result."""
+        if self._program not in PROGRAMS or self._program not in _started_programs:
+            _started_programs.add(self._program)
+            return await super().call_once(*arguments)
+
+        context = await asyncio.to_thread(_start_server)
+        with tempfile.TemporaryDirectory() as name:
+            folder = Path(name)
+            (folder / "input").write_bytes(pickle.dumps((self._program, self._job, *arguments)))
+            child = context.Process(target=_run_job, args=(folder, dict(os.environ)))
+            child.start()
+            try:
                 while child.is_alive():
                     await asyncio.sleep(POLL_SECONDS)
-        finally:
-            child.kill()
-            child.join()
-        if child.exitcode:
-            raise ChildFailed(child.exitcode, (folder / "errors").read_bytes())
-        return (folder / "output").read_bytes()
+            finally:
+                child.kill()
+                child.join()
+            if child.exitcode:
+                raise ChildFailed(child.exitcode, (folder / "errors").read_bytes())
+            return pickle.loads((folder / "output").read_bytes())
 
 
 @cache
@@ -59,12 +64,9 @@ def _start_server():
     return context
 
 
-def _run_program(command, folder: Path, environment: dict[str, str]) -> None:
+def _run_job(folder: Path, environment: dict[str, str]) -> None:
     os.environ.clear()
     os.environ.update(environment)
-    sys.argv = list(command)
-    sys.stdin = (folder / "input").open()
-    sys.stdout = (folder / "output").open("w")
     sys.stderr = (folder / "errors").open("w")
-    warnings.filterwarnings("ignore", module="runpy")  # it warns that the program has been imported before
-    runpy.run_module(command[0], run_name="__main__", alter_sys=True)
+    result = run_job(*pickle.loads((folder / "input").read_bytes()))
+    (folder / "output").write_bytes(pickle.dumps(result))

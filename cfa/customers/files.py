@@ -45,7 +45,7 @@ class ReportFiles:
         self._root = config.reports_dir / "customers"
         self._logo_file = config.supplier.logo_file
         self._sent = sent
-        self._writer = JobWorker("editions", JOBS)
+        self._writer = JobWorker("write_edition", JOBS)
         self._rendering = asyncio.Lock()
 
     async def edition(self, key: ReportKey) -> tuple[Edition, Path]:
@@ -64,7 +64,8 @@ class ReportFiles:
         if file_format == "json":
             return await asyncio.to_thread(as_json, document)
         async with self._rendering:
-            return await run_in_child("render", document, file_format, self._logo_file, program=JOBS)
+            encoded: bytes = await run_in_child("render", document, file_format, self._logo_file, program=JOBS)
+        return encoded
 
     async def close(self) -> None:
         """End the process that writes editions."""

@@ -2,9 +2,8 @@
 
 import asyncio
 import shutil
-import sys
 from collections.abc import Sequence
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 
 import msgspec
@@ -16,27 +15,26 @@ from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.generating.collectors import open_collectors
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.generating.files import check_formats, encode, has_pdf
-from cfa.reports.generating.job_worker import end_with_engine, serve
-from cfa.reports.jobs import finish_edition, run_job
+from cfa.reports.jobs import finish_edition
 from cfa.reports.publishing.edition import Edition
 from cfa.reports.rendering.layout import one_line_summary
 from fivenines_core.io.durable_files import make_folder, replace_durably
 
 
-def drafts(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> None:
-    """Print the drafts as MessagePack."""
+def drafts(figures: CustomerFigures, contracts: Sequence[ContractPeriod]) -> bytes:
+    """Return the drafts as MessagePack."""
 
     async def compute() -> list[Draft]:
         async with open_collectors(figures.config) as ledgers:
             return [Draft(row, pack(report)) async for row, report in figures.reports(ledgers, contracts)]
 
-    sys.stdout.buffer.write(msgspec.msgpack.encode(asyncio.run(compute())))
+    return msgspec.msgpack.encode(asyncio.run(compute()))
 
 
-def render(document: bytes, file_format: str, logo_file: Path | None) -> None:
-    """Print a packed report as HTML or PDF, or its proof as XLSX or CSV."""
+def render(document: bytes, file_format: str, logo_file: Path | None) -> bytes:
+    """Return a packed report as HTML or PDF, or its proof as XLSX or CSV."""
     check_formats([file_format])
-    sys.stdout.buffer.write(encode(unpack(document), file_format, logo_file))
+    return encode(unpack(document), file_format, logo_file)
 
 
 def write_edition(released: Released, logo_file: Path | None) -> None:
@@ -69,8 +67,3 @@ def write_edition(released: Released, logo_file: Path | None) -> None:
 @cache  # an attempt to load WeasyPrint is slow even if it fails
 def _page_formats() -> tuple[str, ...]:
     return ("html", "pdf") if has_pdf() else ("html",)
-
-
-if __name__ == "__main__":
-    end_with_engine()
-    run_job({"drafts": drafts, "render": render, "editions": partial(serve, write_edition)})

@@ -81,9 +81,12 @@ class Computer:
         async with self._computing:
             record = await self._uptime.record(record_needed_from(config, first_day))
             try:
-                return await run_in_child(job, asked, config, record, self._engine.now(), program="cfa.excluding.jobs")
+                encoded: bytes = await run_in_child(
+                    job, asked, config, record, self._engine.now(), program="cfa.excluding.jobs"
+                )
             except ReportFailed as error:
                 raise _not_computed(error) from error
+        return encoded
 
 
 def _not_computed(error: Exception) -> RequestRejected:

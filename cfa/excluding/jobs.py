@@ -1,7 +1,6 @@
 """List outages or silent services, or preview an exclusion, as a low-priority child process of the alarm engine (shell)."""
 
 import asyncio
-import sys
 from collections.abc import Awaitable, Callable
 
 import msgspec
@@ -11,34 +10,28 @@ from cfa.excluding.outages import read_outages
 from cfa.excluding.preview import Proposal, changes_by
 from cfa.excluding.silent_services import without_requests
 from cfa.reports.generating.collectors import open_collectors
-from cfa.reports.jobs import run_job
 from cfa.services.ledgers import CombinedLedgers
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from fivenines_core.model.outage_id import OutageTime
 from fivenines_core.model.spans import Span
 
 
-def preview(proposal: Proposal, config: CfaConfig, record: UptimeRecord, now: float) -> None:
-    """Print the changes as JSON."""
-    asyncio.run(_print_result(config, lambda ledgers: changes_by(proposal, config, record, ledgers, now)))
+def preview(proposal: Proposal, config: CfaConfig, record: UptimeRecord, now: float) -> bytes:
+    """Return the changes as JSON."""
+    return asyncio.run(_as_json(config, lambda ledgers: changes_by(proposal, config, record, ledgers, now)))
 
 
-def outages(asked: OutageTime, config: CfaConfig, record: UptimeRecord, now: float) -> None:
-    """Print the outages as JSON."""
-    asyncio.run(_print_result(config, lambda ledgers: read_outages(asked, config, record, ledgers, now)))
+def outages(asked: OutageTime, config: CfaConfig, record: UptimeRecord, now: float) -> bytes:
+    """Return the outages as JSON."""
+    return asyncio.run(_as_json(config, lambda ledgers: read_outages(asked, config, record, ledgers, now)))
 
 
-def silent(asked: Span, config: CfaConfig, record: UptimeRecord, now: float) -> None:
-    """Print the services without requests as JSON."""
+def silent(asked: Span, config: CfaConfig, record: UptimeRecord, now: float) -> bytes:
+    """Return the services without requests as JSON."""
     calculator = UptimeCalculator(config.inventory, record, now)
-    asyncio.run(_print_result(config, lambda ledgers: without_requests(calculator, ledgers, *asked)))
+    return asyncio.run(_as_json(config, lambda ledgers: without_requests(calculator, ledgers, *asked)))
 
 
-async def _print_result(config: CfaConfig, compute: Callable[[CombinedLedgers], Awaitable[object]]) -> None:
+async def _as_json(config: CfaConfig, compute: Callable[[CombinedLedgers], Awaitable[object]]) -> bytes:
     async with open_collectors(config) as ledgers:
-        result = await compute(ledgers)
-    sys.stdout.buffer.write(msgspec.json.encode(result))
-
-
-if __name__ == "__main__":
-    run_job({"preview": preview, "outages": outages, "silent": silent})
+        return msgspec.json.encode(await compute(ledgers))

@@ -1,22 +1,15 @@
 """Compute, publish or copy an availability report, as a child process of the alarm engine (shell).
 
-:mod:`cfa.reports.generating.job_process` starts this program. It passes the job's name (``as_json``, ``as_html``, ``publish`` or ``copy``) as
-the argument, and the job's parameters pickled on standard input.
+:mod:`cfa.reports.generating.job_process` runs the jobs ``as_json``, ``as_html``, ``publish`` and ``copy``.
 """
 
 import asyncio
-import gc
-import os
-import pickle
-import sys
 import tempfile
-from collections.abc import Callable, Mapping
 from pathlib import Path
 
 import msgspec
 
 from cfa.config.report import Receiver, ReportConfig
-from cfa.feeds.port import FeedUnavailable
 from cfa.reports.generating.collectors import fetch_counters, open_collectors
 from cfa.reports.generating.files import has_pdf
 from cfa.reports.generating.job_process import Output
@@ -42,9 +35,6 @@ from fivenines_core.io.buckets import connect_to_bucket
 from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.wire.exclusion import LedgerExclusion
 
-NICENESS = 5
-ON_DEMAND = ("as_json", "as_html")
-"""Somebody waits for these jobs, and they run one at a time. At low priority, a busy machine takes three times as long."""
 DETAILED_SERVICES_MAX = 50
 """A page on demand passes through the alarm engine's memory, so only the worst services get details."""
 
@@ -62,18 +52,18 @@ async def _load_exclusions(order: Order) -> list[LedgerExclusion]:
         return await ledgers.excluded_times()
 
 
-def as_json(order: Order, extra_fields: dict[str, object]) -> None:
-    """Print the ``Output`` of the report as JSON, with ``extra_fields`` added."""
+def as_json(order: Order, extra_fields: dict[str, object]) -> Output:
+    """Return the report as JSON, with ``extra_fields`` added."""
     report, read_until = asyncio.run(load_and_compute(order))
     body = msgspec.json.encode(to_document(report) | extra_fields)
-    sys.stdout.buffer.write(msgspec.msgpack.encode(Output(body, read_until)))
+    return Output(body, read_until)
 
 
-def as_html(order: Order) -> None:
-    """Print the ``Output`` of the report's page."""
+def as_html(order: Order) -> Output:
+    """Return the report's page."""
     report, read_until = asyncio.run(load_and_compute(order))
     body = render(report, max_services=DETAILED_SERVICES_MAX).encode()
-    sys.stdout.buffer.write(msgspec.msgpack.encode(Output(body, read_until)))
+    return Output(body, read_until)
 
 
 def publish(order: Order, folder: Path) -> None:
@@ -132,22 +122,3 @@ def copy(source: Path, files: list[str], to: Receiver) -> None:
             path = f"{to.bucket.removeprefix('s3://').rstrip('/')}/{name}"
             with bucket.open_output_stream(path, metadata={"Content-Type": media_type(name)}) as stream:
                 stream.write((source / name).read_bytes())
-
-
-def run_job(jobs: Mapping[str, Callable[..., None]]) -> None:
-    """Run the job that this program's argument names, with the pickled arguments from standard input."""
-    job = sys.argv[1]
-    if job not in ON_DEMAND:
-        os.nice(NICENESS)
-    gc.freeze()
-    gc.set_threshold(20_000)  # a report builds many objects that live to its end
-    try:
-        jobs[job](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
-    except FeedUnavailable as error:
-        sys.exit(f"the collector's ledger: {error}")
-    except (OSError, ValueError) as error:
-        sys.exit(str(error))
-
-
-if __name__ == "__main__":
-    run_job({"as_json": as_json, "as_html": as_html, "publish": publish, "copy": copy})

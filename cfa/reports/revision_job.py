@@ -5,7 +5,7 @@ from pathlib import Path
 
 from cfa.reports.generating.files import encode
 from cfa.reports.generating.order import Order
-from cfa.reports.jobs import load_and_compute, run_job
+from cfa.reports.jobs import load_and_compute
 from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.revising.baseline import Check, read_figures, save_check
 from cfa.reports.revising.figures import figures_of, have_changed
@@ -23,7 +23,3 @@ def revise(order: Order, folder: Path, corrections: str) -> None:
         replace_durably(folder / name, [encode(report, "html", order.config.supplier.logo_file)])
         revision = Revision(made_at=report.computed_at, headline=one_line_summary(report), file=name)
     save_check(folder, Check(time_zone=order.period.zone, corrections=corrections, revision=revision))
-
-
-if __name__ == "__main__":
-    run_job({"revise": revise})

@@ -4,18 +4,20 @@ A regular expression holds the interpreter's lock. In a thread, a flood of lines
 """
 
 import asyncio
-import pickle
-import sys
-from asyncio.subprocess import PIPE, Process
+import gc
+import traceback
 from collections.abc import Callable
 from typing import Any, Concatenate
 
 from collector.logs.files import LogFileError
-from fivenines_core.io.child_process import kill
+from fivenines_core.io.child_process import Child, ChildFailed
+from fivenines_core.io.open_files import raise_file_limit
 
 CALL_SECONDS = 120.0
-LENGTH_BYTES = 8
-_PROGRAM = "import sys; sys.path[:] = sys.argv[1:]; from collector.logs.worker_main import serve; serve()"
+NICENESS = 5
+
+_held: object = None
+"""The object, in the child."""
 
 
 class Worker[Held]:
@@ -26,41 +28,43 @@ class Worker[Held]:
 
     def __init__(self, recipe: Callable[[], Callable[[], Held]]) -> None:
         self._recipe = recipe
-        self._process: Process | None = None
+        self._child = Child(f"{__name__}:call_held", niceness=NICENESS)
 
     async def call[Result, **Arguments](
         self, method: Callable[Concatenate[Held, Arguments], Result], *args: Arguments.args, **kwargs: Arguments.kwargs
     ) -> Result:
         """Return the result of a method. Raises :class:`~collector.logs.files.LogFileError`."""
+        create = None if self._child.is_started else self._recipe()
         try:
             async with asyncio.timeout(CALL_SECONDS):
-                result: Result | LogFileError = await self._exchange((method, args, kwargs))
-        except (OSError, EOFError) as error:
-            await self.close()
+                result: Result | LogFileError = await self._child.call(create, method, args, kwargs)
+        except (OSError, ChildFailed) as error:
             raise LogFileError("the process that reads the log has ended or does not respond") from error
         if isinstance(result, LogFileError):
             await self.close()
             raise result
         return result
 
-    async def _exchange(self, call: object) -> Any:
-        message = pickle.dumps(call)
-        if self._process is None:
-            # In a session of its own it gets no Ctrl-C. It ends when its input does, even after a kill -9 of the collector.
-            self._process = await asyncio.create_subprocess_exec(
-                sys.executable, "-P", "-c", _PROGRAM, *sys.path, stdin=PIPE, stdout=PIPE, start_new_session=True
-            )
-            message = pickle.dumps(self._recipe()) + message
-        assert self._process.stdin is not None
-        assert self._process.stdout is not None
-        self._process.stdin.write(message)
-        await self._process.stdin.drain()
-        length = int.from_bytes(await self._process.stdout.readexactly(LENGTH_BYTES))
-        return pickle.loads(await self._process.stdout.readexactly(length))  # noqa: S301 -- from our own child
-
     async def close(self) -> None:
         """End the child. It holds nothing that the ledger's bookmarks cannot restore."""
-        process = self._process
-        self._process = None
-        if process is not None:
-            await kill(process)
+        await self._child.close()
+
+
+def call_held(
+    create: Callable[[], object] | None, method: Callable[..., object], args: tuple[Any, ...], kwargs: dict[str, Any]
+) -> object:
+    """In the child, return a method's result or a ``LogFileError``. The first call brings ``create``."""
+    global _held
+    try:
+        if create is not None:
+            raise_file_limit()
+            _held = create()
+            # Each line makes tuples without cycles, which the garbage collector would examine again and again.
+            gc.disable()
+            gc.freeze()
+        return method(_held, *args, **kwargs)
+    except LogFileError as error:
+        return error
+    except Exception as error:  # noqa: BLE001 -- its message is not passed on, because it may quote a line
+        frame = traceback.extract_tb(error.__traceback__)[-1]
+        return LogFileError(f"fivenines has a fault: {type(error).__name__} in {frame.filename}, line {frame.lineno}")

@@ -1,13 +1,7 @@
-"""Take one scheduled backup and delete the expired ones, as a low-priority child process (shell).
+"""Take one scheduled backup and delete the expired ones, as a low-priority child process (shell)."""
 
-It reads its arguments pickled from standard input, and prints an :class:`~fivenines.backup.schedule.Outcome`.
-"""
-
-import pickle
 import signal
 import sys
-
-import msgspec
 
 from fivenines.backup.create import create_backup
 from fivenines.backup.layout import ConfigFiles, Layout
@@ -20,6 +14,7 @@ from fivenines.config.backup import BackupConfig
 
 def take_scheduled_backup(settings: BackupConfig, layout: Layout, config_files: ConfigFiles) -> Outcome:
     """Store a backup, and only then delete old ones."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped"))  # so that the scratch folder is deleted
     try:
         storage = open_storage(settings.to, settings.endpoint_url, settings.region)
         created = create_backup(layout, config_files, storage, scheduled=True)
@@ -36,14 +31,3 @@ def take_scheduled_backup(settings: BackupConfig, layout: Layout, config_files: 
     if findings := created.verified.findings:
         return Outcome(address, f"{address} was written, but run `fivenines ledger verify`: {findings[0]}")
     return Outcome(address, left_out=tuple(created.verified.manifest.left_out))
-
-
-def main() -> None:
-    """Run the job."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped"))  # so that the scratch folder is deleted
-    outcome = take_scheduled_backup(*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
-    sys.stdout.buffer.write(msgspec.json.encode(outcome))
-
-
-if __name__ == "__main__":
-    main()

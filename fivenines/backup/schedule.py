@@ -14,7 +14,7 @@ import msgspec
 from fivenines.backup.layout import SCHEDULE_FILE, find_config_files, find_layout
 from fivenines.config import Config
 from fivenines.config.backup import BackupConfig
-from fivenines_core.io.child_process import ChildFailed, run_module, stop
+from fivenines_core.io.child_process import Child, ChildFailed
 from fivenines_core.io.durable_files import replace_durably
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.formatting import duration
@@ -54,13 +54,14 @@ def is_due(settings: BackupConfig, last: LastBackup | None, now: float) -> bool:
 async def run_job(config: Config, timeout_seconds: float = TIMEOUT_SECONDS, *, run_by_up: bool = True) -> Outcome:
     """Take a backup in a child process. Cancelling stops the process."""
     arguments = (config.backup, find_layout(config, run_by_up=run_by_up), find_config_files(config))
+    child = Child("fivenines.backup.job:take_scheduled_backup", niceness=NICENESS)
     try:
-        output = await run_module(["fivenines.backup.job"], arguments, timeout_seconds, end=stop, niceness=NICENESS)
+        outcome: Outcome = await asyncio.wait_for(child.call_once(*arguments), timeout_seconds)
     except TimeoutError:
         return Outcome(problem=f"the backup is overdue: it did not finish within {duration(timeout_seconds)}")
     except ChildFailed as error:
         return Outcome(problem=f"the backup's process ended with status {error.status}. {error.last_line}")
-    return msgspec.json.decode(output, type=Outcome)
+    return outcome
 
 
 class BackupSchedule:

@@ -1,7 +1,6 @@
 """Sum the recorded counts for trends, with a second process if there are months of them in local files (shell).
 
-Decompressing the five-minute counts is most of the work, in steps too short for threads to share. As a program, this
-module sums the part that it gets on standard input, and prints the sums.
+Decompressing the five-minute counts is most of the work, in steps too short for threads to share.
 
 The *calculator* computes each service's uptime from the record of outages and from its ``shares``, which hold the
 five-minute counts that have been read from the ledger.
@@ -11,8 +10,6 @@ five-minute counts that have been read from the ledger.
 
 import asyncio
 import os
-import pickle
-import sys
 from collections.abc import Callable
 
 from msgspec import structs
@@ -22,6 +19,7 @@ from cfa.reports.generating.compute import read_days
 from cfa.reports.generating.job_process import run_in_child
 from cfa.services.reading import add_totals, read_intervals, read_surroundings
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
+from cfa.uptime.ledger.estimate import LedgerShares
 from collector.config import CollectorConfig
 from fivenines.clients.records import Records
 from fivenines_core.io.tasks import cancel_and_wait
@@ -50,15 +48,17 @@ async def fill_counts(
         await _add_span(records, sums, calculator, (sums.since, sums.until), progress)
         return calculator
     middle = sums.since + round(CHILD_SHARE * seconds / DAY_SECONDS) * DAY_SECONDS
-    # The child runs ``main`` for the time before ``middle``, while this process sums the rest.
+    # The child runs ``sum_span`` for the time before ``middle``, while this process sums the rest.
     child_sums = TrendCounts(sums.until, len(sums.weeks), sums.weeks[0].zone)
     child_calculator = _calculator_for_child(calculator, sums.since, middle)
     child = asyncio.create_task(
-        run_in_child("sum", records, child_sums, child_calculator, (sums.since, middle), program=__name__)
+        run_in_child(
+            "sum_span", records, child_sums, child_calculator, (sums.since, middle), program=__name__, niceness=0
+        )
     )
     try:
         await _add_span(records, sums, calculator, (middle, sums.until), progress)
-        earlier_sums, earlier_shares = pickle.loads(await child)  # noqa: S301 -- a pipe from our own child
+        earlier_sums, earlier_shares = await child
     finally:
         await cancel_and_wait(child)
     sums.merge(earlier_sums)
@@ -115,15 +115,9 @@ async def _add_span(
                     progress((int(resources.start.max()) - start) / (end - start))
 
 
-def main() -> None:
-    """Sum the span that the parent passed."""
-    records, sums, calculator, span = pickle.load(sys.stdin.buffer)  # noqa: S301 -- a pipe from the parent
-    try:
-        asyncio.run(_add_span(records, sums, calculator, span))
-    except (OSError, ValueError) as error:
-        sys.exit(str(error))
-    pickle.dump((sums, calculator.shares), sys.stdout.buffer)
-
-
-if __name__ == "__main__":
-    main()
+def sum_span(
+    records: Records, sums: TrendCounts, calculator: UptimeCalculator, span: tuple[int, int]
+) -> tuple[TrendCounts, LedgerShares]:
+    """In the child, add a span, and return the sums and the calculator's shares."""
+    asyncio.run(_add_span(records, sums, calculator, span))
+    return sums, calculator.shares

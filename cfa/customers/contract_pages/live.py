@@ -178,7 +178,7 @@ class ContractPages:
                 await asyncio.sleep(0)  # the alarm engine shares this event loop
         if not contracts:
             return {}
-        new = msgspec.msgpack.decode(await self._run_job("figures", contracts, now), type=EncodedPeriods)
+        new = msgspec.msgpack.decode(await self._run_job("encoded_figures", contracts, now), type=EncodedPeriods)
         return {name: kept.get(name, {}) | new.get(name, {}) for name in self._customers}
 
     async def _compute_drafts(self, kept: DraftRows, since: float, now: float) -> DraftRows:
@@ -193,13 +193,14 @@ class ContractPages:
             await asyncio.sleep(0)
         if not due:
             return kept
-        rows = msgspec.msgpack.decode(await self._run_job("rows", due, now), type=list[CustomerRow])
+        rows = msgspec.msgpack.decode(await self._run_job("encoded_rows", due, now), type=list[CustomerRow])
         return kept | {(row.name, row.period): row for row in rows}
 
     async def _run_job(self, job: str, contracts: Sequence[ContractPeriod], now: float) -> bytes:
         record = await self._uptime.record(min(each.period.start for each in contracts) - SURROUNDING_SECONDS)
         figures = CustomerFigures(self._engine.config, record, now)
-        return await run_in_child(job, figures, contracts, program="cfa.customers.contract_pages.job")
+        encoded: bytes = await run_in_child(job, figures, contracts, program="cfa.customers.contract_pages.job")
+        return encoded
 
     def _periods(self, customer: Customer, since: float, now: float) -> Iterator[ContractPeriod]:
         """Yield the periods that touch this time, each with its own terms."""

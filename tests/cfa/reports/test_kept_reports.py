@@ -67,8 +67,8 @@ def numbered(monkeypatch):
     numbers = itertools.count(1)
     job = SimpleNamespace(read_until=0)
 
-    async def compute(*_):
-        return msgspec.msgpack.encode(Output(b"%d" % next(numbers), read_until=job.read_until))
+    async def compute(*_, **__):
+        return Output(b"%d" % next(numbers), read_until=job.read_until)
 
     monkeypatch.setattr(routes, "run_in_child", compute)
     return job

@@ -1,5 +1,7 @@
 """The child process that reads a log."""
 
+import asyncio
+import signal
 from contextlib import AsyncExitStack
 from functools import partial
 
@@ -21,7 +23,7 @@ async def test_a_killed_worker_is_reported_and_the_next_goes_on_from_the_bookmar
         append(path, lines("a"))
         log.store(await worker.call(FileLines.count, BEGIN))
         append(path, lines("b"))
-        worker._process.kill()
+        worker._child._running.process.kill()
         with pytest.raises(LogFileError, match="has ended"):
             await worker.call(FileLines.count, BEGIN)
         log.store(await worker.call(FileLines.count, BEGIN))
@@ -37,5 +39,7 @@ async def test_a_fault_is_reported_without_the_text_that_caused_it(capfd):
 async def test_a_worker_ends_when_its_collector_is_gone():
     worker = Worker(lambda: list)
     await worker.call(len)
-    worker._process.stdin.close()
-    assert await worker._process.wait() == 0
+    running = worker._child._running
+    running.calls.close()
+    # It ends by its input's end or by its own signal, whichever comes first.
+    assert await asyncio.wait_for(running.process.wait(), 60) in (1, -signal.SIGTERM)

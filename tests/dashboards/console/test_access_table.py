@@ -4,7 +4,6 @@ import itertools
 import re
 from unittest.mock import AsyncMock
 
-import msgspec
 import pytest
 
 from tests.cfa.api.people.company import TOKENS, authorization, company_in, cookie, secret_of
@@ -159,7 +158,7 @@ async def gets_through(company, server, row, name, secret):
 )
 async def test_who_may_use_each_route(tmp_path, monkeypatch, server, console):
     monkeypatch.setattr("cfa.api.people.routes.MAX_FAILURES_PER_MINUTE", 100)
-    empty_report = msgspec.msgpack.encode((b"", 0.0))  # a real one would take a second for each visitor
+    empty_report = (b"", 0.0)  # a real one would take a second for each visitor
     monkeypatch.setattr("cfa.reports.routes.run_in_child", AsyncMock(return_value=empty_report))
     monkeypatch.setattr("cfa.excluding.computing.run_in_child", AsyncMock(return_value=b"[]"))
     rows = rows_of({"console": CONSOLE, "engine": ENGINE, "standby": STANDBY}[server])

@@ -3,7 +3,6 @@
 import asyncio
 from unittest.mock import AsyncMock
 
-import msgspec
 import pytest
 
 from cfa.reports import routes
@@ -54,7 +53,7 @@ async def test_only_teams_with_services_have_a_report(tmp_path):
 async def test_pages_go_out_while_a_report_is_computed_and_its_failure_is_explained(tmp_path, monkeypatch):
     has_begun, may_end = asyncio.Event(), asyncio.Event()
 
-    async def fail_slowly(*_):
+    async def fail_slowly(*_, **__):
         has_begun.set()
         await may_end.wait()
         raise ReportFailed("the ledger cannot be read")
@@ -73,9 +72,9 @@ async def test_pages_go_out_while_a_report_is_computed_and_its_failure_is_explai
 async def test_reports_wait_for_their_turn_and_leave_room_for_other_requests(tmp_path, monkeypatch):
     may_end = asyncio.Event()
 
-    async def compute_slowly(*_):
+    async def compute_slowly(*_, **__):
         await may_end.wait()
-        return msgspec.msgpack.encode(Output(b"{}", read_until=0))
+        return Output(b"{}", read_until=0)
 
     monkeypatch.setattr(routes, "run_in_child", AsyncMock(side_effect=compute_slowly))
     async with company_in(tmp_path, SERVICES) as company:

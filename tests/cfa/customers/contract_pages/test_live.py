@@ -263,7 +263,7 @@ async def test_only_recent_periods_are_computed_again_and_a_failure_never_shows_
     run_in_child = live.run_in_child
 
     async def fail_after_two(job, figures, periods, program):
-        if job != "figures":
+        if job != "encoded_figures":
             return await run_in_child(job, figures, periods, program=program)
         computed.append([each.period.name for each in periods])
         if len(computed) > 2:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from cfa.reports.generating import job_worker
+from cfa.reports.generating import job_process, job_worker
 from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.generating.job_worker import JobWorker
 from tests.cfa.shell_world import eventually
@@ -18,16 +18,12 @@ pytestmark = pytest.mark.slow
 
 PATIENCE_SECONDS = 60
 JOB = """
-import os, pathlib, pickle, sys, time
-from cfa.reports.generating.job_worker import end_with_engine, serve
+import os, pathlib, sys, time
 
 def job(code):
     with pathlib.Path(__file__).with_name("pids").open("a") as pids:
         print(os.getpid(), file=pids)
     exec(code)
-
-end_with_engine()
-serve(job, *pickle.load(sys.stdin.buffer))
 """
 ENGINE = """
 import asyncio, sys, {loop}
@@ -78,7 +74,8 @@ async def test_jobs_share_a_process_however_much_they_are_given_or_print(worker,
 @pytest.mark.parametrize(
     ("code", "message"),
     [
-        ("raise OSError('no space')", "OSError: no space"),
+        ("raise OSError('no space')", "no space"),
+        ("raise KeyError(1)", "KeyError: 1"),
         ("os.kill(os.getpid(), 9)", "the report's process ended with status -9"),
         ("sys.exit(0)", "the report's process ended with status 0"),
     ],
@@ -93,7 +90,7 @@ async def test_a_crash_fails_only_its_own_job(worker, code, message):
 async def test_a_job_that_hangs_is_killed_at_its_timeout(worker, pids, monkeypatch, code):
     await worker.run("pass")
     with monkeypatch.context() as patch:
-        patch.setattr(job_worker, "JOB_TIMEOUT_SECONDS", 0.3)
+        patch.setattr(job_process, "JOB_TIMEOUT_SECONDS", 0.3)
         with pytest.raises(ReportFailed, match="did not finish"):
             await worker.run(code)
     assert has_ended(pids()[0])

@@ -15,13 +15,12 @@ from typing import Any
 
 import aiohttp
 import duckdb
-import msgspec
 import pytest
 
 from cfa import process
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
-from cfa.reports.generating.job_process import Output, ReportFailed, run_in_child
+from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.generating.order import Order
 from cfa.reports.model.period import Period
 from cfa.reports.publishing import receivers, weekly
@@ -363,7 +362,7 @@ async def test_tables_that_are_counted_in_columns_are_in_the_report(tmp_path: Pa
         storage.write_checkpoint(storage.begin_checkpoint(forget_before=0))
     async with started(collecting.run, config, collecting.Ports(clock=lambda: now)) as url:
         order = Order(CfaConfig(collector=url, counters_feed=url), ReportConfig(), day, day.end, [])
-        output = msgspec.msgpack.decode(await run_in_child("as_json", order, {}), type=Output)
+        output = await run_in_child("as_json", order, {})
     report = json.loads(output.body)
     assert [(one["scope"], one["n"], one["bad"]) for one in report["totals"]] == [("orders", 20, 10), ("carts", 10, 0)]
     assert report["provisional"]
