@@ -14,7 +14,6 @@ from time import monotonic
 from typing import Any
 
 from canary.dynamodb.host_context import HostContext
-from canary.dynamodb.old_items import remove_old_items
 from canary.dynamodb.store import ProbedTable
 from canary.dynamodb.table_probes import TableProber
 from canary.schedule.confirmations import Confirmation, Confirmer
@@ -47,7 +46,6 @@ class TableWorker:
             group.create_task(self._refresh())
             for probed_table in self.context.tables:
                 group.create_task(self._run_table_probes(probed_table, group.create_task))
-                group.create_task(remove_old_items(self.context, probed_table))
 
     def on_failure(self, request: ConfirmationRequest, confirmer: Confirmer) -> None:
         """Add a cell that has failed to the close watch, and repeat its probe at once if ``confirmer`` accepts."""

@@ -16,12 +16,12 @@ class OtherFormat(OSError):
 def check(data_dir: Path) -> int:
     """Return the directory's format version, or raise :class:`OtherFormat` if this release cannot read it.
 
-    A new directory is marked with the oldest supported version, so that an older release can still open it.
+    A new directory is marked with the oldest supported version, because the zones have not yet agreed on a newer one.
     """
     found = _read(data_dir)
     if found is None and any(data_dir.glob("*/wal")):
-        # There is data. Either another zone has written the FORMAT file just now, or this is format 1, which had none.
-        found = _read(data_dir) or "1"
+        # There is data. Either another zone has written the FORMAT file just now, or its format is unknown.
+        found = _read(data_dir) or "unknown"
     if found is None:
         mark(data_dir, OLDEST)
         return OLDEST

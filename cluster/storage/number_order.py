@@ -19,7 +19,7 @@ IS_NEGATIVE = f"sk BETWEEN x'{BELOW_NEGATIVES.hex()}' AND x'{ABOVE_NEGATIVES.hex
 RANK = "hex(sk) || 'G'"
 """:func:`rank` of a negative number, in SQL."""
 INDEX = "negative_numbers"
-CREATE_INDEX = f"CREATE INDEX IF NOT EXISTS {INDEX} ON items (grp, hash, pk, {RANK}) WHERE {IS_NEGATIVE}"
+CREATE_INDEX = f"CREATE INDEX {INDEX} ON items (grp, hash, pk, {RANK}) WHERE {IS_NEGATIVE}"
 
 
 def is_numeric(table: Table) -> bool:

@@ -18,7 +18,7 @@ It is not ``pk = x''``, because SQLite would then plan each statement with ``pk 
 see whether the partial index below applies.
 """
 INDEX = "system_rows"
-CREATE_INDEX = f"CREATE INDEX IF NOT EXISTS {INDEX} ON items (grp, sk) WHERE {IS_SYSTEM}"
+CREATE_INDEX = f"CREATE INDEX {INDEX} ON items (grp, sk) WHERE {IS_SYSTEM}"
 
 
 def system_place(kind: bytes, position: int, name: bytes) -> Position:

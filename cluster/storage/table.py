@@ -113,8 +113,8 @@ class ItemTable:
     def drop(self, group: str, *, lazily: bool = False) -> None:
         """Forget a group and its items.
 
-        With ``lazily``, :meth:`sweep` deletes the rows later. Use it only once the region writes data format 4: until
-        then the node may be rolled back to a release that never sweeps.
+        With ``lazily``, :meth:`sweep` deletes the rows later. Use it only once the region writes data format 4, since
+        the formats below it do not allow rows without a group.
         """
         number = self._ids[group]
         # Rows that are left for the sweep still carry the group's number, so no new group may be given that number.

@@ -14,6 +14,7 @@ import apsw
 import msgspec
 
 from cluster.contract.store import Table
+from cluster.migrations.item_table import migrate
 from cluster.storage import number_order, system_rows
 from cluster.storage.disk import Disk, set_aside
 from cluster.storage.page_checksums import PAGE_BYTES, RESERVED_BYTES, stamped_page
@@ -35,9 +36,6 @@ CREATE TABLE facts (name TEXT PRIMARY KEY, value INTEGER NOT NULL);
 """
 _INDEXES = f"{number_order.CREATE_INDEX}; {system_rows.CREATE_INDEX}"
 _SCHEMA_VERSION = 3
-_UPGRADE = (
-    f"ALTER TABLE groups ADD COLUMN ballot BLOB NOT NULL DEFAULT x'9200a0'; PRAGMA user_version={_SCHEMA_VERSION}"
-)
 RESERVE_NUMBER = "INSERT INTO facts VALUES ('dropped', ?) ON CONFLICT DO UPDATE SET value = max(value, excluded.value)"
 """Records the highest id of a dropped group. New groups get higher ids, or they would inherit undeleted rows."""
 _HOST = (
@@ -123,14 +121,9 @@ def _open(disk: Disk, file: str) -> Any:
 def _prepare(db: Any) -> None:
     for pragma in _PRAGMAS:
         db.execute(f"PRAGMA {pragma}").fetchall()
-    if db.pragma("user_version") == _SCHEMA_VERSION - 1:
-        with db:
-            db.execute(_UPGRADE).fetchall()
     if db.pragma("user_version") != _SCHEMA_VERSION or db.pragma("journal_mode") != "wal":
         raise apsw.CorruptError("not an item table of this version")
-    # Files from older releases lack these indexes. Adding them must not raise the schema version: after a rollback, the
-    # older release would take an unknown version for damage, and set the table aside.
-    db.execute(_INDEXES).fetchall()
+    migrate(db)
     # Read the small tables and their indexes in full, which verifies their checksums. A node needs them to start.
     for table in ("groups", "facts"):
         db.execute(f"SELECT * FROM {table}").fetchall()  # noqa: S608 (constants)

@@ -15,7 +15,8 @@ from collector.audit.report import Audit, find_gaps, find_gaps_in_ranges
 from collector.ledger import columns
 from collector.ledger.columns import COUNTS, FLAG_BITS, ID
 from collector.ledger.file import database_path
-from collector.ledger.slot_tables import add_up, has_slots
+from collector.ledger.slot_tables import add_up
+from collector.migrations.ledger import show_as_migrated
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
@@ -36,10 +37,10 @@ def audit_file(folder: Path, audit: Audit, senders: Senders) -> dict[str, str]:
     database = connect_read_only(path)
     try:
         database.execute("BEGIN")  # one snapshot
+        show_as_migrated(database)
         _check_integrity(database, path, audit)
         _check_sealed_rows(database, path, audit)
-        if has_slots(database):
-            _check_slots(database, path, audit)
+        _check_slots(database, path, audit)
         _check_versions(database, path, audit)
         _check_coverage(database, path, audit)
         _collect_senders(database, senders)

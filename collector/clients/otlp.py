@@ -271,7 +271,6 @@ def to_stream_point(metric: OtlpMetric, point: DataPoint, part_attribute: str | 
         settles_ns=EXPORT_NS,
         program=(resource, metric.scope, metric.name),
         program_start_ns=metric.start_ns,
-        legacy_stream=(resource, metric.name, attributes),
     )
 
 

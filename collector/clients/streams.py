@@ -24,6 +24,7 @@ from hashlib import blake2b
 from collector.clients.report_times import ReportTimes
 from collector.ingest.growth import was_reset
 from collector.ingest.submission import LastPoint
+from collector.migrations.streams import pop_former_point
 from fivenines_core.wire.series import seconds_covered
 
 Values = tuple[int, ...]
@@ -64,7 +65,6 @@ class StreamPoint:
     * ``replica``: the Prometheus server that sent the point, if several report on one program.
     * ``program``: the identity shared by all streams that are reported together, whatever their start times.
     * ``program_start_ns``: the earliest ``start_ns`` of those streams.
-    * ``legacy_stream``: the identity under which earlier releases stored the stream.
     """
 
     stream: Hashable
@@ -78,7 +78,6 @@ class StreamPoint:
     replica: str = ""
     program: Hashable = None
     program_start_ns: int = 0
-    legacy_stream: Hashable = None
 
 
 def digest_of(stream: Hashable) -> bytes:
@@ -121,7 +120,7 @@ class StreamTracker:
         """Record a point and return its increase, or a code: ``repeated``, ``baseline``, ``too_many_streams``."""
         stream = digest_of(point.stream)
         # The stream is taken out and put back last, so that the streams stay in the order of their latest points.
-        last = self._last_points.pop(stream, None) or self._pop_legacy_point(point)
+        last = self._last_points.pop(stream, None) or pop_former_point(self._last_points, point.stream, digest_of)
         if last is None and not self._make_room(point.at_ns):
             return "too_many_streams"
         settled_ns = 0 if point.delta else self._source_settled_ns(point)
@@ -210,17 +209,6 @@ class StreamTracker:
         """
         is_followed = not point.replica or self._followed_replicas.get(stream) == point.replica
         return is_followed or point.at_ns > last.at_ns + REPLICA_SILENT_NS
-
-    def _pop_legacy_point(self, point: StreamPoint) -> LastPoint | None:
-        """Remove and return the stream's last point, if an earlier release stored it under ``legacy_stream``.
-
-        That identity has no start time, so a cumulative point continues the stored one only if their starts are equal.
-        """
-        former = digest_of(point.legacy_stream) if point.legacy_stream else b""
-        legacy = self._last_points.get(former)
-        if legacy is None or not (point.delta or legacy.start_ns == point.start_ns):
-            return None
-        return self._last_points.pop(former)
 
     def _make_room(self, at_ns: int) -> bool:
         """Return True if there is space for a new stream, evicting the oldest one if it has long been silent."""

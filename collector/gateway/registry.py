@@ -13,7 +13,6 @@ import msgspec
 from fivenines_core.model.secret_digest import secret_digest
 
 VERSION = 2
-"""Version 1 lacks ``is_declared``, which then defaults to False."""
 NAME_LENGTH_MAX = 40
 REVOKED_MAX = 8
 """The number of revoked tokens that are remembered for a location. Older ones are refused as unknown."""

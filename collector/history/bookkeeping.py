@@ -85,7 +85,7 @@ def read_unexported(database: sqlite3.Connection, hour: int, kept_share: float) 
     sealed = []
     for start, version, sealed_at, stored_cause, body in rows:
         cause = stored_cause or ("first" if version == 1 else "late")
-        # The ledger keeps no earlier versions of slots, so they all go with the interval's newest.
+        # The ledger does not version slots, so they all go with the interval's newest version.
         slots = slots_of_hour.take((slots_of_hour.start == start) & (version == newest[start]))
         slots = replace(slots, version=np.full_like(slots.start, version))
         sealed.append(SealedTable(start, version, sealed_at, cause, columns.unpack_table(body), slots))

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 from collector.ingest.submission import Bookmark, ScrapeSubmission, Submission
 from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
+from collector.migrations.bookmarks import converted_bookmarks
 from fivenines_core.model.renames import Renames
 
 RETRY_SECONDS = 1.0
@@ -24,6 +25,9 @@ class Bookmarks:
         self._by_owner: defaultdict[str, dict[str, bytes]] = defaultdict(dict)
         self.note(stored)
         self._outdated: list[Bookmark] = []
+        for owner, bookmarks in self._by_owner.items():
+            self._outdated += converted_bookmarks(owner, bookmarks)
+        self.note(self._outdated)
         for former in self._by_owner.keys() - owners:
             current = renames.name(former)
             for name, body in self._by_owner[former].items():
@@ -34,7 +38,7 @@ class Bookmarks:
         writer.status.on_stored.append(self._on_stored)
 
     async def start(self) -> None:
-        """Store the renames and deletions. Call it before any source runs."""
+        """Store the conversions, renames and deletions. Call it before any source runs."""
         if self._outdated:
             await self.store(ScrapeSubmission(zone="", bookmarks=tuple(self._outdated)))
 

@@ -1,4 +1,4 @@
-"""Lock the collector's data folder, and open, create or upgrade the ledger's SQLite file (shell)."""
+"""Lock the collector's data folder, and open, create or migrate the ledger's SQLite file (shell)."""
 
 import contextlib
 import sqlite3
@@ -9,6 +9,7 @@ from typing import IO
 import msgspec
 
 from collector.ledger import schema
+from collector.migrations.ledger import OLDEST_VERSION, migrate
 from fivenines_core.io import data_folder
 from fivenines_core.io.private_files import IN_MEMORY, is_open_to_all, make_database_private
 from fivenines_core.wire.series import Series
@@ -74,7 +75,7 @@ def lock(folder: Path) -> IO[str]:
 
 
 def open_for_writing(path: Path) -> sqlite3.Connection:
-    """Open the write connection, creating or upgrading the tables; raises :class:`LedgerError` for an unusable file."""
+    """Open the write connection, creating or migrating the tables; raises :class:`LedgerError` for an unusable file."""
     # The ledger quotes the services' responses, so not everybody may read it. If the folder already keeps others out,
     # the file's permissions stay as they are: it may be shared with a group on purpose.
     if is_open_to_all(path.parent):
@@ -102,6 +103,8 @@ def _prepare(database: sqlite3.Connection, path: Path) -> None:
         raise LedgerError(
             f"{path} has schema {version}, but this release reads only up to {schema.VERSION}: run the newer version, or move the file away"
         )
+    if 0 < version < OLDEST_VERSION:
+        raise LedgerError(f"{path} has schema {version}, which no release has written: move the file away")
     if version == 0:
         database.execute("PRAGMA auto_vacuum = INCREMENTAL")  # has an effect only before the first page is written
     for pragma in schema.PRAGMAS:
@@ -109,10 +112,8 @@ def _prepare(database: sqlite3.Connection, path: Path) -> None:
     if version == 0:
         script = ["BEGIN", *schema.TABLES, f"PRAGMA user_version = {schema.VERSION}", "COMMIT"]
         database.executescript(";\n".join(script))
-        return
-    for older in range(version, schema.VERSION):
-        script = ["BEGIN", *schema.UPGRADES[older], f"PRAGMA user_version = {older + 1}", "COMMIT"]
-        database.executescript(";\n".join(script))
+    else:
+        migrate(database, version)
 
 
 def open_stand_in(path: Path, name: str) -> sqlite3.Connection:

@@ -60,7 +60,7 @@ class Ledger:
     """The ledger's only writer.
 
     ``problem`` says why the file is not written, and is empty if it is. ``is_damaged`` means that only a repair helps,
-    and ``is_paused`` that the file is merely being copied. ``repair`` describes the last repair of this process run.
+    and ``is_paused`` that the file is being copied for that. ``repair`` describes the last repair of this process run.
     """
 
     def __init__(self, folder: Path, renames: Renames = NO_RENAMES, clock: Callable[[], float] = time.time) -> None:
@@ -103,7 +103,7 @@ class Ledger:
         """Repair the file before it is opened; return False if that has to wait, as for lack of space."""
         name = self._journal.read_name()
         try:
-            self.repair = rebuild.write_copy(self.path, name, damaged=True)
+            self.repair = rebuild.write_copy(self.path, name)
         except LedgerError:
             # The journal names the ledger that it was written for. Without a name, nothing shows that this is one.
             if not name:  # it may be another program's file
@@ -249,8 +249,7 @@ class Ledger:
         self.is_paused = False
         rebuild.replace_file(self.path, rebuilt)
         self.is_damaged = False
-        if rebuilt.kept_as is not None:
-            self.repair = rebuilt
+        self.repair = rebuilt
         # The received batch numbers are still in memory. They are stored again, so that duplicates are still known.
         if "senders" in rebuilt.incomplete:
             self._pending.senders |= {sender: (seen, self._clock()) for sender, seen in self._intake.seen.items()}

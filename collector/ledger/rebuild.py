@@ -1,4 +1,4 @@
-"""Replace the ledger's file by a fresh copy, to repair it or to make an older file able to shrink (shell).
+"""Repair the ledger's file by replacing it with a fresh copy (shell).
 
 The original is not touched until the copy is complete and durable, so a full disk or a kill costs nothing.
 
@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from collector.ledger.file import LedgerError, is_damage, open_for_writing
+from collector.migrations.ledger import show_as_migrated
 from fivenines_core.io.durable_files import sync_file, sync_folder
 from fivenines_core.io.read_only_database import connect_read_only
 lazy from collector.ledger.salvage import copy_rows, has_damaged_rows
@@ -48,10 +49,10 @@ _DETAILS = {
 
 @dataclass(frozen=True, slots=True)
 class Rebuilt:
-    """The result of a copy: the tables that may lack rows, and the name under which a damaged original is kept."""
+    """The result of a copy: the tables that may lack rows, and the name under which the damaged original is kept."""
 
     incomplete: frozenset[str]
-    kept_as: Path | None
+    kept_as: Path
 
     @property
     def losses(self) -> list[str]:
@@ -74,6 +75,7 @@ def find_damage(path: Path, *, thorough: bool = False) -> str:
         with contextlib.closing(connect_read_only(path)) as database:
             (message,) = database.execute(f"PRAGMA {'integrity' if thorough else 'quick'}_check(1)").fetchone()
             if thorough and message == "ok":
+                show_as_migrated(database)
                 return "a row's contents are damaged" if has_damaged_rows(database) else ""
     except sqlite3.Error as error:
         if not is_damage(error):
@@ -82,7 +84,7 @@ def find_damage(path: Path, *, thorough: bool = False) -> str:
     return "" if message == "ok" else str(message).splitlines()[-1]
 
 
-def write_copy(path: Path, name: str, *, damaged: bool) -> Rebuilt:
+def write_copy(path: Path, name: str) -> Rebuilt:
     """Copy the readable rows of the ledger ``name`` into a draft. Raises :class:`LedgerError`, leaving nothing behind."""
     draft = path.with_suffix(".draft")
     try:
@@ -95,9 +97,7 @@ def write_copy(path: Path, name: str, *, damaged: bool) -> Rebuilt:
             sync_file(file.fileno())
     except (sqlite3.Error, OSError) as error:
         _remove(draft)
-        raise LedgerError(f"{path} cannot be {'repaired' if damaged else 'compacted'}: {error}") from error
-    if not damaged and not incomplete:
-        return Rebuilt(frozenset(), None)
+        raise LedgerError(f"{path} cannot be repaired: {error}") from error
     kept_as = path.with_suffix(time.strftime(".damaged-%Y%m%dT%H%M%SZ", time.gmtime()))
     while kept_as.exists():
         kept_as = Path(f"{kept_as}+")
@@ -115,18 +115,16 @@ def _require_space(path: Path) -> None:
 
 def replace_file(path: Path, rebuilt: Rebuilt) -> None:
     """Put the draft in the place of the ledger's file, whose write connection must be closed."""
-    if rebuilt.kept_as is not None:
-        # Delete the oldest damaged files to make room for this one. The pattern leaves out their ``-wal`` files.
-        oldest_first = sorted(path.parent.glob(f"{path.stem}.damaged-*[Z+]"))
-        kept_count = DAMAGED_FILES_MAX - 1
-        for old in oldest_first[:-kept_count]:
-            _remove(old)
+    # Delete the oldest damaged files to make room for this one. The pattern leaves out their ``-wal`` files.
+    oldest_first = sorted(path.parent.glob(f"{path.stem}.damaged-*[Z+]"))
+    kept_count = DAMAGED_FILES_MAX - 1
+    for old in oldest_first[:-kept_count]:
+        _remove(old)
     path.with_suffix(".draft").rename(path.with_suffix(".rebuilt"))
     sync_folder(path.parent)
-    if rebuilt.kept_as is not None:
-        for suffix in ("", "-wal"):
-            with contextlib.suppress(FileNotFoundError):
-                Path(f"{path}{suffix}").rename(f"{rebuilt.kept_as}{suffix}")
+    for suffix in ("", "-wal"):
+        with contextlib.suppress(FileNotFoundError):
+            Path(f"{path}{suffix}").rename(f"{rebuilt.kept_as}{suffix}")
     finish_replacement(path)
 
 

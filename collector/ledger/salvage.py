@@ -28,8 +28,6 @@ _WAL_HEADER_BYTES, _FRAME_HEADER_BYTES = 32, 24
 _PAGE_SIZE = slice(16, 18)
 _WAL_MAGIC, _WAL_SALT, _WAL_CHECKSUM = slice(0, 4), slice(16, 24), slice(24, 32)
 """Fields in the headers of the file and of its write-ahead log: https://www.sqlite.org/fileformat2.html"""
-_ADDED_COLUMNS = {"series": ["attempt"], "sealed": [""]}
-"""The default of the last column of these tables, which rows from before an upgrade lack."""
 # For each table with compressed or JSON contents, the SQL condition under which a row is undamaged.
 _INTACT = {
     "feed": "is_intact(body)",
@@ -56,19 +54,16 @@ class _Table:
 
     def fits(self, rowid: int | None, row: Row) -> bool:
         """Return whether a row has this table's shape."""
-        missing_columns = len(self.names) - len(row)
-        added_columns = len(_ADDED_COLUMNS.get(self.name, []))
-        if self.has_rowid != (rowid is not None) or missing_columns not in (0, added_columns):
+        if self.has_rowid != (rowid is not None) or len(row) != len(self.names):
             return False
         # These two tables have the same shape. Only the single row of ``identity`` has the row id 1.
         if self.name in ("identity", "reopened") and (rowid == 1) != (self.name == "identity"):
             return False
-        return all(isinstance(value, types) for value, types in zip(row, self.types, strict=False))
+        return all(isinstance(value, types) for value, types in zip(row, self.types, strict=True))
 
     def insert(self, database: sqlite3.Connection, rowid: int | None, row: Row) -> None:
         """Insert a row that fits, unless its key is taken."""
-        defaults = _ADDED_COLUMNS.get(self.name, []) if len(row) < len(self.names) else []
-        values = [rowid if index == self.key else value for index, value in enumerate([*row, *defaults])]
+        values = [rowid if index == self.key else value for index, value in enumerate(row)]
         database.execute(f"INSERT OR IGNORE INTO main.{self.name} VALUES ({', '.join('?' * len(values))})", values)  # noqa: S608
 
 
@@ -116,7 +111,7 @@ def copy_rows(path: Path, database: sqlite3.Connection, name: str, tables: Colle
 
 
 def _copy_table(path: Path, database: sqlite3.Connection, table: str) -> bool:
-    """Copy a table with SQLite; return False, having copied nothing, if it is damaged or of an older schema."""
+    """Copy a table with SQLite; return False, having copied nothing, if it is damaged or not migrated yet."""
     try:
         with contextlib.closing(connect_read_only(path)) as source:
             if source.execute("PRAGMA user_version").fetchone() != (schema.VERSION,):
@@ -157,7 +152,7 @@ def salvage_tables(path: Path, database: sqlite3.Connection, names: Collection[s
                         table.insert(database, rowid, row)
                     else:
                         incomplete.add(table.name)
-            # If an undamaged schema lacks the table, the file is merely older than it.
+            # If an undamaged schema lacks the table, the file was damaged before it could be migrated.
             may_have_lost_root = table.name not in pages_by_table and not has_whole_schema
             if pages.faults > faults_before or may_have_lost_root:
                 incomplete.add(table.name)
@@ -249,8 +244,7 @@ def _wal_checksum(previous: bytes, data: bytes, byte_order: str) -> bytes:
 def has_damaged_rows(database: sqlite3.Connection) -> bool:
     """Return whether a row's contents are damaged, which SQLite's own checks do not notice."""
     database.create_function("is_intact", 1, _is_intact)
-    present = {name for (name,) in database.execute("SELECT name FROM sqlite_master")}  # an older file has no slots
-    queries = (f"SELECT 1 FROM {table} WHERE NOT ({_INTACT[table]})" for table in present.intersection(_INTACT))  # noqa: S608
+    queries = (f"SELECT 1 FROM {table} WHERE NOT ({condition})" for table, condition in _INTACT.items())  # noqa: S608
     return any(database.execute(query).fetchone() for query in queries)
 
 

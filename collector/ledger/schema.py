@@ -1,4 +1,4 @@
-"""The SQL schema of the ledger's SQLite file, and its upgrades from older versions (pure).
+"""The SQL schema of the ledger's SQLite file (pure).
 
 The ledger stores request counts by series and five-minute interval. Its main tables are:
 
@@ -21,7 +21,7 @@ from fivenines_core.wire.series import Series
 from fivenines_core.wire.stored_names import fields_by_stored_name
 
 VERSION = 8
-"""``PRAGMA user_version`` of a file of this schema."""
+"""``PRAGMA user_version`` of a file of this schema. A change needs a step in :mod:`collector.migrations.ledger`."""
 
 SERIES_COLUMNS: tuple[str, ...] = tuple(name for name in fields_by_stored_name(Series) if name != "software_version")
 """All dimensions except the short-lived software version, which :func:`fivenines_core.wire.counts.collect` drops."""
@@ -40,51 +40,6 @@ PRAGMAS: tuple[str, ...] = (
     # Some builds overwrite every deleted page with zeros, which doubles the writes for the feed.
     "PRAGMA secure_delete = FAST",
     "PRAGMA temp_store = MEMORY",
-)
-
-SINCE_3: tuple[str, ...] = (
-    # The name that distinguishes this ledger from others that share a history.
-    "CREATE TABLE identity (id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL)",
-    "INSERT INTO identity VALUES (1, lower(hex(randomblob(6))))",
-    # Packed columns that wait to be sealed together with ``running``.
-    "CREATE TABLE parts (id INTEGER PRIMARY KEY, start INTEGER NOT NULL, body BLOB NOT NULL)",
-    "CREATE INDEX parts_start ON parts (start)",
-    # Append-only: who excluded what from the statistics, and why. An undoing is a row of its own.
-    (
-        "CREATE TABLE exclusions (id INTEGER PRIMARY KEY, start REAL NOT NULL, until REAL NOT NULL, place TEXT NOT NULL,"
-        " reason TEXT NOT NULL, who TEXT NOT NULL, made_at REAL NOT NULL, undoes INTEGER)"
-    ),
-    # Sealed intervals that need a next version, and why.
-    "CREATE TABLE reopened (start INTEGER PRIMARY KEY, cause TEXT NOT NULL)",
-    "CREATE TABLE exports (start INTEGER, version INTEGER, manifest TEXT NOT NULL, PRIMARY KEY (start, version)) WITHOUT ROWID",
-    "CREATE TABLE manifests (serial INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, digest TEXT NOT NULL, removed_at REAL)",
-)
-
-SINCE_4: tuple[str, ...] = (
-    # A router's report on a failed request; joined to ``failures`` by host and intended start.
-    "CREATE TABLE fates (id INTEGER PRIMARY KEY, at REAL NOT NULL, host TEXT NOT NULL, fate TEXT NOT NULL, detail TEXT NOT NULL)",
-    "CREATE INDEX fates_at ON fates (at, host)",
-)
-
-SINCE_5: tuple[str, ...] = (
-    # Added in schema 3 and never written to.
-    "DROP TABLE parts",
-    # The last point of each metric stream that was counted (collector.clients.streams), written with its counts.
-    "CREATE TABLE streams (stream BLOB PRIMARY KEY, at_ns INTEGER NOT NULL, start_ns INTEGER NOT NULL, counts TEXT NOT NULL) WITHOUT ROWID",
-    "CREATE INDEX streams_at ON streams (at_ns)",
-)
-
-SINCE_7: tuple[str, ...] = (
-    "CREATE TABLE bookmarks (owner TEXT, name TEXT, body BLOB NOT NULL, PRIMARY KEY (owner, name)) WITHOUT ROWID",
-)
-
-SINCE_8: tuple[str, ...] = (
-    (
-        "CREATE TABLE recent_slots (id INTEGER PRIMARY KEY AUTOINCREMENT, start INTEGER NOT NULL, source TEXT NOT NULL,"
-        " has_failures INTEGER NOT NULL, body BLOB NOT NULL)"
-    ),
-    "CREATE INDEX recent_slots_start ON recent_slots (start, source, has_failures)",
-    "CREATE TABLE slots (start INTEGER, source TEXT, own BLOB NOT NULL, parts BLOB NOT NULL, PRIMARY KEY (start, source))",
 )
 
 TABLES: tuple[str, ...] = (
@@ -114,23 +69,32 @@ TABLES: tuple[str, ...] = (
     ),
     "CREATE INDEX failures_at ON failures (at)",
     "CREATE TABLE probe (id INTEGER PRIMARY KEY, filler BLOB NOT NULL)",
-    *SINCE_3,
-    *SINCE_4,
-    *SINCE_5,
-    *SINCE_7,
-    *SINCE_8,
+    # The name that distinguishes this ledger from others that share a history.
+    "CREATE TABLE identity (id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL)",
+    "INSERT INTO identity VALUES (1, lower(hex(randomblob(6))))",
+    # Append-only: who excluded what from the statistics, and why. An undoing is a row of its own.
+    (
+        "CREATE TABLE exclusions (id INTEGER PRIMARY KEY, start REAL NOT NULL, until REAL NOT NULL, place TEXT NOT NULL,"
+        " reason TEXT NOT NULL, who TEXT NOT NULL, made_at REAL NOT NULL, undoes INTEGER)"
+    ),
+    # Sealed intervals that need a next version, and why.
+    "CREATE TABLE reopened (start INTEGER PRIMARY KEY, cause TEXT NOT NULL)",
+    "CREATE TABLE exports (start INTEGER, version INTEGER, manifest TEXT NOT NULL, PRIMARY KEY (start, version)) WITHOUT ROWID",
+    "CREATE TABLE manifests (serial INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE, digest TEXT NOT NULL, removed_at REAL)",
+    # A router's report on a failed request; joined to ``failures`` by host and intended start.
+    "CREATE TABLE fates (id INTEGER PRIMARY KEY, at REAL NOT NULL, host TEXT NOT NULL, fate TEXT NOT NULL, detail TEXT NOT NULL)",
+    "CREATE INDEX fates_at ON fates (at, host)",
+    # The last point of each metric stream that was counted (collector.clients.streams), written with its counts.
+    "CREATE TABLE streams (stream BLOB PRIMARY KEY, at_ns INTEGER NOT NULL, start_ns INTEGER NOT NULL, counts TEXT NOT NULL) WITHOUT ROWID",
+    "CREATE INDEX streams_at ON streams (at_ns)",
+    "CREATE TABLE bookmarks (owner TEXT, name TEXT, body BLOB NOT NULL, PRIMARY KEY (owner, name)) WITHOUT ROWID",
+    (
+        "CREATE TABLE recent_slots (id INTEGER PRIMARY KEY AUTOINCREMENT, start INTEGER NOT NULL, source TEXT NOT NULL,"
+        " has_failures INTEGER NOT NULL, body BLOB NOT NULL)"
+    ),
+    "CREATE INDEX recent_slots_start ON recent_slots (start, source, has_failures)",
+    "CREATE TABLE slots (start INTEGER, source TEXT, own BLOB NOT NULL, parts BLOB NOT NULL, PRIMARY KEY (start, source))",
 )
-
-UPGRADES: dict[int, tuple[str, ...]] = {
-    1: ("ALTER TABLE series ADD COLUMN [level] TEXT NOT NULL DEFAULT 'attempt'",),
-    2: ("ALTER TABLE sealed ADD COLUMN cause TEXT NOT NULL DEFAULT ''", *SINCE_3),
-    3: SINCE_4,
-    4: SINCE_5,
-    5: (),  # entries in the feed and the journal may have ``by_part``, whose counts an older collector would drop
-    6: SINCE_7,
-    7: SINCE_8,
-}
-"""The statements that upgrade a file to the next schema version, keyed by its current version."""
 
 ADD_RUNNING = (
     f"INSERT INTO running VALUES ({', '.join('?' * (WIDTH + 3))})"  # noqa: S608 (names are constants of this module)

@@ -98,8 +98,6 @@ class SlotReader:
 
     def totals(self, database: sqlite3.Connection, first: int, end: float, *, with_parts: bool = True) -> Totals:
         """Return the rows that are worth keeping, of the intervals that begin in ``[first, end)``."""
-        if not has_slots(database):
-            return Totals.empty("slots")
         database.execute("BEGIN")  # one snapshot, in case an interval is settled meanwhile
         try:
             query = "SELECT start, source, own, CASE WHEN ? THEN parts END FROM slots WHERE start >= ? AND start < ?"
@@ -125,11 +123,6 @@ class SlotReader:
             newest = database.execute("SELECT max(id) FROM recent_slots GROUP BY start, source")
             self._recent = {piece: self._recent[piece] for (piece,) in newest if piece in self._recent}
         return recent
-
-
-def has_slots(database: sqlite3.Connection) -> bool:
-    """Return whether the file has the tables of slots. A command may read one that no collector has upgraded yet."""
-    return database.execute("SELECT 1 FROM sqlite_master WHERE name = 'slots'").fetchone() is not None
 
 
 def _select_kept(database: sqlite3.Connection, start: int, source: str, kept_share: float) -> _Kept | None:

@@ -68,41 +68,25 @@ class FileUpkeep:
             await self._shrink()
 
     async def _repair(self, now: float) -> None:
+        """Copy the file on another thread, while results are kept pending."""
         try:
-            await self._rebuild(damaged=True)
+            await self._writer.work(Ledger.pause)
+            rebuilt = await asyncio.to_thread(rebuild.write_copy, self._ledger.path, self._ledger.name)
+            await self._writer.work(partial(Ledger.replace_file, rebuilt=rebuilt))
         except LedgerError as error:
             self._repair_due = now + REPAIR_RETRY_SECONDS
             INTERNAL_PROBLEMS.report(InternalProblemKind.CANNOT_STORE, "collector", str(error))
 
-    async def _rebuild(self, *, damaged: bool) -> None:
-        """Copy the file on another thread, while results are kept pending."""
-        await self._writer.work(Ledger.pause)
-        rebuilt = await asyncio.to_thread(rebuild.write_copy, self._ledger.path, self._ledger.name, damaged=damaged)
-        await self._writer.work(partial(Ledger.replace_file, rebuilt=rebuilt))
-
     async def _shrink(self) -> None:
-        can_shrink, unused_bytes, size = await self._writer.work(_measure)
-        if unused_bytes <= UNUSED_BYTES_MAX:
-            return
-        if can_shrink:
+        if await self._writer.work(_unused_bytes) > UNUSED_BYTES_MAX:
             while await self._writer.work(release_pages):
                 pass
-        elif unused_bytes > size / 4:
-            try:
-                await self._rebuild(damaged=False)
-            except LedgerError as error:
-                logger.info("%s; its free pages are reused meanwhile", error)
-                await self._writer.work(Ledger.recover)
 
 
-def _measure(ledger: Ledger) -> tuple[bool, int, int]:
-    """Return whether the file can shrink in place, which those of older versions cannot, its unused bytes and size."""
+def _unused_bytes(ledger: Ledger) -> int:
+    query = "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size"
     with ledger.transaction() as database:
-        mode, unused, count, page_bytes = (
-            database.execute(f"PRAGMA {name}").fetchone()[0]
-            for name in ("auto_vacuum", "freelist_count", "page_count", "page_size")
-        )
-    return bool(mode), unused * page_bytes, count * page_bytes
+        return int(database.execute(query).fetchone()[0])
 
 
 def release_pages(ledger: Ledger) -> bool:

@@ -110,10 +110,6 @@ class Condition(msgspec.Struct):
     uncounted_at: float = 0.0
     """The number of unreadable lines, and when the latest arrived. It starts again after ``UNCOUNTED_SECONDS`` with none."""
 
-    def __post_init__(self) -> None:
-        if self.busy_lines and not self.requested_at:  # it was saved by 0.4.0
-            self.requested_at = self.arrived_at
-
     @property
     def is_unreadable(self) -> bool:
         """True if too many of the latest lines were not understood."""

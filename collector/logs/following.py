@@ -28,6 +28,7 @@ from collector.logs.open_file import OpenFile
 from collector.logs.positions import WHOLE, Position, SeenFile, find_again, is_rotated, new_files
 from collector.logs.twins import find_twins
 from fivenines_core.model.spans import Span, union
+from fivenines_core.wire.marks import NEVER
 
 LINGER_SECONDS = 60
 """A server may write to a file for a while after it has been moved away."""
@@ -55,6 +56,8 @@ class _Start(msgspec.Struct):
 
     patterns: list[str]
     at: float
+    old_until: float = NEVER
+    """A file without a position is not counted if it was last changed before this time."""
 
 
 def positions_in(bookmarks: Mapping[str, bytes]) -> dict[str, Position]:
@@ -104,7 +107,10 @@ class Follower:
     def __init__(self, log: LoggedRequests, bookmarks: Mapping[str, bytes], counted_at: float = 0.0) -> None:
         """``counted_at`` is when lines were last counted, before this start."""
         self._owner = log.name
-        self.began_at = msgpack.decode(bookmarks[START], type=_Start).at
+        start = msgpack.decode(bookmarks[START], type=_Start)
+        self.began_at = start.at
+        # An archive that has only now become readable belongs to the past.
+        self._old_until = max(start.at - LINGER_SECONDS, start.old_until)
         self._counted_at = max(counted_at, self.began_at)
         self.listing = Listing(log.files, BROKEN_LINK_SECONDS)
         self._positions = positions_in(bookmarks)
@@ -125,7 +131,7 @@ class Follower:
         self._found = find_again(self._positions, self._files)
         new = list(new_files(self._files, self._found.values()))
         for seen, name in zip(new, _unused_names(self._positions), strict=False):
-            is_old = self._is_old(seen)
+            is_old = seen.modified_at < self._old_until
             self._positions[name] = _position_at(self._files[seen].end_of_lines() if is_old else 0, seen)
             self._found[name] = seen
         for name, position in list(self._positions.items()):
@@ -145,23 +151,14 @@ class Follower:
         names_in_turn = dict.fromkeys([*self.unfinished, *self._found])  # those that were waiting keep their order
         self.unfinished = deque(filter(self._may_have_more, names_in_turn))
 
-    def _is_old(self, seen: SeenFile) -> bool:
-        """Return whether the lines of a file that has no position are not to be counted."""
-        file = self._files[seen]
-        # Up to 0.4.0, these kinds of rotated file were not seen. Their lines were counted before they were rotated.
-        was_unseen = file.listed_as != file.path or file.path.suffix == ".zst"
-        if was_unseen and seen.modified_at < self._counted_at:
-            return True
-        # An archive that has only now become readable belongs to the past.
-        return seen.modified_at < self.began_at - LINGER_SECONDS
-
     def _resume_if_grown(self, name: str, before: Position) -> None:
         """Replace ``WHOLE`` with a real offset if a packed file that had been read to its end has grown.
 
         ``before`` is the position as it was before this look. Its ``finished_size`` is the file's size at that end.
         """
         seen = self._found[name]
-        finished_size = before.finished_size or before.size  # older releases have stored only the latter
+        finished_size = before.finished_size
+        assert finished_size is not None  # it is set together with ``WHOLE``
         if seen.inode != before.inode:  # it may have been compressed anew, so a larger size proves no new lines
             finished_size = max(finished_size, seen.size)
         position = structs.replace(self._positions[name], finished_size=finished_size)

@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from collector.migrations.ledger import show_as_migrated
 from fivenines_core.io.read_only_database import connect_read_only
 
 
@@ -28,7 +29,12 @@ class ReadingThread:
 
     async def run[T](self, work: Callable[[sqlite3.Connection], T]) -> T:
         """Call ``work`` on this thread, with the connection."""
-        return await asyncio.get_running_loop().run_in_executor(self.executor, lambda: work(self.connection()))
+        return await asyncio.get_running_loop().run_in_executor(self.executor, self._run, work)
+
+    def _run[T](self, work: Callable[[sqlite3.Connection], T]) -> T:
+        database = self.connection()
+        show_as_migrated(database)
+        return work(database)
 
     async def fetch(self, query: str, values: tuple[Any, ...]) -> list[tuple[Any, ...]]:
         """Return all rows of a query."""

@@ -4,24 +4,20 @@ The file is only a cache. What is missing, outdated or damaged in it is computed
 """
 
 import contextlib
-import io
 import sqlite3
 import zlib
 from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-import numpy as np
-
 from collector.ledger.columns import Table
 from collector.ledger.file import is_damage
+from collector.migrations.rollups import unpack_rollup
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.model.part_detail import PartDetail
-from fivenines_core.wire.packed_integers import pack_columns, unpack_columns
+from fivenines_core.wire.packed_integers import pack_columns
 
 FILE_NAME = "part-rollups.db"
-_DEFLATED = b"\x78"
-"""The first byte of zlib's format."""
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS hours (hour INTEGER PRIMARY KEY, contents TEXT NOT NULL, sealed_at REAL NOT NULL);
 CREATE TABLE IF NOT EXISTS rollups (detail TEXT, hour INTEGER, body BLOB NOT NULL, PRIMARY KEY (detail, hour));
@@ -65,7 +61,7 @@ class RollupFile:
         for body, *stored in self._select(query, detail, hour):
             if revision.matches(Revision(*stored)):
                 try:
-                    return _unpack(body)
+                    return unpack_rollup(body)
                 except ValueError, zlib.error:
                     self._is_damaged = True
         return None
@@ -88,10 +84,3 @@ class RollupFile:
         except sqlite3.Error as error:
             self._is_damaged |= is_damage(error)
             return []
-
-
-def _unpack(body: bytes) -> Table:
-    # Releases up to 0.5.0 deflated the whole array. Such an hour cannot be rolled up again once it is only in the history.
-    if body.startswith(_DEFLATED):
-        return np.asarray(np.load(io.BytesIO(zlib.decompress(body))))
-    return unpack_columns(body)

@@ -75,7 +75,7 @@ def _less(parts: PartReadings, other: PartReadings) -> PartReadings:
         statuses=_counts_less(parts.statuses, other.statuses),
         refusals=dict(Counter(parts.refusals) - Counter(other.refusals)),
         refusals_by_part=_counts_less(parts.refusals_by_part, other.refusals_by_part),
-        # What an older collector has stored does not say which of its successes were refusals.
+        # The successes that were taken off may be another replica's, which were not refused.
         refused_successes=dict(refused_successes & Counter(counts.get(Outcome.SUCCESS))),
         latency=latency,
     )

@@ -16,7 +16,7 @@ from fivenines.config.misfits import nearest_name
 from fivenines_core.io.validation_errors import locate
 
 Saved = Mapping[str, Any]
-"""A resolved configuration as JSON values. It may be empty, or come from an earlier version."""
+"""A resolved configuration as JSON values. It is not validated, so any setting may be missing."""
 _SECTIONS: dict[str, Any] = {
     "canary": {"checks", "endpoints"},
     "collector": {"service_counters", "logs", "customers"},

@@ -87,7 +87,7 @@ Variables that only the components need may be unset. Any that the shell lacks a
 def saved_settings(state_dir: Path) -> dict[str, Any]:
     """Return the settings that last ran with this state directory, or an empty dict if they cannot be read.
 
-    They are returned as plain JSON, because another release of fivenines may have saved them with a different schema.
+    They are returned as plain JSON, because settings that were valid when they were saved need not be valid now.
     """
     try:
         saved: dict[str, Any] = json.loads((state_dir / RESOLVED).read_bytes())

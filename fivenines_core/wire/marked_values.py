@@ -55,7 +55,7 @@ def _change_key(key: Any, key_type: Any, changes: Changes) -> Any:
 
 
 def _change_row(row: Any, column_types: tuple[Any, ...], changes: Changes) -> list[Any]:
-    """Change a record that is stored as a list. One from an older release may lack the last columns."""
+    """Change a record that is stored as a list. It may leave out last columns that have defaults."""
     changed = list(row)
     for index, column_type in enumerate(column_types[: len(row)]):
         changed[index] = change_marked(row[index], column_type, changes)

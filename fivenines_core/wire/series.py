@@ -106,7 +106,7 @@ class PartReadings:
     buckets. ``has_overflowed`` says that some parts are counted as ``other``, because there are too many.
 
     ``statuses`` holds the failed requests by part for each status, such as ``HTTP 503`` or ``outcome=error``. It may
-    lack some failures: those with a rare status or none, and all that an older collector has counted.
+    lack some failures, such as those with a rare status or none.
     """
 
     series: Series
@@ -122,7 +122,7 @@ class PartReadings:
     refused_successes: dict[str, int] = field(default_factory=dict)
     """The refused requests that ``counts`` has as successes, by part. In servers' counters, a 4xx counts as a success."""
     refusals_by_part: dict[str, dict[str, int]] = field(default_factory=dict)
-    """The ``refusals`` by status and part. It lacks those with a rare status, and all that an older collector counted."""
+    """The ``refusals`` by status and part. It may lack some, such as those with a rare status."""
     has_overflowed: bool = False
     timeout_seconds: int = 0
     """For a log, how much older its failed lines usually were than the newest line before them.

@@ -1,6 +1,6 @@
 """Find a record's fields by the names under which they are stored and sent (pure).
 
-Files, labels and JSON keep the names of the first release, which knew only DynamoDB. A record declares such a name with
+Files, labels and JSON call some things by other names than the code does. A record declares such a name with
 ``msgspec.field(name=...)``, so encoding and decoding translate it. These occur in many records:
 
 * ``table`` is the ``resource``: a service, one of its parts, or a database table.

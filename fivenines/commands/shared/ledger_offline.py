@@ -42,7 +42,7 @@ def repair_offline(folder: Path) -> rebuild.Rebuilt | None:
         with closing(Ledger(_require_ledger(folder))) as ledger:  # opening repairs damage that prevents a start
             if ledger.is_damaged or rebuild.find_damage(ledger.path, thorough=True):
                 ledger.pause()
-                ledger.replace_file(rebuild.write_copy(ledger.path, ledger.name, damaged=True))
+                ledger.replace_file(rebuild.write_copy(ledger.path, ledger.name))
             return ledger.repair
     except sqlite3.Error as error:
         raise OSError(f"{database_path(folder)}: {error}; check the disk and its free space") from error

@@ -1,14 +1,11 @@
 """Several DynamoDB services in one canary: each with its own table, keys and credentials."""
 
-import time
 from pathlib import Path
 
 import pytest
 
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
-from canary.dynamodb import old_items
-from canary.dynamodb.items import ItemValue, as_item
 from fivenines_core.wire.categories import OperationClass, Outcome
 from tests.canary.running.fake_stack import free_ports
 from tests.canary.running.fake_stack import running as canary
@@ -64,23 +61,6 @@ def test_canaries_of_two_regions_write_different_items() -> None:
         for host in hosts
     }
     assert len(named) == 4
-
-
-@pytest.mark.slow
-async def test_items_of_earlier_versions_are_removed_once_nobody_writes_them(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """Items whose names do not begin with the region; a canary that is not updated yet keeps its own."""
-    monkeypatch.setattr(old_items, "LOOK_SECONDS", 0.05)
-    left, kept = ("canary-0", "az1-canary-1/standard/fresh/main"), ("canary-0", "az1-canary-1/standard/pooled/main")
-    async with dns_server() as dns, store_server() as store, collector_server() as collector:
-        for key, days in ((left, 8), (kept, 1)):
-            store.items[key] = as_item(key, ItemValue(1, "boot", written_ms=int((time.time() - days * 86400) * 1000)))
-        async with canary(config(dns, store, (collector.url,), free_ports())):
-            await collector.until(lambda: left not in store.items)
-            assert kept in store.items
-            store.items[kept] = as_item(kept, ItemValue(1, "boot"))
-            await collector.until(lambda: kept not in store.items)
 
 
 @pytest.mark.slow

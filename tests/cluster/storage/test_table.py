@@ -195,25 +195,6 @@ def test_the_ballot_of_what_was_applied_last_survives(tmp_path):
     items.close()
 
 
-def test_a_table_of_the_version_before_is_upgraded(tmp_path):
-    """Its groups and items stay; the ballot that it did not keep is not known."""
-    items = ItemTable(RealDisk(tmp_path, "n"))
-    items.host("t/0", table())
-    put(items, 3, b"a")
-    items.commit()
-    for statement in ("ALTER TABLE groups DROP COLUMN ballot", "PRAGMA user_version=2"):
-        items._db.execute(statement)
-    items.close(crash=True)
-    items = ItemTable(RealDisk(tmp_path, "n"))
-    assert items.set_aside is None
-    assert (items.applied("t/0"), items.ballot("t/0"), got(items, b"a")) == (3, NO_BALLOT, b"body")
-    put(items, 4, b"b")
-    items.close()
-    items = ItemTable(RealDisk(tmp_path, "n"))
-    assert (items.applied("t/0"), items.ballot("t/0")) == (4, BALLOT)
-    items.close()
-
-
 def test_a_commit_that_the_disk_refuses_loses_nothing(tmp_path):
     """While the disk is full commits fail and everything can still be read; when there is space again it is committed."""
     trouble = DiskTrouble()

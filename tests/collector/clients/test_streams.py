@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from collector.clients import otlp
 from collector.clients.otlp import CUMULATIVE, DELTA, DataPoint, OtlpMetric
 from collector.clients.remote_write import START, CounterMapper, RemoteSample, read
-from collector.clients.streams import StreamTracker
+from collector.clients.streams import StreamTracker, digest_of
 from collector.config.customers import CounterRule, CustomersConfig
 from collector.export.message import field
 from collector.ingest.submission import LastPoint
@@ -294,3 +294,10 @@ def test_an_errors_name_is_read_in_any_languages_spelling() -> None:
     assert outcome({"db.response.status_code": "ThrottlingException"}) is Outcome.THROTTLED
     assert outcome({}) is outcome({status: "200"}) is Outcome.SUCCESS
     assert outcome({status: 0}) is outcome({status: "?"}) is outcome({"error.type": "x.DynamoDbException"}) is None
+
+
+def test_a_stream_goes_on_from_the_point_that_the_first_release_stored() -> None:
+    former = digest_of((tuple(RESOURCE.items()), "fivenines.customer.calls", ()))
+    known = [LastPoint(former, (STARTED_AT - MINUTE) * 10**9, (STARTED_AT - HOUR) * 10**9, (100,))]
+    assert exported(streams(known), 130, start=-HOUR, at=10) == 30
+    assert exported(streams(known), 130, start=-DAY, at=10) == "baseline"

@@ -5,17 +5,14 @@ import contextlib
 import pytest
 
 from collector.ingest.submission import Bookmark, ScrapeSubmission
-from collector.ledger import schema
 from collector.ledger.bookmarks import Bookmarks
 from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter
-from collector.verify import verify
 from fivenines.commands.shared.ledger_offline import repair_offline
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.categories import Outcome
 from tests.collector.ledger.ledger_samples import START, kill, no_writes, query, stored_counts, success
-from tests.promises.services_stack import unpack
 
 FIRST = Bookmark("shop/log", "access.log", b"1")
 SECOND = Bookmark("shop/log", "other.log", b"2")
@@ -78,17 +75,3 @@ def test_a_repair_keeps_all_bookmarks_or_none(tmp_path, damaged, kept):
     repair_offline(tmp_path)
     assert len(stored(tmp_path)) == kept
     assert stored_counts(tmp_path) == {Outcome.SUCCESS: 1}
-
-
-@pytest.mark.slow
-def test_a_ledger_from_before_bookmarks_opens_whole(tmp_path):
-    unpack(tmp_path, "86820ba9-tenants")
-    folder = tmp_path / "centre/state/collector"
-    assert query(folder, "PRAGMA user_version") == [(6,)]
-    assert verify([(folder, None)]).findings == []
-    before = stored_counts(folder)
-    with contextlib.closing(Ledger(folder)) as ledger:
-        assert (ledger.problem, ledger.repair, ledger.read_bookmarks()) == ("", None, [])
-    assert query(folder, "PRAGMA user_version") == [(schema.VERSION,)]
-    assert stored_counts(folder) == before
-    assert verify([(folder, None)]).findings == []

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.statistics.windows import BAD
-from collector.ledger import columns, schema
+from collector.ledger import columns
 from collector.ledger.exclusion import Exclusion, flag_excluded, select_in_force
 from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
@@ -27,8 +27,6 @@ from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import WIDTH
 from fivenines_core.wire.series import Reading
-from fivenines_core.wire.stored_names import stored_value
-from tests.collector.ledger import packed_rows
 from tests.collector.samples import make_batch, make_series
 
 NOW = 1_764_000_000
@@ -238,39 +236,3 @@ def test_intervals_without_data_are_sealed_as_empty(ledger: Ledger, tmp_path: Pa
         (NOW + 1200, 1, "empty"),
         (NOW + 1500, 1, "first"),
     ]
-
-
-def test_a_ledger_of_the_first_schema_is_upgraded(tmp_path: Path) -> None:
-    """A version 1 file (series without a level, no history) gets all that is new, and keeps its series and versions."""
-    old = [
-        t
-        for t in schema.TABLES
-        if not t.startswith(("CREATE TABLE series", "CREATE TABLE sealed"))
-        and t not in {*schema.SINCE_3, *schema.SINCE_4, *schema.SINCE_5, *schema.SINCE_7, *schema.SINCE_8}
-    ]
-    columns_of_1 = ", ".join(f"[{name}] TEXT" for name in schema.SERIES_COLUMNS if name != "level")
-    with sqlite3.connect(database_path(tmp_path)) as database:
-        database.execute(f"CREATE TABLE series (id INTEGER PRIMARY KEY, {columns_of_1})")
-        database.execute(
-            "CREATE TABLE sealed (start INTEGER, version INTEGER, sealed_at REAL NOT NULL, summary BLOB NOT NULL,"
-            " body BLOB NOT NULL, PRIMARY KEY (start, version))"
-        )
-        for statement in old:
-            database.execute(statement)
-        known = [stored_value(make_series(), name) for name in schema.SERIES_COLUMNS if name != "level"]
-        database.execute(f"INSERT INTO series VALUES (1, {', '.join('?' * len(known))})", known)
-        body = packed_rows.pack({(1, 0): (5, *[0] * (WIDTH - 1))})
-        database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?)", (NOW, NOW + 900.0, body, body))
-        database.execute("PRAGMA user_version = 1")
-    database.close()
-    ledger = Ledger(tmp_path)
-    windows_of(ledger, 1, NOW)
-    assert seal_all(ledger) == [(NOW, 2)]
-    assert ledger.series_registry.get(1) == make_series()
-    ledger.close()
-    with sqlite3.connect(database_path(tmp_path)) as database:
-        assert database.execute("PRAGMA user_version").fetchone() == (schema.VERSION,)
-        rows = packed_rows.unpack(database.execute("SELECT body FROM sealed WHERE version = 2").fetchone()[0])
-        assert len(database.execute("SELECT name FROM identity").fetchone()[0]) == 12
-    assert rows[1, 0][0] == 5
-    assert rows[1, 0][3] == 3

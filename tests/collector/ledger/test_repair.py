@@ -144,7 +144,7 @@ def test_a_kill_during_the_replacement_loses_nothing(original, tmp_path, monkeyp
     folder = shutil.copytree(original, tmp_path / "copy")
     ledger = Ledger(folder)
     ledger.pause()
-    rebuilt = rebuild.write_copy(ledger.path, ledger.name, damaged=True)
+    rebuilt = rebuild.write_copy(ledger.path, ledger.name)
     ledger.apply([success(41, at=START + 12_000)], at=START + 12_000)
     with monkeypatch.context() as patch:
         patch.setattr(rebuild, "finish_replacement", lambda _path: kill(ledger) or pytest.fail("killed"))
@@ -155,25 +155,16 @@ def test_a_kill_during_the_replacement_loses_nothing(original, tmp_path, monkeyp
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("is_old", [True, False])
-async def test_the_file_shrinks_once_there_is_room_for_it(original, tmp_path, monkeypatch, is_old):
+async def test_the_file_gives_its_free_space_back(original, tmp_path):
     folder = shutil.copytree(original, tmp_path / "copy")
     with contextlib.closing(sqlite3.connect(database_path(folder))) as database:
-        database.executescript(
-            "PRAGMA auto_vacuum = NONE; VACUUM;" * is_old
-            + "INSERT INTO probe VALUES (1, zeroblob(5e6)); DELETE FROM probe"
-        )
+        database.executescript("INSERT INTO probe VALUES (1, zeroblob(5e6)); DELETE FROM probe")
     with contextlib.closing(Ledger(folder)) as ledger:
         writer = LedgerWriter(ledger)
-        keeper = upkeep.FileUpkeep(ledger, writer, time.time)
-        with monkeypatch.context() as patch:
-            patch.setattr(rebuild, "SPARE_BYTES", 2**60)
-            await keeper.run_round(0)
-        assert (ledger.path.stat().st_size > 5e6, writer.status.healthy) == (is_old, True)
-        await keeper.run_round(upkeep.SHRINK_SECONDS)
+        assert ledger.path.stat().st_size > 5e6
+        await upkeep.FileUpkeep(ledger, writer, time.time).run_round(0)
         assert ledger.path.stat().st_size < 1e6
         await writer.close()
-    assert query(folder, "PRAGMA auto_vacuum") == [(2,)]
     assert stored_counts(folder) == stored_counts(original)
     assert [trouble for trouble in INTERNAL_PROBLEMS.reports() if not trouble.is_over] == []
     assert verify([(folder, None)]).findings == []

@@ -261,7 +261,7 @@ async def test_a_repair_drops_only_damaged_slots(world, tmp_path):
     assert len(verify([(tmp_path, None)]).findings) == 1
     with pytest.raises(sqlite3.DatabaseError, match="slots is damaged"):
         await slots(world)
-    rebuilt = rebuild.write_copy(database_path(tmp_path), world.ledger.name, damaged=True)
+    rebuilt = rebuild.write_copy(database_path(tmp_path), world.ledger.name)
     await world.writer.work(lambda ledger: ledger.replace_file(rebuilt))
     assert rebuilt.incomplete == {"slots"}
     assert await slots(world) == expected(settled, recent)

@@ -71,8 +71,8 @@ def test_what_was_stored_before_a_restart_is_not_refused_twice():
 
 def test_there_are_never_more_refused_successes_than_successes():
     parts = scraped(by_code(a404=10))
-    of_an_older_collector = replace(scraped(by_code(a404=4)), refusals={}, refused_successes={})
-    (left,), _ = without_stored([parts], of_an_older_collector)
+    of_another_replica = replace(scraped(by_code(a404=4)), refusals={}, refused_successes={})
+    (left,), _ = without_stored([parts], of_another_replica)
     assert left.refused_successes == {"a": 6}
 
     with_errors = replace(parts, counts=parts.counts | {Outcome.SERVER_FAULT: {"a": 7}})

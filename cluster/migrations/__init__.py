@@ -1,0 +1,1 @@
+"""All that the store knows about the data of earlier releases."""
