@@ -1,4 +1,4 @@
-"""What the settings of an HTTP check mean: statuses, ``expect``, ``json``, conditions and cookies."""
+"""What the settings of an HTTP check mean: statuses, ``expect``, ``json`` and conditions."""
 
 import re
 
@@ -6,9 +6,7 @@ import pytest
 
 from canary.patterns.match import search_here
 from canary.web.conditions import parse_condition
-from canary.web.cookies import MAX_COOKIES, CookieJar
 from canary.web.statuses import accepted_codes
-from fivenines_core.model.http_urls import split_url
 from tests.canary.web_server import short
 
 URL = "http://shop.test/"
@@ -140,35 +138,3 @@ async def test_conditions_are_evaluated():
 def test_a_wrong_condition_names_the_remedy(text, remedy):
     with pytest.raises(ValueError, match=re.escape(remedy)):
         parse_condition(text)
-
-
-@pytest.mark.parametrize(
-    ("attributes", "url", "is_sent"),
-    [
-        ("", "https://www.shop.test:8443/app/x", True),
-        ("", "https://www.shop.test/app", True),
-        ("", "https://www.shop.test/apple", False),
-        ("", "https://a.www.shop.test/app", False),
-        ("; Path=/; Domain=.Shop.test", "http://api.shop.test/", True),
-        ("; Path=/; Domain=shop.test", "https://myshop.test/", False),
-        ("; Path=/; Domain=other.test", "https://other.test/", False),
-        ("; Path=/; Domain=test", "https://www.shop.test/", False),
-        ("; secure", "http://www.shop.test/app", False),
-        ("; Max-Age=5", "https://www.shop.test/app", False),
-        ("; Max-Age=60; Expires=Thu, 01 Jan 1970 00:00:00 GMT", "https://www.shop.test/app", True),
-        ("; expires=Thu, 01-Jan-1970 00:00:01 GMT", "https://www.shop.test/app", False),
-        ("; Expires=soon", "https://www.shop.test/app", True),
-    ],
-)
-def test_a_cookie_goes_where_rfc_6265_says(attributes, url, is_sent):
-    jar = CookieJar()
-    jar.store([f"sid=1{attributes}"], split_url("https://www.shop.test/app/login?next=/a/b"), now=1000.0)
-    assert jar.for_request(split_url(url), now=1010.0) == [("sid", "1")] * is_sent
-
-
-def test_cookies_are_replaced_deleted_ordered_and_bounded():
-    jar, target = CookieJar(), split_url(f"{URL}a")
-    jar.store(["a=1", "b=1", "c=1; Path=/a", "a=2", "b=; Max-Age=0", "no value", "d=\x01"], target, 0.0)
-    assert jar.for_request(target, 0.0) == [("c", "1"), ("a", "2")]
-    jar.store([f"n{number}=1" for number in range(1000)], target, 0.0)
-    assert len(jar.pairs()) == MAX_COOKIES

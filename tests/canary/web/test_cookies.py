@@ -1,0 +1,83 @@
+"""Cookies go back where, when and as a browser would send them."""
+
+import time
+
+import pytest
+
+from canary.web.cookies import MAX_COOKIE_CHARS, MAX_COOKIES, CookieJar
+from fivenines_core.model.http_urls import split_url
+
+URL = "https://www.shop.test/app/login?next=/a/b"
+
+
+def sent_back(lines, url=URL):
+    jar = CookieJar()
+    jar.store(lines, split_url(url))
+    return jar.for_request(split_url(url))
+
+
+@pytest.mark.parametrize(
+    ("attributes", "url", "is_sent"),
+    [
+        ("", "https://www.shop.test:8443/app/x", True),
+        ("", "https://www.shop.test/app", True),
+        ("", "https://www.shop.test/apple", False),
+        ("", "https://a.www.shop.test/app", False),
+        ("; Path=/; Domain=.Shop.test", "http://api.shop.test/", True),
+        ("; Path=/; Domain=shop.test", "https://myshop.test/", False),
+        ("; Path=/; Domain=other.test", "https://other.test/", False),
+        ("; Path=/; Domain=test", "https://www.shop.test/", False),
+        ("; secure", "http://www.shop.test/app", False),
+        ("; Max-Age=5", "https://www.shop.test/app", False),
+        ("; Max-Age=60; Expires=Thu, 01 Jan 1970 00:00:00 GMT", "https://www.shop.test/app", True),
+        ("; expires=Thu, 01-Jan-1970 00:00:01 GMT", "https://www.shop.test/app", False),
+        ("; Expires=soon", "https://www.shop.test/app", True),
+    ],
+)
+def test_a_cookie_goes_where_rfc_6265_says(attributes, url, is_sent, monkeypatch):
+    jar = CookieJar()
+    jar.store([f"sid=1{attributes}"], split_url(URL))
+    jar.for_request(split_url(URL))  # the next request of the attempt
+    later = time.time() + 10
+    monkeypatch.setattr(time, "time", lambda: later)
+    assert jar.for_request(split_url(url)) == ["sid=1"] * is_sent
+
+
+@pytest.mark.parametrize(
+    "attribute", ["Domain=", "Max-Age=3599.5", "Max-Age=", "Expires", "Path=app", "Version=2", "Port=1", ""]
+)
+def test_an_invalid_attribute_is_skipped(attribute):
+    assert sent_back([f"sid=1; {attribute}"]) == ["sid=1"]
+
+
+@pytest.mark.parametrize("value", ['"x y"', "x/y==", '{"a":1,"b":"c d"}', "caf\xc3\xa9", "x\\y", ""])
+def test_a_value_goes_back_unchanged(value):
+    assert sent_back([f"sid={value}; Version=1"]) == [f"sid={value}"]
+
+
+@pytest.mark.parametrize("host", ["localhost", "web", "192.0.2.1", "shop.test"])
+def test_a_host_may_name_itself_as_the_domain(host):
+    assert sent_back([f"a=1; Domain={host}"], f"http://{host}:8080/") == ["a=1"]
+
+
+@pytest.mark.parametrize("host", ["localhost", "shop.localhost", "127.0.0.1", "[::1]"])
+def test_this_machine_is_secure_without_tls(host):
+    assert sent_back(["a=1; Secure"], f"http://{host}:8080/") == ["a=1"]
+
+
+def test_cookies_are_replaced_deleted_and_ordered():
+    jar, target = CookieJar(), split_url("http://shop.test/a")
+    jar.store(["a=1", "b=1", "c=1; Path=/a"], target)
+    jar.store(["a=2", "b=; Max-Age=0", "no value", "d=\x01", "e=" + "x" * MAX_COOKIE_CHARS], target)
+    assert jar.for_request(target) == ["c=1", "a=2"]
+
+
+def test_a_cookie_that_one_response_sets_and_deletes_follows_its_last_line():
+    assert sent_back(["a=1", "a=; Max-Age=0", "b=; Max-Age=0", "b=2"]) == ["b=2"]
+
+
+def test_only_the_newest_cookies_are_kept():
+    jar = CookieJar()
+    for name in "ab":
+        jar.store([f"{name}{number}=1" for number in range(1000)], split_url(URL))
+    assert jar.pairs() == [(f"b{number}", "1") for number in range(1000)][-MAX_COOKIES:]
