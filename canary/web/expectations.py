@@ -17,8 +17,9 @@ from canary.client.response import MAX_BODY_BYTES, Response
 from canary.client.trace import Trace
 from canary.config.json_path import equal, find
 from canary.patterns.match import Match, PatternTooSlow, Search
+from canary.web.charset import decode_body
 from canary.web.conditions import parse_condition
-from canary.web.content_coding import decode_body, decompress
+from canary.web.content_coding import decompress
 from canary.web.escaped_text import contains_text
 from canary.web.request import HttpRequest
 from canary.web.statuses import accepted_codes

@@ -8,7 +8,7 @@ import json
 import re
 import string
 
-from canary.web.content_coding import decode_body
+from canary.web.charset import decode_body
 from fivenines_core.model.plain_text import one_line
 
 MAX_CHARS = 2000

@@ -1,16 +1,9 @@
 """Decode the bytes of a text file in the encodings that editors and shells commonly write (pure)."""
 
-import codecs
+import json
 import re
 from contextlib import suppress
 
-_BYTE_ORDER_MARKS = {
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-    codecs.BOM_UTF8: "utf-8",
-}
 _NOT_WESTERN = re.compile(rb"[\xa1-\xff]{4}|[\xc2\xc3\xe2][\x80-\xbf]|[\x00\x83\x86-\x8b\x8e\x98-\x9b\x9f]")
 """Bytes that suggest a non-Latin script, partial UTF-8, or DOS or Mac OS accents, which Windows-1252 would misread."""
 
@@ -28,13 +21,12 @@ def decode_text(data: bytes, file: str) -> str:
 
     Raises :class:`FileError`.
     """
-    encoding = next((name for mark, name in _BYTE_ORDER_MARKS.items() if data.startswith(mark)), None)
-    # In UTF-16, an ASCII character has one zero byte. Without a byte order mark, its position gives the byte order.
-    encoding = encoding or {0: "utf-16-be", 1: "utf-16-le"}.get(data[:2].find(0))
+    encoding = json.detect_encoding(data)  # JSON and YAML have the same rule
     try:
-        return data.decode(encoding or "utf-8").lstrip("\ufeff")
+        return data.decode(encoding).lstrip("\ufeff")
     except UnicodeDecodeError as error:
-        if not encoding and not _NOT_WESTERN.search(data):
+        if encoding == "utf-8" and not _NOT_WESTERN.search(data):
             with suppress(UnicodeDecodeError):
                 return data.decode("cp1252")
-        raise FileError(file, data.count(b"\n", 0, error.start) + 1, "not UTF-8 text; save the file as UTF-8") from None
+        line = error.object.count(b"\n", 0, error.start) + 1
+        raise FileError(file, line, "not UTF-8 text; save the file as UTF-8") from None

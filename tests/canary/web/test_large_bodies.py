@@ -12,7 +12,8 @@ from hypothesis import strategies as st
 
 from canary.client.response import MAX_BODY_BYTES
 from canary.kinds.command import quote_end
-from canary.web.content_coding import decode_body, decompress
+from canary.web.charset import decode_body
+from canary.web.content_coding import decompress
 from canary.web.expectations import Quoted
 from tests.canary.kinds.connecting import attempts, check_of, issue, over_tls, read_head, reason, serving
 
