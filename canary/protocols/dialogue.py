@@ -8,6 +8,7 @@ from pydantic import AfterValidator, Field, model_validator
 
 from canary.config.checks import Pattern
 from canary.patterns.match import Search
+from fivenines_core.model.setting_rules import PATTERN_ERRORS
 from fivenines_core.model.settings import Frozen, Holds, Unset
 
 _PLACEHOLDER = re.compile(rb"\{\{\s*(\w+)\s*\}\}")
@@ -20,7 +21,7 @@ r"""A line ending in a user's pattern, escaped or literal, with no * or ? after 
 def _validate_bytes_pattern(text: str) -> str:
     try:
         re.compile(text.encode())
-    except re.error as error:
+    except PATTERN_ERRORS as error:
         raise ValueError(f"not a regular expression for bytes: {error}") from error
     return text
 

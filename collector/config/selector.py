@@ -10,6 +10,8 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import NamedTuple
 
+from fivenines_core.model.setting_rules import PATTERN_ERRORS
+
 _NAME = r"[a-zA-Z_:][a-zA-Z0-9_:.]*"
 _SELECTOR = re.compile(rf"\s*({_NAME})\s*(?:\{{(.*)\}})?\s*", re.DOTALL)
 _QUOTED_SELECTOR = re.compile(rf'\s*\{{\s*"({_NAME})"\s*(?:,(.*))?\}}\s*', re.DOTALL)
@@ -130,6 +132,6 @@ def validate_pattern(text: str) -> str:
         raise ValueError(f"{text!r}: write \\d, \\w or [a-z] in place of [[:…:]]")
     try:
         re.compile(text)
-    except re.error as error:
+    except PATTERN_ERRORS as error:
         raise ValueError(f"{text!r} is not a regular expression: {error}") from error
     return text

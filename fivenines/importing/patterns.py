@@ -4,6 +4,7 @@ import re
 import warnings
 
 from fivenines.importing.texts import VARIABLE
+from fivenines_core.model.setting_rules import PATTERN_ERRORS
 
 _POSIX_CLASSES = {
     "alnum": "0-9A-Za-z",
@@ -54,7 +55,7 @@ def from_go(pattern: str, *, multiline_text: bool = False) -> str:
     try:
         with warnings.catch_warnings(action="ignore"):
             re.compile(result)
-    except (re.error, OverflowError, RecursionError) as error:
+    except PATTERN_ERRORS as error:
         raise ValueError(f"the pattern {pattern} has no equivalent in Python: {error}") from None
     return result
 

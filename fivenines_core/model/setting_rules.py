@@ -4,6 +4,9 @@ import re
 
 from fivenines_core.model.inventory import Inventory
 
+PATTERN_ERRORS = (re.error, OverflowError, RecursionError)
+"""What ``re.compile`` raises for a pattern that is malformed, has a huge count, or is nested too deeply."""
+
 
 def require_both_or_neither(settings: object, first: str, second: str) -> None:
     """Refuse one of two settings, such as a certificate and its key, without the other."""
@@ -15,7 +18,7 @@ def validate_pattern(text: str) -> str:
     """Return the text if it is a regular expression."""
     try:
         re.compile(text)
-    except re.error as error:
+    except PATTERN_ERRORS as error:
         raise ValueError(f"not a regular expression: {error}") from error
     return text
 
