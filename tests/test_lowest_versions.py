@@ -6,14 +6,10 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from packaging.requirements import Requirement
 
 from tests.architecture.source_tree import ROOT
 
 pytestmark = pytest.mark.proof(part="installations")
-
-KEPT_AS_PINNED = {"protobuf"}
-"""The tests' gRPC server and OpenTelemetry exporter have generated code, which refuses an older protobuf."""
 
 
 def list_lowest_versions() -> list[str]:
@@ -21,7 +17,7 @@ def list_lowest_versions() -> list[str]:
     requirements = list(project["dependencies"])
     for extra in project["optional-dependencies"].values():
         requirements.extend(extra)
-    return [line.replace(">=", "==", 1) for line in requirements if Requirement(line).name not in KEPT_AS_PINNED]
+    return [line.replace(">=", "==", 1) for line in requirements]
 
 
 def install(python: Path, *arguments: str) -> None:

@@ -8,8 +8,10 @@ from email.message import Message
 
 lazy import pyarrow as pa  # 30 MB that few collectors need
 
-from collector.clients import otlp, otlp_json, otlp_protobuf, remote_write
-from collector.clients.protobuf import varint
+from collector.clients import otlp, otlp_json
+
+# Scrapes and pushed logs need only ``inflate``, and so do not load protobuf.
+lazy from collector.clients import otlp_protobuf, remote_write
 
 INFLATED_BYTES_MAX = 16 * 1024 * 1024
 JSON_BYTES_MAX = 1024 * 1024
@@ -17,7 +19,7 @@ JSON_BYTES_MAX = 1024 * 1024
 VERSION_1 = "prometheus.WriteRequest"
 PROTOBUF, JSON = "application/x-protobuf", "application/json"
 
-Series = tuple[remote_write.Labels, tuple[remote_write.RemoteSample, ...]]
+type Series = tuple[remote_write.Labels, tuple[remote_write.RemoteSample, ...]]
 
 
 class RequestRejectedError(Exception):
@@ -97,7 +99,7 @@ def inflate(body: bytes, encoding: str, bytes_max: int = INFLATED_BYTES_MAX) -> 
 def decompress_snappy(body: bytes) -> bytes:
     """Decompress a snappy block, after checking the uncompressed size in its header."""
     try:
-        size, _ = varint(memoryview(body), 0)
+        size = _snappy_size(body)
         if size > INFLATED_BYTES_MAX:
             raise RequestRejectedError(413, "oversized", f"uncompressed, at most {INFLATED_BYTES_MAX} bytes")
         if size == 0:
@@ -106,3 +108,13 @@ def decompress_snappy(body: bytes) -> bytes:
     except (OSError, ValueError) as error:
         raise RequestRejectedError(400, "malformed", f"not a snappy block: {error}") from error
     return plain
+
+
+def _snappy_size(block: bytes) -> int:
+    """Return the size with which a block begins. Each byte has seven of its bits, and an eighth if more follow."""
+    size = 0
+    for index, byte in enumerate(block[:5]):
+        size |= (byte & 0x7F) << (7 * index)
+        if byte < 0x80:
+            return size
+    raise ValueError("its size does not end")

@@ -9,18 +9,17 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from math import isfinite
 
+from collector.clients import protobuf
 from collector.clients.counting import PointDimensions
-from collector.clients.protobuf import ProtobufError, double, fields, message, signed, text
 from collector.clients.streams import StreamPoint
 from collector.clients.vocabulary import operation_of_label, outcome_of, outcome_of_code, parse_status, table_of
+from collector.clients.write_request import STALE, WriteRequest
 from collector.config.customers import CounterRule, CustomersConfig
 from fivenines_core.wire.categories import Level, Outcome
 
 SERIES_MAX = 50_000
 LABELS_MAX = 64
 SAMPLES_MAX = 10_000
-STALE = struct.pack("<Q", 0x7FF0000000000002)
-"""The bytes of the staleness marker, a special NaN that ends a series."""
 
 TYPE = "__type__"
 """The label in which Prometheus may give a metric's type."""
@@ -41,13 +40,6 @@ SETTLES_NS = 120 * 10**9
 START_SECONDS_MAX = 2**33
 """A later start time would not fit in 64 bits as nanoseconds."""
 
-# The numbers of the fields, each named after its message and itself.
-_REQUEST_SERIES, _REQUEST_METADATA = 1, 3
-_METADATA_TYPE, _METADATA_NAME = 1, 2
-_SERIES_LABEL, _SERIES_SAMPLE = 1, 2
-_LABEL_NAME, _LABEL_VALUE = 1, 2
-_SAMPLE_VALUE, _SAMPLE_TIME = 1, 2
-
 Labels = Mapping[str, str]
 ScrapeLabels = tuple[tuple[str, str], ...]
 """The sorted labels that all series of one program share."""
@@ -62,54 +54,26 @@ class RemoteSample:
 
 
 def read(body: bytes) -> Iterator[tuple[Labels, tuple[RemoteSample, ...]]]:
-    """Yield the series of an uncompressed ``WriteRequest``. Raises :class:`ProtobufError`.
+    """Yield the series of an uncompressed ``WriteRequest``. Raises ``ValueError`` if it is malformed.
 
     Metadata that declares a gauge is yielded as a series without samples, with the label :data:`TYPE`.
     """
-    count = 0
-    for field, value in fields(memoryview(body)):
-        if field == _REQUEST_SERIES:
-            count += 1
-            if count > SERIES_MAX:
-                raise ProtobufError(f"more than {SERIES_MAX} series")
-            yield _read_series(message(value))
-        elif field == _REQUEST_METADATA:
-            metadata = dict(fields(message(value)))
-            if metadata.get(_METADATA_TYPE) == GAUGE:
-                yield {"__name__": text(metadata.get(_METADATA_NAME, memoryview(b""))), TYPE: "gauge"}, ()
+    request = protobuf.parse(WriteRequest, body)
+    if len(request.timeseries) > SERIES_MAX:
+        raise ValueError(f"more than {SERIES_MAX} series")
+    for series in request.timeseries:
+        if len(series.labels) > LABELS_MAX:
+            raise ValueError(f"more than {LABELS_MAX} labels")
+        if len(series.samples) > SAMPLES_MAX:
+            raise ValueError(f"more than {SAMPLES_MAX} samples of a series")
+        labels = {label.name: label.value for label in series.labels}
+        yield labels, tuple(_to_sample(sample.timestamp, sample.value) for sample in series.samples)
+    for name in {metadata.metric_family_name for metadata in request.metadata if metadata.type == GAUGE}:
+        yield {"__name__": name, TYPE: "gauge"}, ()
 
 
-def _read_series(data: memoryview) -> tuple[Labels, tuple[RemoteSample, ...]]:
-    labels: dict[str, str] = {}
-    samples = []
-    for field, value in fields(data):
-        if field == _SERIES_LABEL:
-            name = label_value = ""
-            for label_field, content in fields(message(value)):
-                if label_field == _LABEL_NAME:
-                    name = text(content)
-                elif label_field == _LABEL_VALUE:
-                    label_value = text(content)
-            labels[name] = label_value
-            if len(labels) > LABELS_MAX:
-                raise ProtobufError(f"more than {LABELS_MAX} labels")
-        elif field == _SERIES_SAMPLE:
-            samples.append(_read_sample(message(value)))
-            if len(samples) > SAMPLES_MAX:
-                raise ProtobufError(f"more than {SAMPLES_MAX} samples of a series")
-    return labels, tuple(samples)
-
-
-def _read_sample(data: memoryview) -> RemoteSample:
-    at_ms = 0
-    value = 0.0
-    has_ended = False
-    for field, content in fields(data):
-        if field == _SAMPLE_VALUE:
-            value = double(content)
-            has_ended = bytes(message(content)) == STALE
-        elif field == _SAMPLE_TIME:
-            at_ms = signed(content)
+def _to_sample(at_ms: int, value: float) -> RemoteSample:
+    has_ended = struct.pack("<d", value) == STALE
     return RemoteSample(at_ms, None if has_ended else value)
 
 

@@ -96,7 +96,7 @@ class WriteBatch:
 
     def body(self) -> bytes:
         """Encode the batch as an uncompressed ``WriteRequest``."""
-        return message.request(message.series(labels, points) for labels, points in self.series)
+        return message.request(self.series)
 
     def split_by_time(self) -> list[WriteBatch]:
         """Split into one batch per timestamp, in order, so that one rejected timestamp does not lose the others."""

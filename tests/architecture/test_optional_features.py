@@ -46,4 +46,4 @@ def test_a_web_check_pages_without_importing_optional_features(tmp_path):
     optional = {f"{package}.{name}" for package, names in OPTIONAL.items() for name in names.split()}
     assert "cfa.detectors.checks" in imported
     assert not optional.intersection(imported)
-    assert not {"apprise", "promql_parser"}.intersection(imported)
+    assert not {"apprise", "google.protobuf", "promql_parser"}.intersection(imported)

@@ -16,7 +16,7 @@ import aiohttp
 import pyarrow as pa
 from aiohttp import web
 
-from collector.clients.remote_write import STALE
+from collector.clients.write_request import STALE
 from tests.dashboards.peers import program
 from tests.ports import free_port
 
@@ -218,7 +218,8 @@ def decode(body: bytes) -> Held:
             if kind == 1:
                 pairs.append((inside[1].decode(), inside[2].decode()))
             else:
-                points.append((int.from_bytes(inside[2], "little"), struct.unpack("<d", inside[1])[0]))
+                value = struct.unpack("<d", inside.get(1, bytes(8)))[0]  # protobuf leaves out a zero
+                points.append((int.from_bytes(inside[2], "little"), value))
         assert [name for name, _ in pairs] == sorted({name for name, _ in pairs}), "labels are sorted, each once"
         assert points == sorted(points), "samples are in order of time"
         assert tuple(pairs) not in found, "a series is once in a request"

@@ -22,18 +22,19 @@ def _varint(number: int) -> bytes:
     return bytes((*encoded, number))
 
 
-def _message(field: int, body: bytes) -> bytes:
-    return bytes((field << 3 | 2,)) + _varint(len(body)) + body
+def field(number: int, body: bytes) -> bytes:
+    """Encode a length-delimited field of a protobuf message."""
+    return bytes((number << 3 | 2,)) + _varint(len(body)) + body
 
 
 def encode_series(labels: Mapping[str, str], samples: bytes) -> bytes:
     """Return one series of a remote-write request, given its encoded samples."""
-    pairs = (_message(1, _message(1, name.encode()) + _message(2, labels[name].encode())) for name in sorted(labels))
-    return _message(1, b"".join((*pairs, samples)))
+    pairs = (field(1, field(1, name.encode()) + field(2, labels[name].encode())) for name in sorted(labels))
+    return field(1, b"".join((*pairs, samples)))
 
 
 def _encode(labels: Mapping[str, str], samples: Mapping[int, float]) -> bytes:
-    points = (_message(2, struct.pack("<BdB", 9, value, 16) + _varint(at * 1000)) for at, value in samples.items())
+    points = (field(2, struct.pack("<BdB", 9, value, 16) + _varint(at * 1000)) for at, value in samples.items())
     return encode_series(labels, b"".join(points))
 
 

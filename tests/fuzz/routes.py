@@ -11,6 +11,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import pyarrow as pa
+from google.protobuf import json_format
+from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 
 from collector.export import message
 from fivenines_core.wire import codec as wire
@@ -54,11 +56,16 @@ def otlp(rng: random.Random, _number: int) -> bytes:
     )
 
 
+def otlp_protobuf(rng: random.Random, number: int) -> bytes:
+    """The same in protobuf."""
+    return json_format.Parse(otlp(rng, number), ExportMetricsServiceRequest()).SerializeToString()
+
+
 def remote_write(rng: random.Random, _number: int) -> bytes:
     """A remote write of one sample."""
     labels = message.labels("customer_attempts_total", (("job", "fuzz"), ("outcome", "success")))
     points = ((int(time.time() * 1000), float(rng.randint(0, 99))),)
-    return pa.compress(message.request([message.series(labels, points)]), codec="snappy", asbytes=True)
+    return pa.compress(message.request([(labels, points)]), codec="snappy", asbytes=True)
 
 
 def counters(rng: random.Random, _number: int) -> bytes:
@@ -93,6 +100,7 @@ ROUTES: tuple[Route, ...] = (
         path="/v1/counters", valid=counters, kind="application/octet-stream", refused="collector_counters_refused_total"
     ),
     Route(path="/v1/otlp/v1/metrics", valid=otlp),
+    Route(path="/v1/otlp/v1/metrics", valid=otlp_protobuf, kind="application/x-protobuf"),
     Route(path="/v1/exclusions", valid=exclusion),
     Route(path="/v1/write", valid=remote_write, kind="application/x-protobuf", encoding="snappy"),
     Route(path="/v1/logs/fuzz", valid=log_lines, kind="text/plain"),

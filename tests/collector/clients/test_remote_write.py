@@ -12,7 +12,7 @@ import pyarrow as pa
 import pytest
 from aiohttp import web
 
-from collector.clients.remote_write import STALE
+from collector.clients.write_request import STALE
 from collector.config import CollectorConfig
 from collector.config.customers import CounterRule, CustomerConfig, CustomersConfig
 from collector.export import message
@@ -131,11 +131,11 @@ async def test_a_real_prometheus_delivers_what_the_program_counted(
 
 
 def a_series(name: str, points: list[tuple[float, float]], **labels: str) -> bytes:
-    return message.series(message.labels(name, list(labels.items())), [(int(at * 1000), v) for at, v in points])
+    return message.request([(message.labels(name, list(labels.items())), [(int(at * 1000), v) for at, v in points])])
 
 
 async def post(client: Client, *series: bytes, body: bytes | None = None, **headers: str) -> int:
-    plain = message.request(series)
+    plain = b"".join(series)
     packed = pa.compress(plain, codec="snappy", asbytes=True) if body is None else body
     url = f"{client.base}/v1/write"
     async with client.session.post(url, data=packed, headers={**message.HEADERS, **headers}) as answer:

@@ -7,10 +7,10 @@ from collector.clients.otlp import CUMULATIVE, DELTA, DataPoint, OtlpMetric
 from collector.clients.remote_write import START, CounterMapper, RemoteSample, read
 from collector.clients.streams import StreamTracker, digest_of
 from collector.config.customers import CounterRule, CustomersConfig
-from collector.export.message import field
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.latency_limit import buckets_within
+from tests.collector.stored_samples import field
 
 STARTED_AT = 1_800_000_000
 """When the collector begins, in seconds."""
