@@ -1,6 +1,7 @@
 """Unpack gzip, bzip2, xz and zstd, within a limit (shell).
 
 The standard library's file classes cannot go on after they have met the end of a file that is still being written.
+Those for bzip2 and xz also take a damaged frame for the end of the file, and report nothing.
 
 *Filler* is content that was made to expand enormously, as in a decompression bomb. It is refused if it expands too far,
 has too many zeros, has too short lines, or repeats itself for too long.
@@ -11,6 +12,7 @@ import lzma
 import zlib
 from collections.abc import Callable
 from compression import zstd
+from functools import partial
 from typing import NamedTuple
 
 MAGIC_BYTES = 4
@@ -22,6 +24,8 @@ REPEATED_BYTES_MAX = 32 * 1024 * 1024
 """Content that repeats itself for longer is filler, since the time in a log changes every second."""
 LINE_BYTES_MIN = 12
 """Content with over ``REPEATED_LINES_MAX`` lines is filler too if they are shorter than this on average."""
+XZ_MEMORY_MAX = 130 * 1024 * 1024
+"""Enough for a window of 128 MiB, which is also the limit that zstd has by default. ``xz -9`` uses half of that."""
 _COMPARED_BYTES = 64 * 1024
 _STEP_BYTES = 2048
 """Little is taken in at once, so that the expansion is known early."""
@@ -67,7 +71,7 @@ class Compression(NamedTuple):
 _COMPRESSIONS = (
     Compression("gzip", (b"\x1f\x8b",), _GzipDecompressor, 500),
     Compression("bzip2", (b"BZh",), bz2.BZ2Decompressor, 10_000),
-    Compression("xz", (b"\xfd7zX",), lzma.LZMADecompressor, 6_000),
+    Compression("xz", (b"\xfd7zX",), partial(lzma.LZMADecompressor, memlimit=XZ_MEMORY_MAX), 6_000),
     # pzstd begins with a frame that is to be skipped.
     Compression("zstd", (b"\x28\xb5\x2f\xfd", b"\x50\x2a\x4d\x18"), zstd.ZstdDecompressor, 10_000),
 )
@@ -132,6 +136,10 @@ class Unpacker:
                 raise ExpansionError(
                     "was packed with zstd --long, and needs over 128 MB of memory to unpack; "
                     "replace it with what zstd -d --long=31 makes of it"
+                ) from error
+            if "Memory usage limit" in str(error):  # nor have those of xz
+                raise ExpansionError(
+                    "needs over 128 MB of memory to unpack; replace it with what xz -d makes of it"
                 ) from error
             raise DamagedError from error
         self._waiting = self._frame.unused_data

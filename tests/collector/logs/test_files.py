@@ -12,6 +12,7 @@ from collector.logs.unpacking import zstd
 from collector.logs.verdicts import Verdict
 from tests.collector.logs.sample_lines import Request, blocks_of, good, judged, line
 from tests.collector.logs.stored_log import BEGIN, lines
+from tests.collector.memory_cap import error_under_cap
 
 TEXT = line() * 3
 DATA = TEXT.encode()
@@ -162,6 +163,38 @@ def test_an_archive_of_nothing_but_health_checks_is_read(path, pack, zeros):
 def test_an_archive_that_is_cut_off_is_refused(tmp_path, way):
     with pytest.raises(LogFileError, match=r"access\.log is damaged or cut off"):
         read(tmp_path, SAVED[way][:-12])
+
+
+@pytest.mark.parametrize("pack", [gzip.compress, bz2.compress, lzma.compress, zstd.compress])
+def test_damage_in_a_later_frame_does_not_pass_for_the_end(tmp_path, pack):
+    with pytest.raises(LogFileError, match="is damaged or cut off"):
+        read(tmp_path, pack(DATA) + b"?" + pack(DATA)[1:])
+
+
+def xz_with_window(mebibytes):
+    return lzma.compress(DATA, filters=[{"id": lzma.FILTER_LZMA2, "dict_size": mebibytes * 2**20, "preset": 0}])
+
+
+@pytest.mark.slow
+def test_an_xz_file_may_have_a_window_of_128_mb(tmp_path):
+    assert read(tmp_path, xz_with_window(128)) == [GOOD] * 3
+
+
+HOSTILE = {
+    "zeros": (lambda: zstd.compress(bytes(BLOCK_BYTES)) * 10_000, "MiB of zeros"),
+    "one line": (lambda: bz2.compress(b"x" * BLOCK_BYTES) * 10_000, "expands to over"),
+    "window": (lambda: xz_with_window(192), "needs over 128 MB of memory"),
+    "damage": (lambda: gzip.compress(DATA)[:30] + b"\xff" * BLOCK_BYTES, "is damaged"),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", HOSTILE)
+def test_a_hostile_archive_is_refused_quickly_and_in_little_memory(path, kind):
+    make, cause = HOSTILE[kind]
+    path.write_bytes(make())
+    setup = "from pathlib import Path; from collector.logs.files import read_chunks"
+    assert cause in error_under_cap(setup, f"for _ in read_chunks(Path({str(path)!r})): pass", mebibytes=64)
 
 
 def test_a_zip_archive_is_refused_with_the_program_that_unpacks_it(tmp_path):
