@@ -59,7 +59,7 @@ logger = logging.getLogger("cluster")
 
 READY_POLL_SECONDS = 0.1
 PAUSED_POLL_SECONDS = 0.1
-Front = Callable[[Router, RouterBack, FaultSet], Coroutine[Any, Any, None]]
+type Front = Callable[[Router, RouterBack, FaultSet], Coroutine[Any, Any, None]]
 """Serves a router's front end, the API that clients call, until cancelled."""
 
 

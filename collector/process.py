@@ -50,7 +50,7 @@ lazy from collector.scrape.server_outcomes import ServerOutcomeJoiner
 if TYPE_CHECKING:  # a dataclass reads the types of its fields, which would carry out a lazy import
     from collector.history.reading import History
 
-Task = Callable[[], Coroutine[Any, Any, None]]
+type Task = Callable[[], Coroutine[Any, Any, None]]
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,9 +22,9 @@ class ConnectionLost(ConnectionError):
     """The peer closed the connection before the response was complete."""
 
 
-ResponseCallback = Callable[[Response | Exception], None]
+type ResponseCallback = Callable[[Response | Exception], None]
 """A callback that receives the response, or else an ``OSError`` or :class:`MalformedHttp`."""
-IsEnough = Callable[[Response], Awaitable[bool]]
+type IsEnough = Callable[[Response], Awaitable[bool]]
 """Decides whether the part of a response that has arrived suffices, so that an endless body need not end."""
 
 

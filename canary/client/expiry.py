@@ -23,7 +23,7 @@ class Certificate:
     warning: Verdict
 
 
-Chain = tuple[Certificate, ...]
+type Chain = tuple[Certificate, ...]
 """A server's certificate and its issuers, up to the trusted one. They are sorted so that the first expires first."""
 
 

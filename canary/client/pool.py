@@ -3,7 +3,7 @@
 from canary.client.connection import HttpConnection
 from canary.client.resolver import Addresses
 
-PoolKey = tuple[str, str, int]
+type PoolKey = tuple[str, str, int]
 """Endpoint name, IP address and port."""
 
 IDLE_SECONDS = 60.0

@@ -24,7 +24,7 @@ TRUNCATED = 0x02
 IPV6_WAIT_SECONDS = 0.05
 """Extra wait for IPv6 addresses after IPv4 ones, as some servers never answer AAAA queries (RFC 8305, section 3)."""
 
-Addresses = tuple[tuple[str, int], ...]
+type Addresses = tuple[tuple[str, int], ...]
 """Sorted pairs of IP address and port."""
 
 

@@ -10,7 +10,7 @@ from fivenines_core.io.certificates import load_certificate, verifying_context
 from fivenines_core.io.reloading import ReloadingValue
 
 HTTP_ALPN = ("http/1.1",)
-Verified = Literal["chain and name", "chain", "nothing"]
+type Verified = Literal["chain and name", "chain", "nothing"]
 
 
 def ssl_context(settings: ConnectionSettings, alpn: tuple[str, ...] = (), *, check_name: bool = True) -> ssl.SSLContext:

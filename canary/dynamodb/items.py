@@ -11,7 +11,7 @@ from typing import Any
 import msgspec
 
 PAYLOAD = "five nines is five minutes and fifteen seconds a year; this item is here to be found again"
-ItemKey = tuple[str, str]
+type ItemKey = tuple[str, str]
 """Partition key and sort key."""
 
 

@@ -17,7 +17,7 @@ from typing import Literal
 
 from fivenines_core.wire.categories import Outcome
 
-Mode = Literal["standard", "legacy"]
+type Mode = Literal["standard", "legacy"]
 ATTEMPTS: dict[Mode, int] = {"standard": 4, "legacy": 10}
 MAX_PAUSE_SECONDS = 20.0
 QUOTA = 500

@@ -24,7 +24,7 @@ from fivenines_core.wire.confirmation import ConfirmationRequest
 REFRESH_SECONDS = 10.0
 QUARANTINE_POLL_SECONDS = 0.25
 WATCH_POLL_SECONDS = 0.1
-Spawn = Callable[[Coroutine[Any, Any, None]], object]
+type Spawn = Callable[[Coroutine[Any, Any, None]], object]
 
 
 class TableWorker:

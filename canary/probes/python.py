@@ -26,4 +26,4 @@ class ProbeContext:
     options: Mapping[str, object] = field(default_factory=dict)
 
 
-Probe = Callable[[ProbeContext], Awaitable[object]]
+type Probe = Callable[[ProbeContext], Awaitable[object]]

@@ -12,7 +12,7 @@ from canary.client.trace import AttemptFailed, Trace
 from canary.protocols.written_value import WrittenValue
 from fivenines_core.wire.categories import Phase
 
-Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
+type Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 _BY_MESSAGE = {
     "max number of clients": "too_many_connections",

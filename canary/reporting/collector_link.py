@@ -10,7 +10,7 @@ from canary.client.connection import ConnectionLost, HttpConnection, open_http, 
 from canary.client.response import Response
 from fivenines_core.io.names import addresses_of
 
-Dial = Callable[[], Awaitable[HttpConnection]]
+type Dial = Callable[[], Awaitable[HttpConnection]]
 """Opens a connection within a few seconds. Raises ``OSError``."""
 
 

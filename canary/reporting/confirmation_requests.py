@@ -22,7 +22,7 @@ RESPONSE_TIMEOUT_SECONDS = 3.0
 RETRY_SECONDS = 2.0
 """The delay before retrying a collector that does not respond or does not support confirmation requests."""
 
-RequestHandler = Callable[[ConfirmationRequest], None]
+type RequestHandler = Callable[[ConfirmationRequest], None]
 
 
 class ConfirmationSource(Protocol):

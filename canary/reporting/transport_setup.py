@@ -23,7 +23,7 @@ lazy from canary.reporting.jetstream import JetStreamConfirmationSource, JetStre
 
 logger = logging.getLogger("canary")
 
-Secret = Callable[[], str | None]
+type Secret = Callable[[], str | None]
 """A callable that returns a secret file's current contents."""
 
 

@@ -13,7 +13,7 @@ PLACEHOLDER = re.compile(rf"\{{\{{ *({NAME}) *\}}\}}")
 _JSON_PART = re.compile(rf'"(?:[^"\\]|\\.)*"(\s*:)?|{PLACEHOLDER.pattern}')
 """A JSON string, with the colon after it if it is a key, or else a placeholder outside any string."""
 
-Values = Mapping[str, object]
+type Values = Mapping[str, object]
 """Kept values by name. Those from JSON have their JSON type."""
 NO_VALUES: Values = frozendict()
 

@@ -24,8 +24,8 @@ logger = logging.getLogger("cfa.upkeep")
 
 POLL_SECONDS = 5.0
 
-Work = Callable[[], Awaitable[None]]
-Sleep = Callable[[float], Awaitable[None]]
+type Work = Callable[[], Awaitable[None]]
+type Sleep = Callable[[float], Awaitable[None]]
 
 
 class BackgroundTasks(Collector):

@@ -25,7 +25,7 @@ PAUSE_SECONDS = 3.0
 MIN_CLOCK_STEP_SECONDS = 1.0
 """The clock was set if it has run ahead of the monotonic clock, or fallen behind it, by more than this."""
 
-Save = Callable[[list[IncidentEvent], Mapping[str, JobState]], Awaitable[None]]
+type Save = Callable[[list[IncidentEvent], Mapping[str, JobState]], Awaitable[None]]
 """The engine's function that stores incident events, and the states of the jobs that have pinged, by service."""
 
 

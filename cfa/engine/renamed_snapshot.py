@@ -27,7 +27,7 @@ from fivenines_core.model.renames import Renames
 from fivenines_core.model.resources import service_of
 from fivenines_core.model.spans import union
 
-State = dict[str, Any]
+type State = dict[str, Any]
 _NAME_POSITIONS = {"service": 0, "table": 0, "partition": 0, "zone_service": 1}
 """The kinds of scope that name a service or its route (``shop/checkout``), with that name's index in their values."""
 

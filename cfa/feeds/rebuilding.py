@@ -27,7 +27,7 @@ STEP_SECONDS = 2
 _STEPS = INTERVAL_SECONDS // STEP_SECONDS
 _STRIDE = 61
 """The difference between the phases of two series. It shares no factor with ``_STEPS``, so all phases get used."""
-_Counts = dict[Outcome, int]
+type _Counts = dict[Outcome, int]
 
 
 def _make_entry(at: float, host: str, zone: str, source: Source, **fields: Any) -> FeedEntry:

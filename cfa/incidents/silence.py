@@ -136,7 +136,7 @@ class Mute:
         return self.covers(full_scope)
 
 
-ExpandScope = Callable[[Mapping[str, str]], Mapping[str, str]]
+type ExpandScope = Callable[[Mapping[str, str]], Mapping[str, str]]
 """A function that adds the enclosing scopes to a scope, as :func:`expand_scope` does."""
 
 

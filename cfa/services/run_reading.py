@@ -24,7 +24,7 @@ DETAILED_CHUNK_SECONDS = 2 * HOUR_SECONDS
 SUMMED_SECONDS = (6 * HOUR_SECONDS, HOUR_SECONDS)
 """The lengths of the sums that are tried before single intervals. The ledger keeps each hour's sums ready."""
 
-Unknown = dict[int, list[Span]]
+type Unknown = dict[int, list[Span]]
 """By line, the times of which it is not yet known whether they had a success."""
 
 

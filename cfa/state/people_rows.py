@@ -20,7 +20,7 @@ IDLE_SECONDS = 30 * 86_400.0
 SEEN_STEP_SECONDS = 60.0
 """A session in use is renewed this seldom, because an open console asks every second."""
 
-LinkProblem = Literal["unknown", "used", "expired"]
+type LinkProblem = Literal["unknown", "used", "expired"]
 
 
 class PeopleRows:

@@ -37,7 +37,7 @@ ROW = np.dtype(
         ("confirm", np.bool_),
     ]
 )
-Rows = NDArray[np.void]
+type Rows = NDArray[np.void]
 """An array of ``ROW``. Filter with ``rows.compress(mask)``; ``rows[mask]`` copies by field and is ten times slower."""
 
 

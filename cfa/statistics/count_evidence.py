@@ -52,7 +52,7 @@ The threshold grows with the request rate. Without this minimum, a row that star
 threshold.
 """
 
-Rows = NDArray[np.int64]
+type Rows = NDArray[np.int64]
 ORDERED = len(GRID)
 WIDTH = ORDERED + len(UNORDERED_FACTORS)
 CEILING = 1e37

@@ -45,7 +45,7 @@ MULTI_PARTITION_OPERATIONS = frozenset({OperationClass.BATCH, OperationClass.TRA
 
 NO_NODE = -1
 
-Node = tuple[str, tuple[str, ...]]
+type Node = tuple[str, tuple[str, ...]]
 
 
 class AttemptPath(NamedTuple):

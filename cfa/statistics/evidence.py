@@ -32,7 +32,7 @@ from cfa.statistics.packing import pack, unpack
 from fivenines_core.wire.arrays import Floats
 from fivenines_core.wire.marks import PackedTimestamps, ServiceName, Timestamp
 
-SeriesKey = tuple[str, ...]
+type SeriesKey = tuple[str, ...]
 """A canary host and its probe (check, connection, operation, resource); bursts are tracked per series."""
 
 CEILING = 1e280

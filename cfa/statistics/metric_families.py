@@ -6,7 +6,7 @@ from typing import Any
 
 from prometheus_client.core import Metric
 
-Values = Mapping[Any, float | None] | float | None
+type Values = Mapping[Any, float | None] | float | None
 """One value, or values keyed by a label value (or a tuple of them). None means unknown and yields no sample."""
 
 

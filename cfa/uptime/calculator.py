@@ -58,7 +58,7 @@ class _KeptRequests(NamedTuple):
     traffic: TrafficCalculator
 
 
-KeptTraffic = dict[str, _KeptRequests]
+type KeptTraffic = dict[str, _KeptRequests]
 """A cache by service. The running engine makes a new calculator for each request, and passes the same cache to all."""
 
 

@@ -38,7 +38,7 @@ MAX_STRAY_SECONDS = 60
 SIMILAR_FRACTION = 0.5
 """Failures next to an incident's times continue its fault if they have this fraction of its share."""
 
-FailedIn = Callable[[float, float], float]
+type FailedIn = Callable[[float, float], float]
 """A function that returns the failed requests of the service or part between two times."""
 
 

@@ -34,8 +34,8 @@ from cluster.contract.transactions import THROTTLED, TransactionCancelled
 from cluster.replica.buckets import write_units
 from cluster.routing.router import RouterBack
 
-_Read = ReadAnswer | StoreError | None
-_Put = Via | StoreError | None
+type _Read = ReadAnswer | StoreError | None
+type _Put = Via | StoreError | None
 DEPOSIT = 0.5
 """The units held while a request is in flight, since its cost is known only afterwards. No request costs less."""
 TRANSACTION = 2

@@ -15,7 +15,7 @@ MAX_BODY_BYTES = 16 * 1024 * 1024
 SMALL_BODY_BYTES = 4 * 1024 * 1024
 """Enough for a 400 KB item with every character escaped in JSON. Only batches and transactions may be larger."""
 
-Run = Callable[[Call, dict[str, Any]], Awaitable[dict[str, Any]]]
+type Run = Callable[[Call, dict[str, Any]], Awaitable[dict[str, Any]]]
 
 
 @dataclass(frozen=True, slots=True)

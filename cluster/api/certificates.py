@@ -29,7 +29,7 @@ from cluster.config.topology import Topology
 
 logger = logging.getLogger("cluster")
 
-Problem = Literal["expired", "unknown_ca"]
+type Problem = Literal["expired", "unknown_ca"]
 PROBLEMS: tuple[Problem, ...] = ("expired", "unknown_ca")
 _AUTHORITY_DAYS = 3650
 _LEAF_DAYS = 397

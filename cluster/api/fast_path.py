@@ -23,7 +23,7 @@ from cluster.contract.store import Item, ItemKey, ReadAnswer, Store, StoreError,
 from cluster.model.attributes import MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, check_index_keys, check_item
 from cluster.model.errors import ApiError
 
-Then = Callable[[bytes | None], None]
+type Then = Callable[[bytes | None], None]
 """A callback that takes the response's bytes, or None to fall back to the general path."""
 _JSON = "application/x-amz-json-1.0"
 _ID_BITS = 208  # a request id has 52 hexadecimal digits

@@ -33,7 +33,7 @@ class Listener(Protocol):
         ...
 
 
-ListenTls = Callable[[Callable[[], asyncio.Protocol], Address, ssl.SSLContext, Callable[[str], None]], Listener]
+type ListenTls = Callable[[Callable[[], asyncio.Protocol], Address, ssl.SSLContext, Callable[[str], None]], Listener]
 """The signature of :class:`Handshakes`. That class needs real sockets, so a simulation passes a substitute."""
 
 

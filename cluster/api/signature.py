@@ -24,7 +24,7 @@ _SIGNATURE_MARK, _SIGNATURE_LENGTH = "Signature=", 64
 _PART = re.compile(r"\s*([A-Za-z]+)=([^,\s]*)\s*(?:,|\Z)")
 _TIMESTAMP = re.compile(r"[0-9]{8}T[0-9]{6}Z\Z")
 MUST_BE_SIGNED = ("host", "x-amz-date", "x-amz-target")
-_PartialHashes = tuple[float, Any, Any]
+type _PartialHashes = tuple[float, Any, Any]
 """What requests with equal signed headers share: the signing time, and two SHA-256 states.
 
 The states are those of the canonical request and of HMAC's inner hash, up to where they depend on the body.

@@ -15,7 +15,7 @@ from cluster.replication.messages import Entry
 ENTRY_BYTES = 64
 """The approximate size of an entry without its payload."""
 
-Between = Callable[[int, int], Iterable[Entry]]
+type Between = Callable[[int, int], Iterable[Entry]]
 """Returns the entries from one log sequence number (LSN) to another, inclusive, as far as the local log has them."""
 
 

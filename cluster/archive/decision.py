@@ -92,7 +92,7 @@ class Wait:
     reason: Reason
 
 
-Decision = Locate | Seal | Verify | Wait
+type Decision = Locate | Seal | Verify | Wait
 
 
 def decide(view: View, limits: Limits, at: float) -> Decision:

@@ -23,7 +23,7 @@ from cluster.replication.messages import Entry
 from cluster.replication.replica import Replica
 from cluster.storage.worker import Worker
 
-Rows = Callable[[str], tuple[int, tuple[Row, ...]] | None]
+type Rows = Callable[[str], tuple[int, tuple[Row, ...]] | None]
 """Returns a group's applied LSN and all its rows on this node, or None for a replica that keeps only the log."""
 
 

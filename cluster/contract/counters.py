@@ -10,7 +10,7 @@ from itertools import accumulate
 from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-Labels = tuple[str, ...]
+type Labels = tuple[str, ...]
 
 
 class Count:

@@ -18,7 +18,7 @@ from cluster.control.healing import COPIES, FleetNode, Move
 UNEVEN = 2
 """The smallest difference between two nodes that causes a move. Moving for less would only reverse the imbalance."""
 MOVES_AT_ONCE = 4
-_Groups = Mapping[str, Partition]
+type _Groups = Mapping[str, Partition]
 
 
 def next_moves(tables: Sequence[Table], fleet: Mapping[str, FleetNode], before: Sequence[Move] = ()) -> list[Move]:

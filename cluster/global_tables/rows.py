@@ -26,7 +26,7 @@ from cluster.storage.system_rows import beside, item_beside
 STAMP = b"V"
 ACCEPTOR = b"A"
 _OUTBOXES = b"01234"  # the configuration allows at most five regions
-Get = Callable[[int, ItemKey], bytes | None]
+type Get = Callable[[int, ItemKey], bytes | None]
 """Reads the body of a row by its ring position and key, or returns None if there is no such row."""
 
 

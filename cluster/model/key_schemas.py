@@ -8,7 +8,7 @@ from cluster.model.attributes import key_attributes
 from cluster.model.errors import Invalid, Unreadable
 from cluster.model.shapes import constraint, required
 
-Keys = tuple[KeyAttribute, ...]
+type Keys = tuple[KeyAttribute, ...]
 
 MAX_NAME = 255
 _INVALID = "One or more parameter values were invalid: "

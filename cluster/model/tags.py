@@ -9,7 +9,7 @@ from typing import Any
 from cluster.model.errors import Invalid, Unreadable
 from cluster.model.shapes import check_shape, required
 
-Tags = tuple[tuple[str, str], ...]
+type Tags = tuple[tuple[str, str], ...]
 """Keys and values, sorted by key."""
 
 _MAX_TAGS = 50

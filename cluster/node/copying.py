@@ -29,7 +29,7 @@ SLICE_BYTES = 256 * 1024
 TAIL_ENTRIES = 2000
 TAIL_BYTES = 1024 * 1024
 """A step takes no further log entries once it has this many bytes of them, or ``TAIL_ENTRIES`` entries."""
-Bodies = dict[Position, bytes | None]
+type Bodies = dict[Position, bytes | None]
 """Row contents by (key hash, partition key, sort key). None deletes the row."""
 
 

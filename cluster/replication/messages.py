@@ -301,7 +301,7 @@ class ChangeMembers(msgspec.Struct, frozen=True, gc=False):
     members: Members
 
 
-Input = (
+type Input = (
     Tick
     | Receive
     | Propose
@@ -406,5 +406,5 @@ class NeedSnapshot(msgspec.Struct, frozen=True, gc=False):
     members: Members | None = None
 
 
-Decision = Accepted | Rejected
-Effect = Append | Send | Apply | Accepted | Rejected | RoleChanged | NeedSnapshot
+type Decision = Accepted | Rejected
+type Effect = Append | Send | Apply | Accepted | Rejected | RoleChanged | NeedSnapshot

@@ -69,9 +69,9 @@ class _Share(NamedTuple):
     numbers: list[int]
 
 
-_Places = dict[int, tuple[Table, int]]
+type _Places = dict[int, tuple[Table, int]]
 """The table and key hash of each action, by its index in the request."""
-_MakeRequest = Callable[[_Share], ItemRequest]
+type _MakeRequest = Callable[[_Share], ItemRequest]
 
 
 class Coordinator:

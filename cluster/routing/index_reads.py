@@ -17,7 +17,7 @@ from cluster.contract.store import ErrorKind, Index, IndexRange, Item, Partition
 from cluster.control import catalogue
 from cluster.storage.table import PAGE_BYTES
 
-Ask = Callable[[Table, Partition, ReadIndex], Awaitable[tuple[Body, Via]]]
+type Ask = Callable[[Table, Partition, ReadIndex], Awaitable[tuple[Body, Via]]]
 
 SPARE_ROWS = 4
 """Added to each share of a limit, so that a small page seldom needs a second round."""

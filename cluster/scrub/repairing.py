@@ -44,7 +44,7 @@ class RepairResult(StrEnum):
     """Leadership was lost, or the log accepts no writes. A later scrub tries again."""
 
 
-FindReference = Callable[[HostedGroup, int], Awaitable[Reference | None]]
+type FindReference = Callable[[HostedGroup, int], Awaitable[Reference | None]]
 """Rebuilds a group's rows as of a log sequence number (LSN) from the archive, or returns None if it cannot."""
 
 

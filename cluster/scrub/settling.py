@@ -35,7 +35,7 @@ class DamagedRow:
     checksum: int
 
 
-Vote = Row | DamagedRow | Seen
+type Vote = Row | DamagedRow | Seen
 
 
 class Verdict(StrEnum):

@@ -32,11 +32,11 @@ DAMAGE = (PageDamaged, apsw.CorruptError, apsw.NotADBError, apsw.IOError)
 
 _GET = "SELECT checksum, lsn, body FROM items WHERE grp = ? AND hash = ? AND pk = ? AND sk = ?"
 _PAGE = "SELECT hash, pk, sk, lsn, checksum, body FROM items WHERE grp = ? AND (hash, pk, sk) > (?, ?, ?) ORDER BY hash, pk, sk"
-_Stored = tuple[int, bytes, bytes, int, int, bytes]
+type _Stored = tuple[int, bytes, bytes, int, int, bytes]
 """The columns of ``_PAGE``."""
-_Collection = tuple[int, int, bytes]
+type _Collection = tuple[int, int, bytes]
 """What the items of one partition key share, as it is stored: group number, signed hash, partition key."""
-_Edge = tuple[bytes, bool]
+type _Edge = tuple[bytes, bool]
 """A sort key at which a range ends, and whether the range includes it."""
 
 

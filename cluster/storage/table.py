@@ -42,8 +42,8 @@ GATHERED_CHANGES = 256
 _PUT = "INSERT OR REPLACE INTO items VALUES (?, ?, ?, ?, ?, ?, ?)"
 _DELETE = "DELETE FROM items WHERE grp = ? AND hash = ? AND pk = ? AND sk = ?"
 _DELETE_UP_TO = "DELETE FROM items WHERE grp = ? AND (hash, pk, sk) <= (?, ?, ?)"
-_Statement = tuple[str, Sequence[Any]]
-_Place = tuple[int, int, bytes, bytes]
+type _Statement = tuple[str, Sequence[Any]]
+type _Place = tuple[int, int, bytes, bytes]
 """A row's key as it is stored: group number, signed hash, partition key, sort key."""
 
 

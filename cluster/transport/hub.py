@@ -134,7 +134,7 @@ Outcome = Body | Unreachable | NoAnswer
 
 Inner functions use this alias, because a union in their signature would be rebuilt each time they are defined.
 """
-Then = Callable[[Outcome], None]
+type Then = Callable[[Outcome], None]
 """A callback that is called once with a request's outcome."""
 
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from cluster.contract.messages import Body
 from cluster.transport.frames import Frame, FrameKind
 
-Begin = Callable[[Body, Callable[[Body], None]], bool]
+type Begin = Callable[[Body, Callable[[Body], None]], bool]
 """Accepts a request and a callback to call once with the response; or does nothing and returns False."""
 
 

@@ -18,7 +18,7 @@ logger = logging.getLogger("cluster")
 DISK_REFUSES = (OSError, apsw.FullError, apsw.IOError)
 OPEN_AGAIN_SECONDS = 1.0
 """The retry interval for a node whose disk is full or gone. The rest of the zone keeps running."""
-Serve = Callable[[], Coroutine[Any, Any, None]]
+type Serve = Callable[[], Coroutine[Any, Any, None]]
 """Starts a router's front (its listeners) and serves until cancelled."""
 
 

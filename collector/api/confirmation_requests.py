@@ -29,7 +29,7 @@ PAGE_SIZE = 1_000
 """The maximum number of requests in one response, which must fit into the 1 MiB that a canary reads."""
 CELLS_MAX = 10_000
 
-CellKey = tuple[str, OperationClass, Connection]
+type CellKey = tuple[str, OperationClass, Connection]
 
 
 class ConfirmationBoard:

@@ -20,7 +20,7 @@ from fivenines_core.io.tasks import Signal
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, ConfirmationRequest, ConfirmationRequests
 
-Listener = Callable[[ConfirmationRequests], None]
+type Listener = Callable[[ConfirmationRequests], None]
 
 
 class ConfirmationApi(Collector):

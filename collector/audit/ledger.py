@@ -20,7 +20,7 @@ from collector.migrations.ledger import show_as_migrated
 from fivenines_core.io.read_only_database import connect_read_only
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
-Senders = dict[tuple[str, str], list[tuple[int, int]]]
+type Senders = dict[tuple[str, str], list[tuple[int, int]]]
 """The ranges of batch sequence numbers that any collector has received, by host and ``boot`` (its process run)."""
 
 

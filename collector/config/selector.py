@@ -49,7 +49,7 @@ class Matcher(NamedTuple):
 
 
 Matchers = tuple[Matcher, ...]
-Alternatives = tuple[Matchers, ...]
+type Alternatives = tuple[Matchers, ...]
 """The entries of ``bad`` or ``excluded``. A request must satisfy all matchers of any one entry."""
 
 

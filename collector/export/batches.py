@@ -78,7 +78,7 @@ def _slot_end(at_ms: int, step_ms: int) -> int:
     return -(-at_ms // step_ms) * step_ms  # rounded up
 
 
-SeriesKey = tuple[str, tuple[tuple[str, str], ...]]
+type SeriesKey = tuple[str, tuple[tuple[str, str], ...]]
 """The name and labels of a series."""
 
 

@@ -100,7 +100,7 @@ class _Sum(NamedTuple):
     outcomes: list[int]
 
 
-Sums = dict[tuple[int, int], _Sum]
+type Sums = dict[tuple[int, int], _Sum]
 """The sums by an interval's start and version."""
 
 

@@ -98,7 +98,7 @@ class Stored:
 
 Submission = Batch | ScrapeSubmission
 LedgerInput = Submission | ClientSubmission
-WriteResult = Stored | Duplicate | RejectedError
+type WriteResult = Stored | Duplicate | RejectedError
 
 
 def build_feed_entry(

@@ -27,7 +27,7 @@ LEAST_SHARES = (0.0, 0.01, 0.03, 0.1, 0.3, inf)
 _PART, _CLIENT = " part", " client"
 """The part and the client are tallied like two more fields. No real field's name begins with a blank."""
 
-_Ints = NDArray[np.integer]
+type _Ints = NDArray[np.integer]
 
 
 class Values(NamedTuple):

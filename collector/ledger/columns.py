@@ -13,7 +13,7 @@ import numpy as np
 from collector.ledger.grouping import firsts_of_runs
 from fivenines_core.wire.counts import OUTCOMES, WIDTH, CountVector
 
-RowKey = tuple[int, int]
+type RowKey = tuple[int, int]
 """The key of a row, ``(series id, flags)``. The flags are a bit mask of :data:`UNTRUSTED` and :data:`EXCLUDED`.
 
 Rows of different flags are never added up.

@@ -105,7 +105,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     bookmarks: tuple[Bookmark, ...] = ()
 
 
-Admitted = tuple[Record, FeedEntry]
+type Admitted = tuple[Record, FeedEntry]
 
 
 @dataclass(frozen=True, slots=True)

@@ -59,7 +59,7 @@ SOURCE = LABEL_VALUES.start + CELL_LABELS.index("vantage")
 _RESOURCE = LABEL_VALUES.start + CELL_LABELS.index("table")
 Missed = tuple[str, ...]
 """The values of :data:`MISSED_LABELS`."""
-Sample = tuple[str, tuple[tuple[str, str], ...], int]
+type Sample = tuple[str, tuple[tuple[str, str], ...], int]
 """Metric name, labels (without those that are empty), value."""
 
 

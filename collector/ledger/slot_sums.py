@@ -112,7 +112,7 @@ class Sheet:
         return kept
 
 
-Sheets = dict[tuple[int, SlotSeries], Sheet]
+type Sheets = dict[tuple[int, SlotSeries], Sheet]
 """Sheets by the start of their interval and their source."""
 
 

@@ -38,7 +38,7 @@ class PatternTooSlowError(Exception):
     """A pattern in the settings has used up its time on one value."""
 
 
-TimeLimit = AbstractContextManager[None]
+type TimeLimit = AbstractContextManager[None]
 """It ends the code within it by raising :class:`PatternTooSlowError`."""
 NO_TIME_LIMIT = nullcontext()
 

@@ -40,7 +40,7 @@ WAVER_SECONDS = 2.5
 FORKED_SECONDS = 0.5
 """Workers that begin together have start times within this much of each other."""
 
-Counters = Collection[Sequence[Sample]]
+type Counters = Collection[Sequence[Sample]]
 """The samples of each counter of one process."""
 
 

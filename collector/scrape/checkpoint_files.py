@@ -35,7 +35,7 @@ RESUME_SECONDS = 5.0
 
 _FILE_NAME = re.compile(r"(?P<stem>\w+)-(?P<number>[0-9]+)-(?P<address>.+)")
 
-ReadFeed = Callable[[int, int], Awaitable[tuple[int | None, list[bytes]]]]
+type ReadFeed = Callable[[int, int], Awaitable[tuple[int | None, list[bytes]]]]
 """Given a cursor and a limit, it returns the feed's oldest cursor and the entries after the given one."""
 
 

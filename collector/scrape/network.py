@@ -14,7 +14,7 @@ from fivenines_core.io.names import addresses_of
 
 LOOKUP_TIMEOUT_SECONDS = 10.0
 
-LookUp = Callable[[str], Awaitable[list[str]]]
+type LookUp = Callable[[str], Awaitable[list[str]]]
 
 
 async def look_up_in_system(host: str) -> list[str]:

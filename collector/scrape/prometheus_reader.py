@@ -76,8 +76,8 @@ UNREACHABLE_SECONDS = 900
 _LIMITS = FetchLimits(bytes_max=32 * 1024 * 1024, timeout_seconds=30.0)
 _HEADERS = {"Accept": "application/json", "Accept-Encoding": "gzip"}
 
-_Labels = tuple[tuple[str, str], ...]
-_Builds = Mapping[Process, list[tuple[float, str]]]
+type _Labels = tuple[tuple[str, str], ...]
+type _Builds = Mapping[Process, list[tuple[float, str]]]
 """The time and version of each process's build-info samples, oldest first."""
 
 

@@ -14,7 +14,7 @@ from collector.scrape.prometheus_response import QueryResponse, QuerySeries
 from collector.scrape.series_tracker import Increase, Sample, counter_tracks
 from collector.scrape.websockets import OPENED, STILL_OPEN, failed_resets
 
-_Listener = frozenset[tuple[str, str]]
+type _Listener = frozenset[tuple[str, str]]
 """The labels that the three metrics of one listener of one Envoy share."""
 
 

@@ -31,7 +31,7 @@ REPLICA_SKEW_SECONDS = 10.0
 
 Process = tuple[str | None, ...]
 """The values of ``PROCESS_LABELS``."""
-Values = tuple[float, ...]
+type Values = tuple[float, ...]
 Sample = tuple[float, ...]
 """A time followed by values. A counter's samples have this form as parsed, so they need not be copied."""
 TIME = 0

@@ -35,7 +35,7 @@ WAITING_MAX = 1000
 """The most failures that wait for one router. Further ones are not looked up."""
 RESPONSE_BYTES_MAX = 256 * 1024
 
-PendingLookup = tuple[float, str, Observation]
+type PendingLookup = tuple[float, str, Observation]
 """The lookup's due time (monotonic), the canary host and its failure."""
 
 

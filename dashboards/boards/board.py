@@ -11,7 +11,7 @@ from grafana_foundation_sdk.models import dashboard as model
 from dashboards.boards import queries as q
 from dashboards.boards.panels import SOURCE, Panel
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 COLUMNS = 24
 _TAG = "fivenines"
 _VARIABLES = {

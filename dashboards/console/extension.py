@@ -9,7 +9,7 @@ from aiohttp import web
 from dashboards.console.engine_client import AlarmEngineClient
 from fivenines_core.wire.people import User
 
-FindUser = Callable[[web.Request], Awaitable[User | None]]
+type FindUser = Callable[[web.Request], Awaitable[User | None]]
 
 
 class Guest(NamedTuple):
@@ -37,4 +37,4 @@ class Extension:
         return None
 
 
-MakeExtension = Callable[[AlarmEngineClient], Extension]
+type MakeExtension = Callable[[AlarmEngineClient], Extension]

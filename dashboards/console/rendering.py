@@ -77,7 +77,7 @@ class View:
     status: int = 200
 
 
-Viewer = Callable[[web.Request], Awaitable[View]]
+type Viewer = Callable[[web.Request], Awaitable[View]]
 
 
 @dataclass(frozen=True)

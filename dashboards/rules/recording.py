@@ -10,7 +10,7 @@ from typing import Any
 
 from dashboards.rules.policy import BAD, GOOD, LEVELS, STEPS, WINDOWS, interval_of
 
-Rule = dict[str, Any]
+type Rule = dict[str, Any]
 ATTEMPTS = "canary_probe_attempts_total"
 SELECTED = 'vantage="canary", recused="false"'
 """Selects the collector's merged canary results, without those of untrusted (``recused``) hosts."""

@@ -7,7 +7,7 @@ from dashboards.rules.alerting import groups as alert_groups
 from dashboards.rules.policy import LEVELS
 from dashboards.rules.recording import ATTEMPTS, availability, bad, valid
 
-Case = dict[str, Any]
+type Case = dict[str, Any]
 _DEFAULT_LABELS = {"region": "eu", "zone": "az1", "endpoint": "standard", "operation": "write"}
 
 

@@ -26,7 +26,7 @@ REQUEST_SECONDS = 0.001
 MAX_REQUESTS = 256
 """Visitors may keep half of the console's connections busy. Operators and the pings of jobs need the rest."""
 
-SiteHandler = Callable[[Site, web.Request], Awaitable[web.StreamResponse]]
+type SiteHandler = Callable[[Site, web.Request], Awaitable[web.StreamResponse]]
 
 
 class StatusRoutes:

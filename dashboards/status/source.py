@@ -38,7 +38,7 @@ class EngineResponse(Protocol):
     def body(self) -> bytes: ...  # noqa: D102
 
 
-Fetch = Callable[[str, float], Awaitable[EngineResponse]]
+type Fetch = Callable[[str, float], Awaitable[EngineResponse]]
 """A function that sends ``GET path`` to the alarm engine, with a timeout in seconds."""
 
 

@@ -34,7 +34,7 @@ HEADERS = {
     "X-Robots-Tag": "noindex, nofollow",
 }
 
-Post = Callable[[str, object], Awaitable[EngineResponse]]
+type Post = Callable[[str, object], Awaitable[EngineResponse]]
 """A function that posts a body to a path of the alarm engine."""
 
 

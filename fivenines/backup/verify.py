@@ -22,7 +22,7 @@ FORMATS = {"ledger": schema.VERSION, "engine": snapshots.VERSION}
 _HARMLESS_FINDINGS = ("batch_missing", "unknown_file")
 """Results that went to another collector or never arrived, and history files whose export was under way."""
 
-Steps = Callable[[str], AbstractContextManager[Progress]]
+type Steps = Callable[[str], AbstractContextManager[Progress]]
 """Shows the progress of the named step during a block."""
 
 

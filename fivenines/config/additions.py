@@ -23,9 +23,9 @@ from fivenines_core.io.yaml_values import values_of
 Check = str | dict[str, str]
 """A URL, or a mapping with the URL and its settings."""
 Services = Mapping[str, Sequence[Check]]
-ServiceSettings = Mapping[str, Mapping[str, Any]]
+type ServiceSettings = Mapping[str, Mapping[str, Any]]
 """Settings such as ``within``, by service."""
-Notify = Sequence[Mapping[str, Any]]
+type Notify = Sequence[Mapping[str, Any]]
 _NEEDS_DOUBLE_QUOTES = re.compile("[\n\x85\u2028\u2029]|^[“„‘]")
 """A line break of any kind, or a typographic quote at the start, of which loading warns in an unquoted value."""
 _NEEDS_QUOTES_IN_BRACKETS = re.compile(r"[\[\]{},?]")

@@ -21,7 +21,7 @@ from fivenines.config.services import check_name, unique_name
 from fivenines_core.io.validation_errors import locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 
-Settings = Mapping[str, Any]
+type Settings = Mapping[str, Any]
 """An entry of ``canary.checks`` as JSON values."""
 
 _NUMBER = re.compile(r"-\d+$")

@@ -24,7 +24,7 @@ from fivenines.config.unfilled import Unfilled
 from fivenines.config.written_secrets import written_secret
 from fivenines_core.model.inventory import Inventory
 
-CheckOrEndpoint = Check | EndpointConfig
+type CheckOrEndpoint = Check | EndpointConfig
 
 
 class TargetEntry:

@@ -15,7 +15,7 @@ from fivenines.config.check_names import REQUEST_KEYS, keep_check_names, name_un
 from fivenines.config.misfits import nearest_name
 from fivenines_core.io.validation_errors import locate
 
-Saved = Mapping[str, Any]
+type Saved = Mapping[str, Any]
 """A resolved configuration as JSON values. It is not validated, so any setting may be missing."""
 _SECTIONS: dict[str, Any] = {
     "canary": {"checks", "endpoints"},

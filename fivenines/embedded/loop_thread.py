@@ -5,7 +5,7 @@ import contextlib
 from collections.abc import Callable, Coroutine
 from typing import Any
 
-Run = Callable[[asyncio.Event], Coroutine[Any, Any, None]]
+type Run = Callable[[asyncio.Event], Coroutine[Any, Any, None]]
 
 
 async def run_in_own_loop(run: Run, ready: asyncio.Event) -> None:

@@ -35,7 +35,7 @@ _IMPLIED_VALUES = (None, "200", "true")
 _BUILT_IN_DEFAULTS = {"follow": "false"}
 _LABELS = ("title", "group")
 """The settings that people read. They stand first in a service, and are no part of its check."""
-NameSecret = Callable[[Secret], str]
+type NameSecret = Callable[[Secret], str]
 """Returns the path of the file for a secret."""
 
 

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from fivenines.importing.model import Findings, Page, Settings
 
-Validate = Callable[[Settings], str | None]
+type Validate = Callable[[Settings], str | None]
 """Returns what is wrong with a configuration, or None."""
 _ANY_CHECK = "https://service.example/"
 """Stands for each service while a page is validated by itself."""

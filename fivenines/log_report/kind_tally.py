@@ -49,7 +49,7 @@ _ROUTE, _FAMILY = "route", "family"
 So ``/shell1.php`` is of the family ``/*.php``, and the pages under ``/wiki`` have one family, however rarely each is read.
 """
 
-Weigh = Callable[[Ints], NDArray[np.float64]]
+type Weigh = Callable[[Ints], NDArray[np.float64]]
 """A function that returns the weight of one failure in each of the intervals with these starts."""
 
 

@@ -43,7 +43,7 @@ class JudgedLog(NamedTuple):
         return self.log.sums.between(start, end)
 
 
-JudgeWithout = Callable[[str], JudgedLog | None]
+type JudgeWithout = Callable[[str], JudgedLog | None]
 """A function that judges the logs without the requests of a matcher. It returns None if nothing is left to judge."""
 
 

@@ -7,7 +7,7 @@ from collector.config.logs import LoggedRequests
 from collector.config.scrape import Matching
 from collector.config.selector import format_matchers, parse_alternatives
 
-Options = dict[str, Sequence[str]]
+type Options = dict[str, Sequence[str]]
 """The values of each flag."""
 
 COUNTING_FLAGS = ("--part", "--part-pattern", "--excluded", "--bad", "--good", "--fails-after")

@@ -19,7 +19,7 @@ KEPT_SECONDS = 30.0
 """What no successor has taken by then is out of date, as for an alarm engine that has been the standby meanwhile."""
 LULL_POLL_SECONDS = 0.05
 
-_Key = tuple[type, str]
+type _Key = tuple[type, str]
 
 
 class _Owner(NamedTuple):

@@ -24,7 +24,7 @@ SLOW_SECONDS = 0.2
 MAX_KNOWN_NAMES = 50_000
 """A limit is needed because redirects can lead probes to any number of names."""
 
-_Lookup = asyncio.Future[list[str]]
+type _Lookup = asyncio.Future[list[str]]
 
 
 class NameServersSilent(socket.gaierror):

@@ -58,7 +58,7 @@ class TokenFailed(Exception):
         self.wait_seconds = wait_seconds
 
 
-Post = Callable[[TokenRequest, float], Awaitable[TokenResponse]]
+type Post = Callable[[TokenRequest, float], Awaitable[TokenResponse]]
 """Posts a request by a monotonic deadline. Raises :class:`TokenFailed` if there is no response."""
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 logger = logging.getLogger("fivenines")
 
-FileStates = tuple[tuple[int, int, int] | None, ...]
+type FileStates = tuple[tuple[int, int, int] | None, ...]
 
 
 class ReloadingValue[T]:

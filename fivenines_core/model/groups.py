@@ -10,7 +10,7 @@ from fivenines_core.model.name_lists import split_names
 from fivenines_core.model.part_scopes import exact_services
 from fivenines_core.model.similar_names import similar_names
 
-Groups = Mapping[str, Sequence[str]]
+type Groups = Mapping[str, Sequence[str]]
 """The services of each group, by its title."""
 MAX_TITLES_SHOWN = 10
 

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from fivenines_core.model.inventory import Inventory
 
-IsGone = Callable[[str, str], bool]
+type IsGone = Callable[[str, str], bool]
 """A test that takes a check and a location, and is true if that location no longer runs that check."""
 
 

@@ -7,7 +7,7 @@ case, lower case and digits, and little of it can be pronounced. A short or word
 import re
 from collections.abc import Iterator
 
-Span = tuple[int, int]
+type Span = tuple[int, int]
 
 MIN_RANDOM_CHARS = 16
 MIN_MIXED_CHARS = 10

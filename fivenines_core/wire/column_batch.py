@@ -50,7 +50,7 @@ PLACES: tuple[str, ...] = (*[str(o) for o in OUTCOMES], *[f"bucket_{n}" for n in
 The ``place`` field of a section holds one of these names. The order is that of :mod:`fivenines_core.wire.counts`.
 """
 
-Numbers = NDArray[np.uint32]
+type Numbers = NDArray[np.uint32]
 _DTYPES: dict[int, np.dtype[Any]] = {1: np.dtype("<u1"), 2: np.dtype("<u2"), 4: np.dtype("<u4"), 8: np.dtype("<u8")}
 _U2, _U4 = np.dtype("<u2"), np.dtype("<u4")
 

@@ -13,7 +13,7 @@ import msgspec
 
 from fivenines_core.wire.marks import Mark
 
-Changes = Mapping[Mark, Callable[[Any], Any]]
+type Changes = Mapping[Mark, Callable[[Any], Any]]
 """The function to apply to the values with each mark."""
 
 

@@ -50,7 +50,7 @@ UNSEALED = 0
 COMPACT_HEADER = "Totals-Compact"
 """A request with this header gets compact columns, which readers up to 0.5.0 do not know."""
 
-Packing = Callable[[Ints], bytes]
+type Packing = Callable[[Ints], bytes]
 
 
 class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

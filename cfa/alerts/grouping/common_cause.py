@@ -22,7 +22,7 @@ outage may have begun before the page, so it may join. Without a limit, a daily 
 outage of the day.
 """
 
-HealthyAt = Callable[[Alert], float]
+type HealthyAt = Callable[[Alert], float]
 """A function that returns when an alert's service was last seen to work."""
 
 

@@ -13,7 +13,7 @@ from cfa.alerts.model.alert import Alert
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.marks import ServiceName, Timestamp
 
-Members = dict[str, list[Alert]]
+type Members = dict[str, list[Alert]]
 """The open alerts of each incident, by the incident's id.
 
 This is not stored. Each service's monitor stores its own open alerts, and :func:`by_incident` collects them by their

@@ -7,7 +7,7 @@ import msgspec
 
 from fivenines_core.wire import public_status
 
-Schema = dict[str, Any]
+type Schema = dict[str, Any]
 
 
 def build_schemas(kinds: Sequence[Any]) -> tuple[Sequence[Schema], dict[str, Schema]]:

@@ -19,7 +19,7 @@ DISRUPTION_SECONDS = 60
 """An outage without an incident disrupts a day if it costs this much."""
 BAD_DAY_SECONDS = 300
 """A day that misses the objective with this much downtime is disrupted, however few requests failed at a time."""
-CountsByDay = Mapping[int, tuple[int, int]]
+type CountsByDay = Mapping[int, tuple[int, int]]
 """Good and bad attempts by the start of the day. A day without attempts is missing."""
 
 

@@ -28,7 +28,7 @@ logger = logging.getLogger("cfa.incidents")
 RETRY_SECONDS = 1.0
 
 
-Decide = Callable[[list[Incident]], list[IncidentEvent]]
+type Decide = Callable[[list[Incident]], list[IncidentEvent]]
 """A function that derives events from the stored incidents."""
 
 

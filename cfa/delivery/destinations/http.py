@@ -37,7 +37,7 @@ class SecretText:
         return "the destination's setting"
 
 
-SecretSource = Path | SecretText
+type SecretSource = Path | SecretText
 
 
 def read_secret(source: SecretSource) -> str:

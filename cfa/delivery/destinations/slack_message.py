@@ -31,7 +31,7 @@ MAX_DIGEST_ENTRIES = 20
 _SAFE_LABEL = re.compile(r"[^\W_](?:[^\W_]|[ -]){0,99}(?<! )")
 r"""Up to 100 letters, digits, hyphens and inner spaces. ``[^\W_]`` is a letter or a digit, in any script."""
 
-Block = dict[str, Any]
+type Block = dict[str, Any]
 
 
 def build_message(entry: WordedNotification) -> dict[str, Any]:

@@ -278,7 +278,7 @@ def _follow_up(facts: AlertFacts, told: Reported, now: float) -> Step:
     return Step(told)
 
 
-Steps = dict[str, Step]
+type Steps = dict[str, Step]
 """The steps of an incident's alerts at one destination, by service."""
 
 

@@ -19,7 +19,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.incident import LEARNED_LATE, AffectedService
 
-MayEscalate = Callable[[TrackedIncident, str, float], bool]
+type MayEscalate = Callable[[TrackedIncident, str, float], bool]
 """A function that says whether a service's escalation, which was due at the given time, may go out now."""
 
 

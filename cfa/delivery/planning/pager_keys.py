@@ -34,7 +34,7 @@ from cfa.incidents.notification import (
 from cfa.messages.labels import CAUSE_LABEL, page_labels
 from cfa.messages.narrowing import narrowed
 
-Keys = dict[str, list[str]]
+type Keys = dict[str, list[str]]
 """The suffixes of the keys that hold each service, the oldest first."""
 
 

@@ -38,7 +38,7 @@ MAX_CLOSED_KEPT = 200
 
 Counts = Mapping[str, Counter[str]]
 """The latest number of each kind of notification, by destination."""
-Refresh = Callable[[Incident], Incident]
+type Refresh = Callable[[Incident], Incident]
 """A function that returns an incident with its current figures."""
 
 

@@ -13,7 +13,7 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.incident import AffectedService
 from fivenines_core.wire.marks import NEVER
 
-IsFailing = Callable[[Incident, str], bool]
+type IsFailing = Callable[[Incident, str], bool]
 """A function that says whether the alert of a service in an incident fails at this moment."""
 Routings = dict[str, dict[str, Routing]]
 """For each destination, the services whose alerts it is owed, and why: by route, fallback or escalation."""
@@ -58,7 +58,7 @@ class TrackedIncident:
         return " ".join(places)
 
 
-HoldBack = Callable[[TrackedIncident, str, float], bool]
+type HoldBack = Callable[[TrackedIncident, str, float], bool]
 """A function that says whether a service's escalation or reminder, which was due at the given time, must wait.
 
 It waits for a few seconds at most, while a pager is asked whether somebody has acknowledged the page there.

@@ -23,7 +23,7 @@ from fivenines_core.wire.marks import NEVER
 
 logger = logging.getLogger("cfa.delivery.outbox")
 
-Supervise = Callable[[str, Callable[[], Awaitable[None]]], Coroutine[Any, Any, None]]
+type Supervise = Callable[[str, Callable[[], Awaitable[None]]], Coroutine[Any, Any, None]]
 """A function that runs a task under a name."""
 
 

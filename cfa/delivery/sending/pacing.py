@@ -30,9 +30,9 @@ MAX_BACKOFF_SECONDS = 60.0
 MAX_BATCH_SIZE = 100
 """Maximum notifications in one message. The rest go into the next message."""
 
-Batch = tuple[PendingNotification, ...]
+type Batch = tuple[PendingNotification, ...]
 """The pending notifications that go out in one attempt."""
-Backlog = Sequence[PendingNotification]
+type Backlog = Sequence[PendingNotification]
 """The pending notifications of one incident, in order."""
 
 

@@ -22,7 +22,7 @@ CONFIDENCE = 0.99
 _TIMES_WORSE = np.array([[3.0], [10.0], [1000.0]])
 _TIMES_BETTER = (1e-6, 0.1, 0.5)
 
-Events = NDArray[np.int64]
+type Events = NDArray[np.int64]
 """One row per time slot, with the number of bad requests and of all requests."""
 BAD, TOTAL = 0, 1
 """The columns of ``Events``."""

@@ -15,7 +15,7 @@ from cfa.config.mitigation import Hook
 from fivenines_core.io.http_client import http_session, read_start
 from fivenines_core.io.secret_file import read_token
 
-Verb = Literal["do", "check", "undo"]
+type Verb = Literal["do", "check", "undo"]
 MAX_OUTPUT_BYTES = 4096
 NOT_YET_STATUS = 1
 """Exit status of a ``check`` that means "not healthy yet"; over HTTP it is 409. Other non-success is an error."""

@@ -50,9 +50,9 @@ CHECK_SECONDS = 5.0
 MAX_JOURNAL_ENTRIES = 200
 """Number of most recent actions that the journal keeps."""
 
-Note = Callable[[str, str], Awaitable[None]]
+type Note = Callable[[str, str], Awaitable[None]]
 """A function that adds a line to an incident's timeline, given the incident id and the text."""
-CallHook = Callable[[Hook, Verb, dict[str, Any]], Awaitable[bool]]
+type CallHook = Callable[[Hook, Verb, dict[str, Any]], Awaitable[bool]]
 
 
 class Journal:

@@ -22,7 +22,7 @@ from fivenines_core.wire.scope import Scope
 ROUNDS_UNTIL_RETIRED = 3
 """An address is *retired*, no longer in use, once its check has gone round its other addresses this many times."""
 
-FailureEffect = Literal["starts_run", "continues_run", "outvoted"]
+type FailureEffect = Literal["starts_run", "continues_run", "outvoted"]
 """What a failure did to its location's vote: it started or continued a run of consecutive failures.
 
 It is ``outvoted``, and leaves the vote as it is, if another host of the same location succeeds meanwhile.

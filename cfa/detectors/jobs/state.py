@@ -41,7 +41,7 @@ MAX_HEALTHY_SPANS = 100
 MIN_CATCH_UP_SECONDS, MAX_CATCH_UP_SECONDS = 1.0, 5.0
 """After a downtime, deadlines wait for the pings that the console held: as long as it lasted, within these limits."""
 
-JobCondition = Literal["new", "waiting", "healthy", "running", "late", "failing"]
+type JobCondition = Literal["new", "waiting", "healthy", "running", "late", "failing"]
 
 
 class JobState(msgspec.Struct, kw_only=True):

@@ -16,7 +16,7 @@ from fivenines_core.wire.categories import Source
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.series import FeedEntry
 
-Rule = StalledArchiveDetector | WarningTicketDetector[Any]
+type Rule = StalledArchiveDetector | WarningTicketDetector[Any]
 
 
 class _StoredArchive(TypedDict):

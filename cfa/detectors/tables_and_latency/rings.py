@@ -48,7 +48,7 @@ class SlotChunk:
         return sum(column.nbytes for column in self.columns if column is not None)
 
 
-Slots = dict[int, list[SlotChunk]]
+type Slots = dict[int, list[SlotChunk]]
 
 
 class SlotTotals(NamedTuple):

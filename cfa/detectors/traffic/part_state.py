@@ -9,7 +9,7 @@ from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.statistics.count_policy import VANISHED_SECONDS
 from cfa.statistics.paging_limits import DEAD_FAILURES, DOWN_SHARE
 
-PartFault = Literal["failing", "degraded", "unknown"]
+type PartFault = Literal["failing", "degraded", "unknown"]
 """``failing`` deserves a page, or is down. ``degraded`` is milder, has only just begun, or is not proven for this part."""
 MIN_FAILURES_IN_A_ROW = 2
 DEAD_SECONDS = 900.0

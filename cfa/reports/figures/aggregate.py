@@ -237,7 +237,7 @@ def _scopes_of(key: TotalKey) -> Iterator[tuple[str, str]]:
         yield "check" if is_check(key.operation) else "endpoint", key.check
 
 
-NameKey = tuple[str, str, str]
+type NameKey = tuple[str, str, str]
 """A tuple of source, level and name."""
 
 

@@ -34,7 +34,7 @@ SUMMARISED_KINDS = ("service", "store", "region")
 # The last latency bucket has no upper bound, so twice the highest bound stands in for it.
 _BOUNDS_MS = np.array([*LATENCY_BOUNDS_MS, 2 * LATENCY_BOUNDS_MS[-1]])
 
-ObjectiveOf = Callable[[str, str], float]
+type ObjectiveOf = Callable[[str, str], float]
 
 
 class TimeBins:

@@ -17,7 +17,7 @@ REPORT_TIMEOUT_SECONDS = 900.0
 REPORT_CONNECT_SECONDS = 30.0
 """On a busy machine, a process of low priority may not run for seconds."""
 
-Query = Mapping[str, str | Sequence[str]]
+type Query = Mapping[str, str | Sequence[str]]
 
 
 class ReportUnavailable(OSError):

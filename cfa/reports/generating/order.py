@@ -18,7 +18,7 @@ from cfa.state.database import EngineDatabase
 from cfa.uptime.calculator import UptimeRecord
 from fivenines_core.wire.totals import Totals
 
-ReadRecord = Callable[[float], Awaitable[UptimeRecord]]
+type ReadRecord = Callable[[float], Awaitable[UptimeRecord]]
 
 
 @dataclass(frozen=True, slots=True)

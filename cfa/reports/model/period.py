@@ -14,7 +14,7 @@ SEALED_SECONDS = 900.0
 
 The collector waits 10 minutes for late data, and its next sealing pass may be up to 5 minutes later.
 """
-Unit = Literal["day", "week", "month", "quarter", "year"]
+type Unit = Literal["day", "week", "month", "quarter", "year"]
 EXAMPLES: dict[Unit, str] = {
     "week": "2026-W47",
     "month": "2026-11",

@@ -22,7 +22,7 @@ from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Verdict = Literal["ok", "breach", "not_enough_evidence", "unobserved"]
-Agreement = Literal["standard", "global"]
+type Agreement = Literal["standard", "global"]
 
 ERRORS: frozenset[Outcome] = frozenset({Outcome.SERVER_FAULT})
 """HTTP 500 and 503. A timeout or a DNS failure has no status, so it is neither processed nor an error."""

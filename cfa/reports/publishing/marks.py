@@ -31,7 +31,7 @@ class ReportReceiver(NamedTuple):
     receiver: str
 
 
-Marks = dict[ReportIdentity | ReportReceiver, int]
+type Marks = dict[ReportIdentity | ReportReceiver, int]
 """A report's mark says which editions are generated, and a subscription's which of them its receiver is owed."""
 
 

@@ -22,7 +22,7 @@ from fivenines_core.model.spans import intersect, union
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow
 from fivenines_core.wire.part import Part
 
-Standing = Literal["missed", "at_risk", "came_close"]
+type Standing = Literal["missed", "at_risk", "came_close"]
 """A customer who ``came_close`` is no longer at risk, because the contract's period is over."""
 
 _HEADINGS: dict[Standing, str] = {"missed": "Target missed", "at_risk": "At risk", "came_close": "Came close"}

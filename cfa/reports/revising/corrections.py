@@ -19,7 +19,7 @@ from fivenines_core.model.renames import Renames
 from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.exclusion import LedgerExclusion
 
-Corrections = list[tuple[str, list[Span]]]
+type Corrections = list[tuple[str, list[Span]]]
 """A text that says what each one is and whom it concerns, with its times."""
 
 

@@ -47,7 +47,7 @@ TRAFFIC_SOURCES: dict[int, TrafficSource] = {SERVERS: "servers", **dict.fromkeys
 RESOURCE_PROBES = -1
 """An extra source for canaries that probe DynamoDB tables, because ``SOURCES`` does not tell these from checks."""
 
-Unexplained = Callable[[str, Stretch, float], float]
+type Unexplained = Callable[[str, Stretch, float], float]
 """A function that returns the failed share of the unrecorded part of a time, after allowing for recorded outages.
 
 Its arguments are the service, the time with its counted share, and the seconds between two probes. See

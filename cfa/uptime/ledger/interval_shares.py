@@ -13,7 +13,7 @@ from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, s
 from fivenines_core.wire.arrays import Floats
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
-Failures = NDArray[np.float64]
+type Failures = NDArray[np.float64]
 """The failed intervals, one in each column. Row ``START`` has their starts, and ``SHARE`` their failed shares."""
 START = 0
 SHARE = 1

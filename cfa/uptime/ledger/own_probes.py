@@ -21,7 +21,7 @@ from fivenines_core.wire.part import Part
 from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.traffic import OTHER
 
-RefusedTimes = Callable[[str, str], Sequence[Span]]
+type RefusedTimes = Callable[[str, str], Sequence[Span]]
 """Given a service and a route, returns the intervals in which its probes failed with a status such as 401 or 302."""
 _GOOD = OUTCOMES.index(Outcome.SUCCESS)
 _BAD = OUTCOMES.index(Outcome.SERVER_FAULT)

@@ -26,7 +26,7 @@ from fivenines_core.wire.slots import (
 from fivenines_core.wire.totals import TotalKey, Totals
 
 UNUSED = -1
-LineOf = Mapping[TotalKey, int]
+type LineOf = Mapping[TotalKey, int]
 """The line of each key. A key that is missing is ``UNUSED``."""
 _INTERVALS_PER_LINE = 2**32
 """A cell is numbered ``line * _INTERVALS_PER_LINE + interval``, so that cells sort by line and then by time."""

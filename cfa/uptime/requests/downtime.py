@@ -12,7 +12,7 @@ from fivenines_core.model.spans import Span, Stretch
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import SLOT_SECONDS
 
-Array = NDArray[Any]
+type Array = NDArray[Any]
 SLOT_OFFSETS = np.arange(0, INTERVAL_SECONDS, SLOT_SECONDS)
 
 

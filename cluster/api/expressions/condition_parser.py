@@ -44,7 +44,7 @@ _ARGUMENT_COUNTS = {
     "size": 1,
 }
 _OPERANDS = (Attribute, Given, Size)
-Node = Operand | Condition
+type Node = Operand | Condition
 
 
 @dataclass(slots=True)

@@ -79,7 +79,7 @@ class DuplicateFrame:
     """A batch that was accepted before, and is ignored."""
 
 
-Decision = AcceptedFrame | RegisteredFrame | DuplicateFrame
+type Decision = AcceptedFrame | RegisteredFrame | DuplicateFrame
 
 
 def read(body: bytes) -> Frame:

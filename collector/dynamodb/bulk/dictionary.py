@@ -28,8 +28,8 @@ DIMENSIONS: tuple[str, ...] = (
 """The dimensions of a shape, in order: all those of :class:`~fivenines_core.wire.series.Series` except the table."""
 
 Shape = tuple[str | None, ...]
-Ids = NDArray[np.uint32]
-Keys = NDArray[np.uint64]
+type Ids = NDArray[np.uint32]
+type Keys = NDArray[np.uint64]
 
 _ENUM_BY_DIMENSION = {"vantage": Source, "operation": OperationClass, "connection": Connection, "level": Level}
 REQUIRED = frozenset({"vantage", "host", "zone", "operation", "level"})

@@ -23,7 +23,7 @@ KEPT_BYTES_MAX = 256 * 1024 * 1024
 BATCH_SAMPLES_MAX = 500_000
 """The most increments in one batch, which is then at most six megabytes."""
 
-Range = tuple[int, int]
+type Range = tuple[int, int]
 
 
 @dataclass(slots=True)

@@ -32,7 +32,7 @@ CLOSE_SECONDS = 2.0
 _REFUSED_STATUS = frozenset({400, 413, 415, 422})
 """Statuses that reject a batch permanently. After any other failure the same batch is sent again."""
 
-Failure = dict[str, Any]
+type Failure = dict[str, Any]
 """The JSON of an :class:`~fivenines_core.wire.observation.Observation`, which itself would need msgspec."""
 
 

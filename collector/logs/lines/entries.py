@@ -16,7 +16,7 @@ from collector.logs.lines.log_format import DURATION, HOST, METHOD, PATH, STATUS
 from fivenines_core.model.grouping import group_by
 
 Entry = dict[str, Any]
-KeyPath = tuple[str, ...]
+type KeyPath = tuple[str, ...]
 """The keys that lead from an entry to a value, through the objects within it."""
 DURATION_MS = "duration_ms"
 _STATUS = re.compile(r"[0-9]{1,3}(\.0)?|-1?")

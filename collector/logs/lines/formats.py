@@ -21,7 +21,7 @@ from collector.logs.lines.tables import W3C_HEADER, table_format
 from collector.logs.lines.templates import custom_format
 from collector.logs.lines.text_formats import TEXT_FORMATS
 
-FormatSetting = str | Mapping[str, str] | None
+type FormatSetting = str | Mapping[str, str] | None
 
 
 @dataclass(frozen=True, slots=True)

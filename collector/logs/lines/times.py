@@ -44,7 +44,7 @@ _ZONE_ABBREVIATION = re.compile(r"(?<![A-Z])[A-Z]{3,5}(?![A-Za-z])")
 _EPOCH_SECONDS_RANGE = (1e8, 1e11)
 """A larger number is in milliseconds, microseconds or nanoseconds. A smaller one may be a spreadsheet's days."""
 
-Times = tuple[NDArray[np.float64], NDArray[np.bool_]]
+type Times = tuple[NDArray[np.float64], NDArray[np.bool_]]
 
 
 def parse_times(texts: Sequence[str], time_format: str = "") -> Times:

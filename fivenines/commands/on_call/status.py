@@ -36,7 +36,7 @@ lazy from fivenines.commands.shared.options import load_region_configs
 
 PARTS_WAIT_SECONDS = 3.0
 
-ScreenBuilder = Callable[[int], tuple[RenderableType, bool]]
+type ScreenBuilder = Callable[[int], tuple[RenderableType, bool]]
 """Given the width, returns a screen and whether an incident is open."""
 
 

@@ -95,7 +95,7 @@ class _Outcome(NamedTuple):
         return JudgedLog(self.log, [self.report, *(each.report for each in self.of_customers)])
 
 
-PeriodIn = Callable[[str], Period | None]
+type PeriodIn = Callable[[str], Period | None]
 """A function that returns the chosen period in a time zone, if any."""
 
 

@@ -22,7 +22,7 @@ from fivenines.log_report.refusal.excerpt import Excerpt
 from fivenines.log_report.refusal.proposals import Proposal, is_message, proposals_for
 from fivenines.log_report.refusal.showing import marked, shown, typical
 
-Spelling = Callable[[Mapping[str, str]], str]
+type Spelling = Callable[[Mapping[str, str]], str]
 """Writes proposed settings as the user would type them, such as :func:`as_options` or :func:`as_yaml`."""
 _OPTIONS = {"format": "--log-format", "skip": "--skip"}
 _BY_HAND = (

@@ -18,7 +18,7 @@ from dataclasses import dataclass, replace
 
 from fivenines.practice.checkers.history import UNRETURNED, WRITES, Operation, OperationKind, OperationOutcome
 
-State = tuple[str | None, ...]
+type State = tuple[str | None, ...]
 """The values of a partition key's slots."""
 NO_SLOT = -1
 

@@ -16,7 +16,7 @@ from cluster.replication.messages import Apply, Ballot, Effect, Entry, Input, Re
 from cluster.replication.watch import Watched
 from fivenines.practice.checkers.verdict import RunVerdict
 
-ReplicaId = tuple[str, str]
+type ReplicaId = tuple[str, str]
 """The names of a replica's group and node."""
 
 

@@ -18,7 +18,7 @@ from collector.config.selector import match_all, parse_selector
 from fivenines_core.io.quantities import parse_duration
 from fivenines_core.model.settings import Frozen
 
-MetricsByServer = Mapping[str, Sequence[Metric]]
+type MetricsByServer = Mapping[str, Sequence[Metric]]
 """The scraped metric families of each server that responded."""
 
 

@@ -27,7 +27,7 @@ from fivenines_core.wire.codec import decode_feed
 from fivenines_core.wire.confirmation import ConfirmationRequests
 from fivenines_core.wire.series import FeedEntry
 
-TraceWriter = Callable[[str, str], None]
+type TraceWriter = Callable[[str, str], None]
 """Appends an event to the trace, given its kind and text."""
 COMMIT_SECONDS = (0.001, 0.006)
 """The range of time that a batch takes to arrive, be committed and be acknowledged."""

@@ -24,7 +24,7 @@ from canary.client.response import MalformedHttp
 from cluster.api.connection import Connections, Limits, Request, Response
 from cluster.config.topology import Address
 
-PathHandler = Callable[[str], Awaitable[tuple[int, bytes]]]
+type PathHandler = Callable[[str], Awaitable[tuple[int, bytes]]]
 """Returns the status and the body for a request path."""
 
 

@@ -17,8 +17,8 @@ from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any, NamedTuple, Protocol, cast
 
-ProtocolFactory = Callable[[], asyncio.BaseProtocol]
-Respond = Callable[[bytes], bytes | None]
+type ProtocolFactory = Callable[[], asyncio.BaseProtocol]
+type Respond = Callable[[bytes], bytes | None]
 """Returns the reply to a datagram, or None to drop it."""
 
 LATENCY_SECONDS = (0.00005, 0.0004)

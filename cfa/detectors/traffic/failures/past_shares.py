@@ -22,7 +22,7 @@ from fivenines_core.wire.totals import Totals
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
 _SOURCES: dict[Source, TrafficSource] = {Source.SERVER: "servers", Source.CUSTOMER: "clients"}
-_ByPart = dict[str, tuple[float, float]]
+type _ByPart = dict[str, tuple[float, float]]
 """Each part's requests, and those of them that failed."""
 
 

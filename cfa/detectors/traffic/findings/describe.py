@@ -25,7 +25,7 @@ from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, Tr
 SAME_FAULT_FACTOR = 1.5
 """If one source sees up to this many times the other's share, both see the same fault."""
 
-JudgedSources = Mapping[TrafficSource, Judged]
+type JudgedSources = Mapping[TrafficSource, Judged]
 
 
 def describe(failures: Sequence[TrafficFailure], sources: Sources, judged: JudgedSources) -> FailingTraffic:

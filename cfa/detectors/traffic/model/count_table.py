@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from cfa.statistics.shares import Numbers, share_of
 from fivenines_core.model.spans import Span
 
-Array = NDArray[Any]
+type Array = NDArray[Any]
 
 
 class RequestSums(NamedTuple):

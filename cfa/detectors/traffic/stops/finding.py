@@ -33,7 +33,7 @@ PROBE_MARGIN = 1.5
 MAX_STRAY_PROBE_RATE = 0.05
 """Probes are taken off the servers' counters, but a rare one stays if its result arrives after its count."""
 
-Shortfalls = Mapping[TrafficSource, Shortfall]
+type Shortfalls = Mapping[TrafficSource, Shortfall]
 
 
 class Stops(msgspec.Struct):

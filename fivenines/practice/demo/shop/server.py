@@ -23,7 +23,7 @@ from fivenines.practice.demo.shop.faults import BROKEN_BALANCER, BROKEN_TENANT, 
 from fivenines.practice.demo.shop.names import TENANTS
 
 # Takes an operation's name and parameters, and returns the body of the store's response, or None if the call fails.
-StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
+type StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
 CUSTOMER_PATHS = ("/login", "/account", "/products", "/find")
 PRODUCTS = ("tea", "coffee", "cocoa")
 CUSTOMER = {"user": "canary", "password": "demo"}
