@@ -1,10 +1,8 @@
 """Sum and list the downtime of several services or parts that one contract covers together (pure)."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from copy import replace
 from functools import cached_property
-
-from msgspec import structs
 
 from cfa.contracts.combined_costs import CombinedCosts
 from cfa.contracts.counted_time import CountedTime
@@ -149,7 +147,7 @@ def _during(evidence: UptimeEvidence, times: Sequence[Span]) -> UptimeEvidence:
         outages=[each for each in evidence.outages if clip(times, each.started_at, each.ended_at)],
         failing_times=[each for each in evidence.failing_times if clip(times, each.started_at, each.ended_at)],
         explanations=[
-            structs.replace(each, start=start, end=end)
+            replace(each, start=start, end=end)
             for each in evidence.explanations
             for start, end in clip(times, each.start, each.end)
         ],

@@ -1,11 +1,9 @@
 """Take out of the evidence what a contract does not accept: too much planned work, and too short an outage (pure)."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from copy import replace
 from math import inf
 from typing import NamedTuple
-
-from msgspec import structs
 
 from cfa.contracts.counted_time import CountedTime
 from cfa.uptime.evidence import UptimeEvidence
@@ -69,7 +67,7 @@ def _without_work_in(span: Span, excuses: Sequence[Excuse]) -> Iterator[Excuse]:
     for excuse in excuses:
         if _uses_allowance(excuse):
             for start, end in subtract([(excuse.start, excuse.end)], [span]):
-                yield structs.replace(excuse, start=start, end=end)
+                yield replace(excuse, start=start, end=end)
         else:
             yield excuse
 
@@ -109,4 +107,4 @@ def _without_outages(evidence: UptimeEvidence, short: Sequence[Span]) -> UptimeE
 
 def _without_times(outage: RecordedOutage, times: Sequence[Span]) -> RecordedOutage:
     stretches = (Stretch(*span, each.share) for each in outage.stretches for span in subtract([each.span], times))
-    return structs.replace(outage, stretches=tuple(stretches))
+    return replace(outage, stretches=tuple(stretches))

@@ -4,9 +4,7 @@ Leads are found in the *tallies*: the latest requests, counted by route, server,
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
-
-from msgspec import structs
+from copy import replace
 
 from cfa.detectors.leads.recent import ENOUGH_FAILURES, KEPT_SECONDS, RecentTallies
 from cfa.detectors.traffic.model.report import WHOLE, StandingReport, TrafficFailure, TrafficReport, most_relevant
@@ -25,7 +23,7 @@ def with_leads(state: EvaluatorState, service: str, report: TrafficReport, at: f
     if report.description.has_stopped:
         return report
     by_source = state.lead_faults.run("leads", _of_failures, state.tallies, service, report.failures, at)
-    return structs.replace(report, description=_with_best(report.description, by_source))
+    return replace(report, description=_with_best(report.description, by_source))
 
 
 def with_standing_leads(state: EvaluatorState, service: str, report: StandingReport, at: float) -> StandingReport:
@@ -33,7 +31,7 @@ def with_standing_leads(state: EvaluatorState, service: str, report: StandingRep
     if report.description is None:
         return report
     by_source = state.lead_faults.run("leads", _of_last_minutes, state.tallies, service, at)
-    return report._replace(description=_with_best(report.description, by_source))
+    return replace(report, description=_with_best(report.description, by_source))
 
 
 def _with_best(description: FailingTraffic, by_source: Sequence[Leads]) -> FailingTraffic:

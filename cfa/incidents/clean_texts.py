@@ -1,8 +1,6 @@
 """Remove the control characters that come with pasted text, and that a PDF would show as boxes (pure)."""
 
-from dataclasses import replace
-
-from msgspec import structs
+from copy import replace
 
 from cfa.incidents.actions import OperatorAction
 from fivenines_core.model.plain_text import without_controls
@@ -13,6 +11,6 @@ def with_clean_texts(action: OperatorAction) -> OperatorAction:
     mute = action.mute
     if mute is not None:
         mute = replace(mute, public_message=without_controls(mute.public_message))
-    return structs.replace(
+    return replace(
         action, text=without_controls(action.text), public_reason=without_controls(action.public_reason), mute=mute
     )

@@ -8,11 +8,10 @@ failures happened during maintenance.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from copy import replace
+from dataclasses import dataclass
 from itertools import pairwise
 from typing import NamedTuple, Self
-
-import msgspec
 
 from cfa.incidents.actions import ON_RECORDED_TIMES, RecordedAction
 from cfa.incidents.exclusions import after_action
@@ -141,7 +140,7 @@ class MaintenanceLog:
 
     def _end_notice(self, notice_id: str, at: float) -> None:
         if notice := self.notices.get(notice_id):
-            self.notices[notice_id] = msgspec.structs.replace(notice, ended_at=at)
+            self.notices[notice_id] = replace(notice, ended_at=at)
 
     def windows(self, since: float, at: float) -> list[MaintenanceWindow]:
         """Return the windows that end after ``since`` and were announced by ``at``, sorted by start."""

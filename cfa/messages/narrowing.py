@@ -1,9 +1,7 @@
 """Narrow an incident to the services that one destination is told about (pure)."""
 
 from collections.abc import Collection, Sequence
-from dataclasses import replace
-
-from msgspec import structs
+from copy import replace
 
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.lifecycle import close_incident
@@ -34,7 +32,7 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
         summary=incident.summary if incident.is_retracted else summary,
         evidence=_evidence(incident.evidence, affected_services),
         examples=tuple(example for example in incident.examples if example.check in checks),
-        blast_radius=structs.replace(incident.blast_radius, checks=checks, resources=tuple(sorted(names))),
+        blast_radius=replace(incident.blast_radius, checks=checks, resources=tuple(sorted(names))),
         services=names,
         checks=checks,
         affected=affected_services,

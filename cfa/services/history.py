@@ -5,12 +5,11 @@ ledger, the collectors' database, which sums them in five-minute intervals. A ``
 step from one *source*, such as canary probes or the request counters of servers.
 """
 
-import dataclasses
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from copy import replace
 
 import numpy as np
-from msgspec.structs import replace
 
 from cfa.incidents.incident import Incident
 from cfa.services.window_counts import GOOD_AND_BAD
@@ -133,7 +132,7 @@ def uptime_by_step(timeline: Timeline, starts: range, stopped: Sequence[Span] = 
         if step.uptime and start < awaits_counts_from < end:
             counted = timeline.uptime(start, awaits_counts_from, objective=1.0)
             if counted.uptime is not None:
-                step = dataclasses.replace(step, uptime=min(step.uptime, counted.uptime))
+                step = replace(step, uptime=min(step.uptime, counted.uptime))
         measured_until = min(end, watched_until)
         measured_seconds = measured_until - start
         has_stopped = measured_seconds > 0 and length(clip(stopped, start, measured_until)) >= measured_seconds / 2

@@ -10,7 +10,7 @@ A time was *read back* if its requests were read afterwards from a log or Promet
 """
 
 from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import replace
+from copy import replace
 from functools import cached_property
 from math import ceil, inf
 from typing import NamedTuple
@@ -92,14 +92,14 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
         for outage in outages:
             added.setdefault(outage.service, {})[outage.id] = outage
         changed = {service: by_id | self.outages.get(service, {}) for service, by_id in added.items()}
-        return msgspec.structs.replace(self, outages=self.outages | changed)
+        return replace(self, outages=self.outages | changed)
 
     def with_failing_times(self, times: Iterable[FailingTime]) -> UptimeRecord:
         """Return a record with a copy of its failing times, and with those of ``times`` that it lacks."""
         by_service = {service: dict(by_id) for service, by_id in self.failing_times.items()}
         for time in times:
             by_service.setdefault(time.service, {}).setdefault(time.id, time)
-        return msgspec.structs.replace(self, failing_times=by_service)
+        return replace(self, failing_times=by_service)
 
 
 class UptimeCalculator:
@@ -131,7 +131,7 @@ class UptimeCalculator:
         for work in self.excuses:
             scope = dict(work.scope)
             pattern = scope.pop("service", "*")
-            self._excuses_by_pattern.setdefault(pattern, []).append(msgspec.structs.replace(work, scope=scope))
+            self._excuses_by_pattern.setdefault(pattern, []).append(replace(work, scope=scope))
         self._scraped = {inventory.renames.name(name) for name in record.watched.traffic}
         """The services whose servers or clients the engine has watched."""
         self._running = clip(record.watched.running, record.since, ceil(at))
@@ -319,7 +319,7 @@ class UptimeCalculator:
         # A log's silences between those times are left out too.
         first_to_last = (awaited[0][0], awaited[-1][1])
         with_their_silences = subtract([first_to_last], union([*loaded, *with_counts]))
-        return times._replace(watched=subtract(times.watched, with_their_silences))
+        return replace(times, watched=subtract(times.watched, with_their_silences))
 
     def _excuses_of(self, names: list[str]) -> list[Excuse]:
         """Return a service's own excuses, and the times in which work took down a service that it needs."""

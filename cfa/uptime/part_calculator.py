@@ -10,10 +10,9 @@ source that tells the parts apart. A source is identified by its ``number``, a k
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass, fields, replace
+from copy import replace
+from dataclasses import dataclass, fields
 from math import inf
-
-from msgspec import structs
 
 from cfa.incidents.silence import matches
 from cfa.uptime.calculator import UptimeCalculator
@@ -215,7 +214,7 @@ class PartCalculator:
             elif part in time.parts:
                 start, end = time.parts[part]
                 is_ongoing = time.is_ongoing and time.ended_at - end <= LATE_SECONDS
-                yield structs.replace(time, started_at=start, ended_at=end, is_ongoing=is_ongoing, parts={}, share=0.0)
+                yield replace(time, started_at=start, ended_at=end, is_ongoing=is_ongoing, parts={}, share=0.0)
 
     def _have_checks_failed(self) -> bool:
         outages = (outage for outage in self._of_service.outages if not outage.is_blip)
@@ -231,7 +230,7 @@ class PartCalculator:
             scope = dict(work.scope)
             pattern = scope.pop("table", None)
             if pattern is None or any(matches("table", pattern, str(Part(name, part))) for name in self._names):
-                yield structs.replace(work, scope=scope)
+                yield replace(work, scope=scope)
 
     def uptime(self, part: str) -> PartUptime:
         """Return a part's figures, judged against the service's objective."""

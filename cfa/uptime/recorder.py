@@ -1,12 +1,10 @@
 """Keep the record of watched time and outages up to date while the alarm engine runs (pure)."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from copy import replace
 from http import HTTPStatus
 from math import ceil, floor, inf
 from typing import NamedTuple
-
-import msgspec
 
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, FailingTime, RecordedOutage, WatchedTime
@@ -208,7 +206,7 @@ class UptimeRecorder:
         """
         for outage in outages:
             if outage.is_ongoing and outage.source != "checks":
-                self.record_outage(msgspec.structs.replace(outage, is_ongoing=False))
+                self.record_outage(replace(outage, is_ongoing=False))
             else:
                 self._keep(outage)
 
@@ -240,7 +238,7 @@ class UptimeRecorder:
             missing = tuple(Stretch(start, end, stretch.share) for start, end in subtract([stretch.span], covered))
             if missing:
                 piece_id = f"{late.id} {missing[0].start}"
-                self.record_outage(msgspec.structs.replace(late, id=piece_id, stretches=missing, incident=incident))
+                self.record_outage(replace(late, id=piece_id, stretches=missing, incident=incident))
 
     def outages_in(self, service: str, incident: str, since: float) -> list[RecordedOutage]:
         """Return a service's outages in an incident that count for its uptime, without those that ended before ``since``."""
@@ -268,7 +266,7 @@ class UptimeRecorder:
         for time in times:
             self.failing_times.setdefault(time.service, {})[time.id] = time
             if time.id not in open_ids:
-                self._record_time(msgspec.structs.replace(time, is_ongoing=False))
+                self._record_time(replace(time, is_ongoing=False))
 
     def record_failing_times(self, service: str, times: Sequence[OpenTime]) -> None:
         """Replace a service's open times. Those in which nothing fails any more have ended."""
@@ -279,7 +277,7 @@ class UptimeRecorder:
     def end_failing_times(self, service: str) -> None:
         """End a service's open times as they are."""
         for time, _ in self.open_times.pop(service, []):
-            self._record_time(msgspec.structs.replace(time, is_ongoing=False))
+            self._record_time(replace(time, is_ongoing=False))
 
     def _record_time(self, time: FailingTime) -> None:
         if self.failing_times.get(time.service, {}).get(time.id) == time:
@@ -320,7 +318,7 @@ class UptimeRecorder:
             began_in_cut_off = any(cut_off.covers(host, outage.started_at) for host in outage.hosts)
             if began_in_cut_off:
                 real = tuple(stretch for stretch in outage.stretches if stretch.start >= cut_off.until)
-                self.record_outage(msgspec.structs.replace(outage, stretches=real))
+                self.record_outage(replace(outage, stretches=real))
 
     def prune(self) -> None:
         """Forget old spans and outages.

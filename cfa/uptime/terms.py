@@ -4,11 +4,10 @@ A period is judged by the *terms* that held at its end. For the time before the 
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
+from copy import replace
 from math import inf, nextafter
 
 import msgspec
-from msgspec import structs
 
 from cfa.config import CfaConfig
 from fivenines_core.model.contracts import Customer, Sla
@@ -58,7 +57,7 @@ class TermsHistory:
                 case ServiceTerms():
                     self._services.setdefault(renames.name(terms.name), []).append(terms)
                 case CustomerTerms():
-                    renamed = structs.replace(terms, services=tuple(map(renames.name, terms.services)))
+                    renamed = replace(terms, services=tuple(map(renames.name, terms.services)))
                     self._customers.setdefault(terms.name, []).append(renamed)
 
     def changes(self, config: CfaConfig, now: float) -> Iterator[Terms]:
@@ -141,4 +140,4 @@ def _in_force[T: (GeneralTerms, ServiceTerms, CustomerTerms)](history: Sequence[
 
 
 def _is_new[T: (GeneralTerms, ServiceTerms, CustomerTerms)](terms: T, history: Sequence[T]) -> bool:
-    return not history or structs.replace(history[-1], since=terms.since) != terms
+    return not history or replace(history[-1], since=terms.since) != terms

@@ -8,16 +8,16 @@ background, after ``STALE_SECONDS`` the page also waits for that, and after ``CU
 """
 
 import asyncio
-import dataclasses
 import math
 import time
 from collections import defaultdict
 from collections.abc import Collection, Sequence
+from copy import replace
 from dataclasses import dataclass
 from typing import NamedTuple
 from urllib.parse import urlencode
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import asdict
 
 from dashboards.console.ages import CURRENT_SECONDS
 from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Unavailable
@@ -107,7 +107,7 @@ class HistoryCache:
         self, name: str, sources: Collection[str], query: HistoryQuery, wait: float | None = None
     ) -> dict[str, Series | None]:
         """Return the real requests of a service or a part by source. A series that is still loading is None."""
-        queries = [dataclasses.replace(query, source=source) for source in sources]
+        queries = [replace(query, source=source) for source in sources]
         found = await asyncio.gather(*(self.get([name], each, wait) for each in queries))
         return {source: by_name.get(name) for source, by_name in zip(sources, found, strict=True)}
 

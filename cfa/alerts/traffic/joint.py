@@ -17,7 +17,7 @@ methods take is the rule's own, which the caller knows to exist.
 
 from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import replace
+from copy import replace
 
 import msgspec
 
@@ -91,7 +91,7 @@ class JointRule(msgspec.Struct, omit_defaults=True):
 
         The copy gets the incident. The original becomes a member, and keeps the downtime that it has measured.
         """
-        self.alert = msgspec.structs.replace(of_checks, downtime=DowntimeMeter())
+        self.alert = replace(of_checks, downtime=DowntimeMeter())
         of_checks.incident_id = None
         of_checks.fault_log = FaultLog()
 

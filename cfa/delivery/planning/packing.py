@@ -7,9 +7,7 @@ knew before, and ``record.open`` lists the alerts whose end it has yet to hear.
 For example, if shop is due a page and blog an update, the destination gets one page that has the news of both.
 """
 
-from dataclasses import replace
-
-import msgspec
+from copy import replace
 
 from cfa.delivery.planning.comparison import Steps, services_still_open
 from cfa.delivery.planning.explanation import explain
@@ -82,7 +80,7 @@ def _with_followers_paged(steps: Steps, shown: Incident, now: float) -> Steps:
     for service, step in steps.items():
         is_in_page = step.kind is not None or service in shown.services
         if step.told and step.told.stage == "named" and is_in_page:
-            steps[service] = step._replace(told=msgspec.structs.replace(step.told, stage="page", at=now))
+            steps[service] = replace(step, told=replace(step.told, stage="page", at=now))
     return steps
 
 
@@ -133,13 +131,13 @@ def _reported_alerts(
     for service, step in steps.items():
         if step.told is None:
             continue
-        told = msgspec.structs.replace(step.told, entries=in_pager.entries.get(service, ()))
+        told = replace(step.told, entries=in_pager.entries.get(service, ()))
         if is_page_in_pager and told.awaits_acknowledgement:
             # A flapping service's failures are numbered by its count of returns. Recording the number keeps the same
             # failure from waking anybody twice.
             failure_number = context.tracked.alerts[told.service].returns
-            told = msgspec.structs.replace(told, woken_for=failure_number)
+            told = replace(told, woken_for=failure_number)
         elif is_reminder:
-            told = msgspec.structs.replace(told, reminded_at=context.now)  # the wait for the next reminder begins
+            told = replace(told, reminded_at=context.now)  # the wait for the next reminder begins
         reported.append(told)
     return tuple(reported)

@@ -12,9 +12,7 @@ A notification is identified by its incident, its kind (``notify``), its number 
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import replace
-
-import msgspec
+from copy import replace
 
 from cfa.delivery.planning import older_releases
 from cfa.delivery.planning.comparison import Routing, Steps, compare, services_still_open
@@ -198,7 +196,7 @@ class Planner:
         renamed = {}
         for service, told in record.told.items():
             name = service if service in tracked.alerts else self._inventory.renames.name(service)
-            renamed[name] = msgspec.structs.replace(told, service=name)
+            renamed[name] = replace(told, service=name)
         record.told = renamed
 
     def _context(

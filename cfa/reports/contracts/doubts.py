@@ -8,9 +8,7 @@
 """
 
 from collections.abc import Sequence
-from dataclasses import replace
-
-from msgspec import structs
+from copy import replace
 
 from cfa.contracts.combined_figure import CombinedFigure
 from cfa.contracts.figure import Figure
@@ -92,7 +90,7 @@ def _with_unknown_times[AnyFigure: (Figure, CombinedFigure)](
         line = with_unread(line, unread, contract, could_change=is_decisive(all_down))
     if gaps.likely:
         down = as_down(gaps.longest)
-        counted = gaps._replace(likely=overlapping(gaps.likely, down), longest=down)
+        counted = replace(gaps, likely=overlapping(gaps.likely, down), longest=down)
         line = with_named_gaps(line, counted, figure.watched, are_decisive=is_decisive(down))
     return line
 
@@ -123,7 +121,7 @@ def _with_run(member: ServiceUptime, figure: Figure) -> ServiceUptime:
 def _with_uncounted_run(line: ServiceUptime, figure: IntervalFigure, allowed_seconds: float) -> ServiceUptime:
     run = figure.longest_run(allowed_seconds)
     if run and isinstance(line.about, WholeService):  # the number would tell a customer how busy the others are
-        run = structs.replace(run, failed_requests=None)
+        run = replace(run, failed_requests=None)
     return replace(line, uncounted_run=run)
 
 

@@ -17,11 +17,10 @@ services and parts a report covers, and whether it is public.
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Sequence
-from dataclasses import replace
+from copy import replace
 from http import HTTPStatus
 
 import numpy as np
-from msgspec import structs
 
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
@@ -193,7 +192,7 @@ def _latency_of(by_location: Totals) -> Totals:
     """Return the latency histograms of sums by location, with one key for all locations."""
     # Without their zones, several keys become equal. ``merged`` has the new number of each old key.
     numbers: dict[TotalKey, int] = {}
-    merged = [numbers.setdefault(structs.replace(key, zone=None), len(numbers)) for key in by_location.keys]
+    merged = [numbers.setdefault(replace(key, zone=None), len(numbers)) for key in by_location.keys]
     # The counts by location begin with the outcomes. The latency buckets follow them.
     counts = by_location.counts[len(OUTCOMES) :]
     key = np.array(merged, dtype=np.int64)[by_location.key]

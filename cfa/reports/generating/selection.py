@@ -1,10 +1,9 @@
 """Limit the counts and incidents that a report is made from to some services (shell)."""
 
 from collections.abc import Collection, Iterable
-from dataclasses import replace
+from copy import replace
 
 import numpy as np
-from msgspec import structs
 
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.services.catalogue import ServiceCatalogue
@@ -46,7 +45,7 @@ class SelectedLedger:
             return own
         self._checks.update(key.check for key in own.keys if key.check)
         # Without the ``resource``, which names the service, a key is that of a cell. Rows with equal keys are added up.
-        cell_keys = tuple(structs.replace(key, resource=None) for key in own.keys)
+        cell_keys = tuple(replace(key, resource=None) for key in own.keys)
         return merge_totals([replace(own, kind=kind, keys=cell_keys)])
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:

@@ -5,10 +5,8 @@ source's failure of the whole service that only repeats the failed requests of t
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from copy import replace
 from typing import NamedTuple
-
-from msgspec import structs
 
 from cfa.detectors.traffic.failures.endings import GOES_ON, end_reason
 from cfa.detectors.traffic.failures.source import Sources
@@ -79,7 +77,7 @@ class Reporter(NamedTuple):
         if stop:
             failures.append(stop.as_failure(sources))
         for each in lock_outs:
-            failures.append(structs.replace(each.stop.as_failure(sources, each.part), is_muted=each.part in muted))
+            failures.append(replace(each.stop.as_failure(sources, each.part), is_muted=each.part in muted))
 
         def review(series: TrafficSeries, span: Span, delivered: set[str]) -> PageTime:
             if series.kind != "requests":
@@ -106,7 +104,7 @@ class Reporter(NamedTuple):
         for part in judged.failures:
             # The end of an echo gives the failure a new start, so this comes before it is measured.
             echo_of = self._follow_echo(judged) if part == WHOLE and judged.kind == "requests" else ()
-            yield structs.replace(
+            yield replace(
                 judged.measure(part),
                 echo_of=echo_of,
                 lone_host=self._lone_host(judged, part),
@@ -166,7 +164,7 @@ def report_late_outage(judged: Judged, sources: Sources) -> TrafficReport:
     """Describe an outage that was over before its counts arrived."""
     muted = judged.source.tracked.muted
     failures = [
-        structs.replace(judged.measure(part), is_due=True, is_muted=part in muted, end_reason=LEARNED_LATE)
+        replace(judged.measure(part), is_due=True, is_muted=part in muted, end_reason=LEARNED_LATE)
         for part in judged.failures
     ]
     return TrafficReport(failures=tuple(failures), description=describe(failures, sources, {judged.name: judged}))
