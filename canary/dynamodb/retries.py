@@ -13,8 +13,10 @@ else is retried.
 """
 
 from dataclasses import dataclass
+from math import inf
 from typing import Literal
 
+from fivenines_core.model.retrying import backoff_seconds
 from fivenines_core.wire.categories import Outcome
 
 type Mode = Literal["standard", "legacy"]
@@ -58,14 +60,14 @@ class RetryPolicy:
         if attempts >= self.max_attempts or not is_retryable(self.mode, failure):
             return None
         if self.mode == "legacy":
-            return 0.05 * 2 ** (attempts - 1), 0
+            return backoff_seconds(attempts, 0.05, longest=inf), 0
         throttled = failure.outcome is Outcome.THROTTLED
         cost = 5 if throttled else 14
         if cost > self._quota:
             return None
         self._quota -= cost
         scale = 1.0 if throttled else 0.025
-        return chance * min(scale * 2 ** (attempts - 1), MAX_PAUSE_SECONDS), cost
+        return chance * backoff_seconds(attempts, scale, MAX_PAUSE_SECONDS), cost
 
     def succeeded(self, last_cost: int) -> None:
         """Refund the quota after a successful call. ``last_cost`` is the cost of its last retry, or 0 without one."""

@@ -13,8 +13,10 @@ from time import monotonic
 from canary.client.connection import open_stream
 from canary.client.probe import Probe
 from canary.protocols import mysql
+from fivenines_core.model.retrying import backoff_seconds
 
 MAX_WAIT_SECONDS = 0.5
+FIRST_PAUSE_SECONDS = 1.0
 MAX_PAUSE_SECONDS = 60.0
 _SMTP_GREETING = re.compile(rb"(?:220-.*\n)*220 .*\n")
 """A whole greeting of SMTP or FTP. Postfix' postscreen punishes a client that speaks before the last line."""
@@ -54,7 +56,7 @@ class GreetingListener:
 
     def __init__(self) -> None:
         self._is_mysql = False
-        self._pause_seconds = 1.0
+        self._pauses = 0
         self._paused_until = -math.inf
 
     async def listen(self, sock: socket.socket, probe: Probe) -> None:
@@ -78,8 +80,8 @@ class GreetingListener:
             # A stalled MySQL works off its waiting connections later, and then finds a login in each.
             await send_last(writer, mysql.LOGIN)
         else:
-            self._paused_until = monotonic() + self._pause_seconds
-            self._pause_seconds = min(2 * self._pause_seconds, MAX_PAUSE_SECONDS)
+            self._pauses += 1
+            self._paused_until = monotonic() + backoff_seconds(self._pauses, FIRST_PAUSE_SECONDS, MAX_PAUSE_SECONDS)
 
     def close(self) -> None:
         """Do nothing, since no connection is kept between probes."""

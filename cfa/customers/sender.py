@@ -25,6 +25,7 @@ from cfa.delivery.destinations.mail import message_id
 from cfa.reports.publishing.edition import Edition
 from cfa.reports.publishing.receivers import build_mail
 from fivenines_core.io.handover import carry_over
+from fivenines_core.model.retrying import backoff_seconds
 
 logger = logging.getLogger("cfa.customers")
 
@@ -35,10 +36,10 @@ REMOVED = "the address was removed from the customer"
 
 
 class _Deferral(NamedTuple):
-    """An address that the mail server has refused for now: since when, the current wait, and the next attempt."""
+    """An address that the mail server has refused for now: since when, how often, and the next attempt."""
 
     since: float
-    wait_seconds: float
+    failures: int
     retry_at: float
 
 
@@ -195,9 +196,10 @@ class ReportSender:
     def _defer(self, address: str, failure: MailFailure) -> None:
         now = self._clock()
         since = now
-        wait_seconds = FIRST_RETRY_SECONDS
+        failures = 1
         if earlier := self._deferrals.get(address):
-            wait_seconds = min(2 * earlier.wait_seconds, MAX_RETRY_SECONDS)
+            failures += earlier.failures
             if not failure.stops_all:  # the time for which the whole account fails does not count against an address
                 since = earlier.since
-        self._deferrals[address] = _Deferral(since, wait_seconds, now + wait_seconds)
+        retry_at = now + backoff_seconds(failures, FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS)
+        self._deferrals[address] = _Deferral(since, failures, retry_at)

@@ -7,6 +7,7 @@ from cfa.customers.refusals import list_problems
 from cfa.customers.sent import ReportKey
 from cfa.delivery.customer_mail.pace import FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.model.retrying import backoff_seconds
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
 COMPONENT = "not made"
@@ -14,7 +15,7 @@ COMPONENT = "not made"
 
 class _Failed(NamedTuple):
     problem: str
-    wait_seconds: float
+    failures: int
     retry_at: float
 
 
@@ -30,9 +31,10 @@ class SetAside:
         earlier = self._failed.get(key)
         if earlier and now < earlier.retry_at:  # the same attempt has failed for another of its addresses
             return
-        wait_seconds = min(2 * earlier.wait_seconds, MAX_RETRY_SECONDS) if earlier else FIRST_RETRY_SECONDS
+        failures = earlier.failures + 1 if earlier else 1
+        retry_at = now + backoff_seconds(failures, FIRST_RETRY_SECONDS, MAX_RETRY_SECONDS)
         problem = f"{key.customer}, {key.period}: {str(error) or type(error).__name__}"
-        self._failed[key] = _Failed(problem, wait_seconds, now + wait_seconds)
+        self._failed[key] = _Failed(problem, failures, retry_at)
         self._update_ticket()
 
     def holds(self, key: ReportKey, now: float) -> bool:

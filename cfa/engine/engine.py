@@ -53,6 +53,7 @@ from cfa.statistics.matrix import Cell
 from cfa.uptime.record import MEMORY_SECONDS
 from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
+from fivenines_core.model.retrying import backoff_seconds
 from fivenines_core.wire.api_monitoring import FeedState
 from fivenines_core.wire.internal_problems import InternalProblemKind
 from fivenines_core.wire.series import FeedEntry
@@ -64,9 +65,8 @@ WAIT_SECONDS = 10.0
 TICK_SECONDS = 1.0
 FIRST_READ_SECONDS = 30.0
 """How long after a start the evaluator's timers wait for the feed, which may hold minutes of unread entries."""
-BASE_BACKOFF_SECONDS = 0.25
+FIRST_BACKOFF_SECONDS = 0.5
 MAX_BACKOFF_SECONDS = 5.0
-MAX_DOUBLINGS = 8
 """The wait after a failed read doubles with each failure in a row. This limit keeps the power from overflowing."""
 RECEIVING_SECONDS = 10.0
 """The engine is ready if it has evaluated an entry within this time."""
@@ -289,8 +289,9 @@ class Engine:
         except FeedUnavailable as error:
             self._feed_status.record_failure(error, self._clock())
             self._has_read_backlog = True
-            doublings = min(self._feed_status.failures, MAX_DOUBLINGS)
-            await self._back_off(min(MAX_BACKOFF_SECONDS, BASE_BACKOFF_SECONDS * 2.0**doublings))
+            await self._back_off(
+                backoff_seconds(self._feed_status.failures, FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
+            )
         else:
             self._feed_status.record_success(self._clock())
             if entries:

@@ -8,9 +8,9 @@ Redirects are not followed. The credentials are meant for the configured address
 (RFC 9110, 15.4.2), many pages respond with 200 without accepting any samples.
 """
 
-from datetime import UTC
-from email.utils import parsedate_to_datetime
 from enum import StrEnum
+
+from fivenines_core.model.retrying import backoff_seconds, parse_retry_after
 
 RETRYABLE_STATUSES = frozenset({401, 403, 404, 407, 408, 429})
 RETRY_AFTER_MAX_SECONDS = 300.0
@@ -42,20 +42,6 @@ def wait_seconds(
     receiver's ``Retry-After``, which is honoured up to five minutes. That header holds seconds, or a date that is
     compared with ``at`` (UTC epoch seconds).
     """
-    backoff = min(longest, first * 2.0 ** min(attempt - 1, 30))
-    return max(backoff * (0.5 + jitter / 2), min(_parse_retry_after(retry_after, at), RETRY_AFTER_MAX_SECONDS))
-
-
-def _parse_retry_after(retry_after: str | None, at: float) -> float:
-    if not retry_after:
-        return 0.0
-    text = retry_after.strip()
-    if text.isascii() and text.isdigit():
-        return float(text[:9])
-    try:
-        retry_at = parsedate_to_datetime(text)
-    except ValueError:
-        return 0.0
-    if retry_at.tzinfo is None:
-        retry_at = retry_at.replace(tzinfo=UTC)
-    return max(0.0, retry_at.timestamp() - at)
+    backoff = backoff_seconds(attempt, first, longest)
+    asked = parse_retry_after(retry_after or "", at) or 0.0
+    return max(backoff * (0.5 + jitter / 2), min(asked, RETRY_AFTER_MAX_SECONDS))

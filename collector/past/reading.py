@@ -30,6 +30,7 @@ from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 from collector.past.plan import StoredCounts
 from collector.queries.ledger import LedgerReader
 from fivenines_core.model.formatting import duration
+from fivenines_core.model.retrying import backoff_seconds
 from fivenines_core.model.spans import Span, clip, length, subtract, union
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -184,7 +185,7 @@ class PastReading:
 
     async def run(self, wait: Callable[[float], Awaitable[None]] = asyncio.sleep) -> None:
         """Return once nothing is owed. Call it when the source has begun to count. ``wait`` pauses after an error."""
-        pause = RETRY_SECONDS
+        failures = 0
         while self.is_unfinished:
             try:
                 async with self._ledger.turn:
@@ -202,8 +203,8 @@ class PastReading:
                 logger.exception("%s: the past cannot be read", self._source.name)
             finally:
                 await self._history.close()
-            await wait(pause)
-            pause = min(2 * pause, RETRY_SECONDS_MAX)
+            failures += 1
+            await wait(backoff_seconds(failures, RETRY_SECONDS, RETRY_SECONDS_MAX))
         self.notes = ()
 
     async def look_for_older_data(self) -> None:

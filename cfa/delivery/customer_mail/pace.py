@@ -3,6 +3,7 @@
 from collections import deque
 
 from cfa.config.mail_rate import MailRate
+from fivenines_core.model.retrying import backoff_seconds
 
 FIRST_QUOTA_PAUSE_SECONDS = 5.0
 MAX_QUOTA_PAUSE_SECONDS = 900.0
@@ -26,7 +27,7 @@ class Pace:
         self._rate = rate
         self.attempt_times: deque[float] = deque(maxlen=rate.mails if rate else 0)
         self._paused_until = 0.0
-        self._quota_pause_seconds: float | None = None
+        self._quota_pauses = 0
 
     def allows(self, now: float) -> bool:
         """Return whether a mail may leave."""
@@ -34,7 +35,7 @@ class Pace:
 
     def is_at_limit(self, now: float) -> bool:
         """Return whether the server's quota or the configured rate holds mail back."""
-        return self._quota_pause_seconds is not None or self._is_rate_used_up(now)
+        return self._quota_pauses > 0 or self._is_rate_used_up(now)
 
     def _is_rate_used_up(self, now: float) -> bool:
         if self._rate is None or len(self.attempt_times) < self._rate.mails:
@@ -48,18 +49,16 @@ class Pace:
     def record_success(self, now: float) -> None:
         """Begin with a short pause next time. A mail that was under way when a pause began proves nothing."""
         if now >= self._paused_until:
-            self._quota_pause_seconds = None
+            self._quota_pauses = 0
 
     def record_quota(self, now: float) -> None:
         """Pause, for twice as long as the last time."""
         self._take_back_attempt()
         if now < self._paused_until:  # another connection has just had the same reply
             return
-        if self._quota_pause_seconds is None:
-            self._quota_pause_seconds = FIRST_QUOTA_PAUSE_SECONDS
-        else:
-            self._quota_pause_seconds = min(2 * self._quota_pause_seconds, MAX_QUOTA_PAUSE_SECONDS)
-        self._paused_until = now + self._quota_pause_seconds
+        self._quota_pauses += 1
+        pause_seconds = backoff_seconds(self._quota_pauses, FIRST_QUOTA_PAUSE_SECONDS, MAX_QUOTA_PAUSE_SECONDS)
+        self._paused_until = now + pause_seconds
 
     def record_server_failure(self, now: float) -> None:
         """Pause briefly, because the server takes no mail for anybody."""

@@ -4,7 +4,6 @@ import time
 from base64 import b64encode
 from contextlib import suppress
 from dataclasses import dataclass, field
-from email.utils import parsedate_to_datetime
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +19,7 @@ from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import http_session, proxy_of, read_start, tcp_connector
 from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.masking import without_secrets
+from fivenines_core.model.retrying import parse_retry_after
 
 CONNECT_SECONDS = 5.0
 RESPONSE_SECONDS = 30.0
@@ -93,7 +93,7 @@ class JsonPoster:
             ) as response:
                 if not 200 <= response.status < 300:
                     text = (await read_start(response, MAX_RESPONSE_BYTES)).decode(errors="replace").strip()
-                    wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
+                    wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time()) or 0.0
                     secret_url = "" if isinstance(self._url, str) else url
                     text_without_secrets = describe(text, secret_url, self._secret_headers.values())
                     raise refusal(response.status, text_without_secrets, wait)  # a DeliveryFailed
@@ -144,12 +144,3 @@ async def _read_first_chunk(response: aiohttp.ClientResponse) -> str:
     with suppress(aiohttp.ClientError, OSError):
         return (await response.content.read(MAX_RESPONSE_BYTES)).decode(errors="replace").strip()
     return ""
-
-
-def parse_retry_after(retry_after: str, now: float) -> float:
-    """Return the seconds in a ``Retry-After`` value, a number or a date (RFC 9110 §10.2.3); 0 if it is neither."""
-    with suppress(ValueError):
-        return float(retry_after)
-    with suppress(ValueError):
-        return parsedate_to_datetime(retry_after).timestamp() - now
-    return 0.0

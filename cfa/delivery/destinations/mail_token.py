@@ -7,13 +7,14 @@ from urllib.parse import urlsplit
 import aiohttp
 
 from cfa.config.destinations import SmtpConfig
-from cfa.delivery.destinations.http import CONNECT_SECONDS, RESPONSE_SECONDS, parse_retry_after
+from cfa.delivery.destinations.http import CONNECT_SECONDS, RESPONSE_SECONDS
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.private_ca import private_ca_advice
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.http_client import http_session, proxy_of, read_start
 from fivenines_core.io.oauth2 import TokenCache, TokenFailed, TokenRequest, TokenResponse
 from fivenines_core.model.oauth2_settings import OAuth2
+from fivenines_core.model.retrying import parse_retry_after
 
 MAX_RESPONSE_BYTES = 65_536
 
@@ -65,5 +66,5 @@ async def _post(server: SmtpConfig, url: str, request: TokenRequest, deadline: f
         raise TokenFailed(f"{error}{private_ca_advice(str(error))}") from None
     except (aiohttp.ClientError, ValueError) as error:  # its text may quote a garbled response, or a proxy's password
         raise TokenFailed(f"no valid response ({type(error).__name__})") from None
-    wait_seconds = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
+    wait_seconds = parse_retry_after(response.headers.get("Retry-After", ""), time.time()) or 0.0
     return TokenResponse(response.status, body.decode(errors="replace"), wait_seconds)

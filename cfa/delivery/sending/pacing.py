@@ -22,6 +22,7 @@ from math import inf
 from cfa.delivery.sending.catching_up import condensed
 from cfa.incidents.notification import Notification, PendingNotification
 from fivenines_core.model.grouping import group_by
+from fivenines_core.model.retrying import backoff_seconds
 from fivenines_core.model.time_units import MINUTE_SECONDS
 
 MAX_POLL_SECONDS = 5.0
@@ -256,6 +257,5 @@ def retry_at(*, attempts: int, now: float, jitter: float) -> float:
 
     ``jitter`` in [0, 1) shortens the delay by up to half, so that many notifications do not retry in step.
     """
-    doublings = min(attempts - 1, 16)  # capped so that the power cannot overflow
-    wait = min(MAX_BACKOFF_SECONDS, BACKOFF_FIRST_SECONDS * 2.0**doublings)
+    wait = backoff_seconds(attempts, BACKOFF_FIRST_SECONDS, MAX_BACKOFF_SECONDS)
     return now + wait * (1.0 - 0.5 * jitter)

@@ -7,6 +7,7 @@ from typing import Self
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection, close_incident, internal_problem_details, open_incident
+from fivenines_core.model.retrying import backoff_seconds
 from fivenines_core.wire.api_monitoring import FailedTask
 from fivenines_core.wire.scope import Scope
 
@@ -35,7 +36,7 @@ class TaskStatus:
         """Return the status after a failure, with :attr:`began_at` set to the restart time by exponential backoff."""
         was_healthy = self.failed_at is None or now - self.failed_at > HEALTHY_AFTER_SECONDS
         in_a_row = 1 if was_healthy else self.in_a_row + 1
-        wait = min(MAX_BACKOFF_SECONDS, INITIAL_BACKOFF_SECONDS * 2.0 ** min(in_a_row - 1, 16))
+        wait = backoff_seconds(in_a_row, INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS)
         return replace(
             self,
             began_at=now + wait,

@@ -24,6 +24,7 @@ import msgspec
 
 from collector.dynamodb.bulk.outgoing import Outgoing
 from fivenines_core.io.http_client import http_session
+from fivenines_core.model.retrying import backoff_seconds
 
 logger = logging.getLogger("collector.sender")
 
@@ -75,16 +76,16 @@ class CounterSender:
         self.outgoing.cut(int(now), sent_at=now)
 
     async def _send_batches(self) -> None:
-        pause = PAUSE_SECONDS
+        failures = 0
         while (body := self.outgoing.next()) is not None:
             status, response = await self._post(body)
             self.outgoing.handle_response(status, response, at=self._clock())
             if status in (200, 409):
-                pause = PAUSE_SECONDS
+                failures = 0
                 continue
             logger.warning("counters were not accepted: %s", self.outgoing.problem)
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, PAUSE_SECONDS_MAX)
+            failures += 1
+            await asyncio.sleep(backoff_seconds(failures, PAUSE_SECONDS, PAUSE_SECONDS_MAX))
 
     async def _post(self, body: bytes) -> tuple[int, dict[str, Any]]:
         assert self._session is not None, "use it with `async with`"

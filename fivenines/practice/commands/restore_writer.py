@@ -23,6 +23,7 @@ from cluster.model.capacity import write_units
 from fivenines.practice.demo.signing import signed_headers
 from fivenines_core.io.http_client import http_session
 from fivenines_core.model.exception_groups import first_cause
+from fivenines_core.model.retrying import backoff_seconds
 
 BATCH_ITEMS = 25
 BATCH_BYTES = 4 * 1024 * 1024
@@ -59,16 +60,14 @@ class StoreWriter:
     async def call(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
         """Call an operation, retrying while the store is throttling or unavailable; raise :class:`RestoreFailed`."""
         body = json.dumps(parameters).encode()
-        pause = PAUSE_SECONDS
-        for _ in range(ATTEMPTS):
+        for attempt in range(1, ATTEMPTS + 1):
             status, response = await self._attempt(operation, body)
             if status == 200:
                 return response
             kind = str(response.get("__type", "")).rpartition("#")[2]
             if status < 500 and not kind.startswith(_RETRYABLE_ERRORS):
                 raise RestoreFailed(f"{operation}: {kind} {response.get('message', '')}".strip())
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, PAUSE_SECONDS_MAX)
+            await asyncio.sleep(backoff_seconds(attempt, PAUSE_SECONDS, PAUSE_SECONDS_MAX))
         raise RestoreFailed(f"{operation}: the store at {self._url} did not accept it in {ATTEMPTS} attempts")
 
     async def _attempt(self, operation: str, body: bytes) -> tuple[int, dict[str, Any]]:
@@ -145,14 +144,12 @@ class StoreWriter:
 
     async def _write_batch(self, name: str, batch: list[Item]) -> None:
         pending: Any = [{"PutRequest": {"Item": item}} for item in batch]
-        pause = PAUSE_SECONDS
-        for _ in range(ATTEMPTS):
+        for attempt in range(1, ATTEMPTS + 1):
             response = await self.call("BatchWriteItem", {"RequestItems": {name: pending}})
             pending = response.get("UnprocessedItems", {}).get(name)
             if not pending:
                 return
-            await asyncio.sleep(pause)
-            pause = min(2 * pause, PAUSE_SECONDS_MAX)
+            await asyncio.sleep(backoff_seconds(attempt, PAUSE_SECONDS, PAUSE_SECONDS_MAX))
         raise RestoreFailed(f"{len(pending)} items were not accepted in {ATTEMPTS} attempts")
 
 

@@ -3,6 +3,7 @@
 import hashlib
 import hmac
 import logging
+import time
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -15,7 +16,6 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import Destination, SmtpConfig, checked_url
 from cfa.delivery.destinations import by_apprise
 from cfa.delivery.destinations.by_apprise import AppriseDestination
-from cfa.delivery.destinations.http import parse_retry_after
 from cfa.delivery.destinations.mail import SmtpDestination, build_mail
 from cfa.delivery.destinations.pagerduty import PagerDutyDestination
 from cfa.delivery.destinations.port import DeliveryFailed
@@ -97,7 +97,29 @@ async def test_retry_after_is_respected_within_bounds(tmp_path: Path) -> None:
                 await place.send(notification(), EPOCH)
             assert (caught.value.wait_seconds, caught.value.permanent) == (seconds, False)
         await place.close()
-    assert parse_retry_after("Mon, 24 Nov 2025 16:01:00 GMT", EPOCH) == 60.0
+
+
+@pytest.fixture
+def in_los_angeles():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("TZ", "PST8PDT")
+        time.tzset()
+        yield
+    time.tzset()
+
+
+@pytest.mark.usefixtures("in_los_angeles")
+async def test_a_retry_after_date_without_a_zone_is_in_utc() -> None:
+    class Busy(Receiver):
+        async def take(self, request: Any) -> web.Response:
+            return web.Response(status=429, headers={"Retry-After": time.asctime(time.gmtime(time.time() + 30))})
+
+    async with serving(Busy().application()) as url:
+        place = WebhookDestination("hook", url, CONTEXT)
+        with pytest.raises(DeliveryFailed) as caught:
+            await place.send(notification(), EPOCH)
+        await place.close()
+    assert 0 < caught.value.wait_seconds <= 30
 
 
 async def test_a_secret_address_is_in_no_error_and_no_log(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
