@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from copy import replace
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import NamedTuple, Self
+from typing import NamedTuple
 
 from cfa.incidents.actions import ON_RECORDED_TIMES, RecordedAction
 from cfa.incidents.exclusions import after_action
@@ -49,7 +49,7 @@ class MaintenanceWindow:
     end: float
     revisions: Sequence[Revision] = ()
 
-    def pieces(self) -> list[Self]:
+    def pieces(self) -> list[MaintenanceWindow]:
         """Return the window divided wherever its services changed, each piece with the mute as it was at that time."""
         changes = {revision.at for revision in self.revisions if self.start < revision.at < self.end}
         return [
