@@ -19,6 +19,7 @@ from canary.web.session import Session
 from canary.web.statuses import accepted_codes
 from canary.web.step import MAX_STEPS, UUID, ShortStep, Step, WrittenStep, check_placeholders, home_urls
 from canary.web.templates import PLACEHOLDER
+from fivenines_core.model.formatting import plural
 from fivenines_core.model.http_urls import MAX_SUMMARY_CHARS, parse_target
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.model.plain_text import shorten
@@ -92,7 +93,7 @@ class JourneyCheck(ClientSettings, AddressedCheck, Kind):
     @property
     def target(self) -> str:
         """The number of steps, and the first URL without secrets."""
-        steps = "1 step" if len(self.steps) == 1 else f"{len(self.steps)} steps"
+        steps = plural(len(self.steps), "step")
         return f"{steps} from {without_secrets(self.steps[0].url)}"
 
     def prepare(self) -> None:

@@ -20,6 +20,7 @@ from dashboards.console import wording
 from dashboards.console.incident import is_acute, title_of
 from dashboards.console.overview import STALE_AFTER_SECONDS
 from fivenines_core.model.faults import healthy_seconds
+from fivenines_core.model.formatting import plural
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status import Cell, Status
 from fivenines_core.wire.incident import SEVERITY_ORDER
@@ -67,7 +68,7 @@ def choose_banner(
     if acute or (status.incidents_open and not open_incidents):
         return _incident_banner(status, acute)
     if not status.ready:
-        title = f"Measuring… {status.cells_answered} of {wording.plural(status.cells_expected, 'cell')}"
+        title = f"Measuring… {status.cells_answered} of {plural(status.cells_expected, 'cell')}"
         return Banner("warn", "…", title, "Waiting for a first response in every cell.")
     return _no_incident_banner(status.matrix, _recent_breach_note(status), _just_closed(closed_incidents, status.at))
 
@@ -84,7 +85,7 @@ def _never_responded_banner(matrix: Sequence[Cell]) -> Banner | None:
 
 def _no_data_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
     """Return the detail text, with a hint on what to check, for when no canary results arrive."""
-    before = f"{wording.plural(len(open_incidents), 'incident')} open before. " if open_incidents else ""
+    before = f"{plural(len(open_incidents), 'incident')} open before. " if open_incidents else ""
     return f"{before}The region's state is unknown: {status.feed_error or 'check the canaries and the collector'}."
 
 
@@ -106,9 +107,9 @@ def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Bann
     if shown and shown[0].first_failure_at is not None:
         detail += f", for {wording.duration(status.at - shown[0].first_failure_at - healthy_seconds(shown[0].faults))}"
     if paging or not open_incidents:
-        return Banner("failing", "✕", wording.plural(count, "incident"), detail)
+        return Banner("failing", "✕", plural(count, "incident"), detail)
     kind = "ticket" if any(incident.severity == "ticket" for incident in failing) else "warning"
-    return Banner("warn", "!", wording.plural(len(failing), kind), f"{detail}. Nobody was paged.")
+    return Banner("warn", "!", plural(len(failing), kind), f"{detail}. Nobody was paged.")
 
 
 def _recent_breach_note(status: Status) -> str:
@@ -143,7 +144,7 @@ def _no_incident_banner(matrix: Sequence[Cell], breach_note: str, just_closed: I
     failing = sum(1 for cell in matrix if cell.bad)
     silent = [cell for cell in matrix if cell.good + cell.bad == 0]
     overdue = sum(1 for cell in silent if not cell.due_in_seconds)
-    cells = wording.plural(len(matrix), "cell")
+    cells = plural(len(matrix), "cell")
     if not matrix:
         return Banner("unknown", "?", "Nothing is measured", "The alarm engine has no cells.")
     if overdue:

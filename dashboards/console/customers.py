@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 from dashboards.console import gaps, wording
 from fivenines_core.model import customer_wording
-from fivenines_core.model.formatting import join_first_names
+from fivenines_core.model.formatting import join_first_names, plural
 from fivenines_core.model.unread import unread_warnings
 from fivenines_core.wire.api_customers import SENDABLE, CustomerLine, CustomerRow, MeasuredLine, ReportState
 from fivenines_core.wire.api_exclusions import Change
@@ -99,7 +99,7 @@ def sending_counts(rows: Sequence[CustomerRow]) -> list[str]:
         "Cancelled before, and sent now": sum(row.state == "cancelled" for row in going),
         "Left out for lack of an address": sum(not row.to for row in rows),
     }
-    total = f"{wording.plural(len(going), 'report')} to {wording.plural(addresses, 'address', 'addresses')}"
+    total = f"{plural(len(going), 'report')} to {plural(addresses, 'address', 'addresses')}"
     details = [f"{label}: {wording.whole(count)}" for label, count in counts.items() if count]
     return [total, *details]
 
@@ -108,7 +108,7 @@ def sending_warnings(rows: Sequence[CustomerRow], zone: str, reading_past: Colle
     """Return the sentences on what is incomplete or estimated in these reports, or counts as up but may have been down."""
     runs = [text for row in rows for text in run_sentences(row, row.lines)]
     if unnamed := runs[NAMED_RUNS_MAX:]:
-        runs = [*runs[:NAMED_RUNS_MAX], f"The list has {wording.plural(len(unnamed), 'more such warning')}."]
+        runs = [*runs[:NAMED_RUNS_MAX], f"The list has {plural(len(unnamed), 'more such warning')}."]
     inexact = customer_wording.inexact_figures(rows, reading_past)
     inexact += unread_warnings(rows, zone, reading_past)
     return [*inexact, *gaps.sentences(rows, zone, reading_past), *runs]

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from dashboards.console import wording
 from dashboards.console.incident_page import request_of, result_of
 from dashboards.console.incident_traffic import traffic_findings
+from fivenines_core.model.formatting import plural
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.incident import FailureExample
@@ -100,7 +101,9 @@ def _interval(incident: Incident) -> str:
     if not evidence.attempts or not evidence.share_high:
         return ""
     low, high = wording.failed_percent(evidence.share_low), wording.failed_percent(evidence.share_high)
-    return f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'request')}: {low} to {high} (95 % interval)"
+    return (
+        f"{wording.whole(evidence.failures)} of {plural(evidence.attempts, 'request')}: {low} to {high} (95 % interval)"
+    )
 
 
 def _confidence(incident: Incident) -> str:
@@ -118,8 +121,8 @@ def _recovery(incident: Incident) -> str:
     recovery = incident.recovery
     if recovery is None or recovery.share_at_most == 1:
         return ""
-    successes = wording.plural(recovery.successes, "success", "successes")
-    text = f"{successes} from {wording.plural(len(recovery.hosts), 'observer')} in the {wording.duration(recovery.quiet_seconds)} after the last failure"
+    successes = plural(recovery.successes, "success", "successes")
+    text = f"{successes} from {plural(len(recovery.hosts), 'observer')} in the {wording.duration(recovery.quiet_seconds)} after the last failure"
     return f"{text}; at most {wording.failed_percent(recovery.share_at_most)} can still fail (95 % bound)"
 
 

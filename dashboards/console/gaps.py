@@ -7,7 +7,7 @@ of that time may still arrive.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from dashboards.console.wording import plural
+from fivenines_core.model.formatting import plural
 from fivenines_core.model.gap_events import GapEvent, gap_events
 from fivenines_core.model.gap_wording import left_out_by_service, named_gaps, no_requests, what_arrived
 from fivenines_core.model.spans import Span, clip, length, union

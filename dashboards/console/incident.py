@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from dashboards.console import wording
 from fivenines_core.model.faults import healthy_seconds
+from fivenines_core.model.formatting import plural
 from fivenines_core.wire.api_incidents import Incident
 
 
@@ -121,7 +122,7 @@ def _chips(incident: Incident, zone: str) -> tuple[str, ...]:
     if incident.suppressors.incidents:
         chips.append("no page of its own: another incident explains it")
     if incident.earlier:
-        chips.append(f"reopened {wording.plural(len(incident.earlier), 'time')}")
+        chips.append(f"reopened {plural(len(incident.earlier), 'time')}")
     return tuple(chips)
 
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from dashboards.console import wording
+from fivenines_core.model.formatting import plural
 from fivenines_core.model.lead_wording import lead_lines
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.leads import RARE, FieldCounts, Leads
@@ -49,7 +50,7 @@ def leads_by_service(incident: Incident, now: float) -> Iterator[ServiceLeads]:
 def _compared(leads: Leads, zone: str, now: float) -> str:
     since = wording.moment(leads.since, zone, now)
     until = wording.moment(leads.until, zone, leads.since)
-    requests = wording.plural(leads.requests, "request")
+    requests = plural(leads.requests, "request")
     return f"{requests} from {since} to {until}, of which {wording.whole(leads.failures)} failed"
 
 

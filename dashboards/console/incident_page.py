@@ -19,7 +19,7 @@ from dashboards.console.incident_traffic import (
 )
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.faults import fault_text, start_before_page
-from fivenines_core.model.formatting import budget_percent
+from fivenines_core.model.formatting import budget_percent, plural
 from fivenines_core.model.gap_events import GapEvent
 from fivenines_core.model.grouping import group_by
 from fivenines_core.model.public_updates import numbered_updates
@@ -231,7 +231,7 @@ def _standing_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
     traffic = incident.affected[0].traffic if incident.is_about_standing_errors else None
     if traffic is None:
         return []
-    counts = f"{wording.whole(traffic.failures)} of {wording.plural(traffic.requests, 'request')}"
+    counts = f"{wording.whole(traffic.failures)} of {plural(traffic.requests, 'request')}"
     facts = [Fact("Failed", wording.failed_percent(traffic.share), f"{counts} within a day, outside outages")]
     if allowed := own[0].downtime_allowed_seconds:
         spent = budget_percent(traffic.share * DAY_SECONDS / allowed)
@@ -296,7 +296,7 @@ def _request_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
     evidence = incident.evidence
     facts = []
     if evidence.attempts:
-        counts = f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'request')}"
+        counts = f"{wording.whole(evidence.failures)} of {plural(evidence.attempts, 'request')}"
         facts.append(Fact("Slow" if incident.category == "latency" else "Failed", failure_ratio(incident), counts))
     if evidence.budget_burned and not (incident.affected or any(service.has_uptime for service in own)):
         facts.append(Fact("Error budget used", budget_percent(evidence.budget_burned), "of 30 days' budget"))
@@ -325,7 +325,7 @@ def _notified_fact(incident: Incident) -> Fact:
     waiting = [incident.destination_titles.get(name, name) for name, at in incident.told.items() if at is None]
     detail = f"not delivered yet to {wording.listing(waiting)}" if waiting else "delivered"
     if len(reached) > 1:  # their names would fill several lines of large type
-        return Fact("Notified", wording.plural(len(reached), "destination"), f"{wording.listing(reached)}; {detail}")
+        return Fact("Notified", plural(len(reached), "destination"), f"{wording.listing(reached)}; {detail}")
     return Fact("Notified", reached[0] if reached else "Nobody yet", detail)
 
 

@@ -5,6 +5,7 @@ The *fleet* is all locations.
 
 from dashboards.console import wording
 from dashboards.console.overview import Headline, StateDisplay
+from fivenines_core.model.formatting import plural
 from fivenines_core.wire.by_location import ByLocation, LocationFigures
 from fivenines_core.wire.fleet import Fleet, LocationStatus
 
@@ -42,10 +43,10 @@ def few(names: list[str]) -> str:
 def warnings(fleet: Fleet) -> list[str]:
     """Return a sentence for each kind of problem in the fleet, worst first."""
     sentences = []
-    for state, (singular, plural) in _PREDICATES.items():
+    for state, (of_one, of_several) in _PREDICATES.items():
         if names := sorted(location.name for location in fleet.locations if location.state == state):
             sentences.append(
-                f"Locations {few(names)} {plural}" if len(names) > 1 else f"Location {names[0]} {singular}"
+                f"Locations {few(names)} {of_several}" if len(names) > 1 else f"Location {names[0]} {of_one}"
             )
     if fleet.unwatched:
         sentences.append(f"No location runs {few(list(fleet.unwatched))}")
@@ -64,7 +65,7 @@ def headline(fleet: Fleet) -> Headline:
 
 def _tally(fleet: Fleet) -> str:
     reporting = sum(location.state in ("ok", "problem") for location in fleet.locations)
-    return f"Reporting: {reporting} of {wording.plural(len(fleet.locations), 'location')}."
+    return f"Reporting: {reporting} of {plural(len(fleet.locations), 'location')}."
 
 
 def last_seen(location: LocationStatus, now: float) -> str:

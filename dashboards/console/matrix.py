@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
+from fivenines_core.model.formatting import plural
 from fivenines_core.wire.api_services import ZoneCell
 from fivenines_core.wire.api_status import Cell
 
@@ -100,7 +101,7 @@ def build_tile(cell: Cell | None) -> Tile:
         if cell.due_in_seconds:
             reason = f"next probe within {cell.due_in_seconds:.0f} s; none"
         return Tile(verdict, MARKS[verdict], "", "", f"{cell_name}: no data, {reason} in the last 60 s")
-    counts = f"{wording.whole(cell.good)} of {wording.plural(total, 'attempt')} good"
+    counts = f"{wording.whole(cell.good)} of {plural(total, 'attempt')} good"
     extra = "".join(
         f", {wording.whole(number)} {label}"
         for number, label in ((cell.excluded, "excluded"), (cell.unobserved, "unobserved"))

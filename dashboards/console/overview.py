@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, overload, wording
-from fivenines_core.model.formatting import budget_left, downtime_left
+from fivenines_core.model.formatting import budget_left, downtime_left, plural
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, ServiceGroup, Services
@@ -77,7 +77,7 @@ def headline(
         card = incident.card(worst, response.at, zone)
         return Headline(card.mood, card.title, card.brief, worst)
     no_incident = "Only standing errors have a ticket." if response.incidents else "No incident is open."
-    total = wording.plural(sum(response.counts.values()), "service")
+    total = plural(sum(response.counts.values()), "service")
     worst_state = next((name for name in STATES if name != "ok" and response.counts.get(name)), None)
     if worst_state:
         display = STATES[worst_state]
@@ -253,9 +253,7 @@ def problems(monitoring: Monitoring) -> list[str]:
     if monitoring.is_overloaded:
         messages.append(overload.TITLE)
     if monitoring.services_not_followed:
-        messages.append(
-            f"The alarm engine has no room for {wording.plural(monitoring.services_not_followed, 'service')}"
-        )
+        messages.append(f"The alarm engine has no room for {plural(monitoring.services_not_followed, 'service')}")
     if not monitoring.ready:
         messages.append(f"The alarm engine is not ready: {monitoring.reason or 'it has just started'}")
     return messages

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 
 from dashboards.console import wording
+from fivenines_core.model.formatting import plural
 from fivenines_core.model.public_updates import current_updates, pages_of
 from fivenines_core.model.status_page import MAIN_PAGE
 from fivenines_core.wire.api_incidents import Incident
@@ -32,7 +33,7 @@ def has_choice(preview: UpdatePreview) -> bool:
 
 def addressee_text(choice: Addressee) -> str:
     """Say whom a choice reaches, such as ``its requests failed, 1 page``."""
-    pages = wording.plural(len(choice.pages), "page") if choice.pages else "no page"
+    pages = plural(len(choice.pages), "page") if choice.pages else "no page"
     if choice.name == MAIN_PAGE:
         return "the main page only" if choice.pages else "the main page does not show this incident"
     if not parse_part(choice.name):

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
+from fivenines_core.model.formatting import plural
 from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_status import Availability, Window
 
@@ -93,7 +94,7 @@ def _build_group(kind: str, name: str, rows: list[Availability]) -> ScopeGroup:
     breaching = {
         _label(row.scope) for row in rows if any(window.verdict == "breach" for window in row.windows.values())
     }
-    note = f"{wording.plural(len(breaching), 'scope')} below the objective" if breaching else ""
+    note = f"{plural(len(breaching), 'scope')} below the objective" if breaching else ""
     scope_rows, previous = [], None
     for row in rows:
         label = _label(row.scope)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from dashboards.console import overview, sources, wording
 from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile, verdict_of
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.formatting import join_names, plural
 from fivenines_core.model.resources import without_owner
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_services import Check, CheckResult, ServiceComponent, ServiceDetail
@@ -220,7 +220,7 @@ def explain_shortfall(
     """
     if service.state != "ok" or not service.is_below_objective or sources.pending(service):
         return ""
-    failures = wording.plural(service.bad, "failed probe" if service.source == "canaries" else "failed request")
+    failures = plural(service.bad, "failed probe" if service.source == "canaries" else "failed request")
     if service.has_uptime:
         failures = f"{wording.duration(service.downtime_seconds)} of downtime"
     sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
@@ -240,9 +240,7 @@ def explain_shortfall(
     elif incidents == 0 and service.traffic:
         sentences.append("There was no incident: the failures were too short or too scattered to page.")
     elif incidents == 0 and service.blips_total:
-        sentences.append(
-            f"There was no incident, only {wording.plural(service.blips_total, 'blip')} too short to page."
-        )
+        sentences.append(f"There was no incident, only {plural(service.blips_total, 'blip')} too short to page.")
     elif incidents == 0 and not service.has_uptime:
         sentences.append("There was no incident: the failures were too few or too scattered to count as an outage.")
     return " ".join(sentences)

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from dashboards.console import wording
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.formatting import WHAT_IT_SEES, failed_percent, join_names
+from fivenines_core.model.formatting import WHAT_IT_SEES, failed_percent, join_names, plural
 from fivenines_core.wire.api_services import ServiceDetail, SourceFigures
 from fivenines_core.wire.api_status import WindowCounts
 
@@ -88,7 +88,7 @@ def _facts(service: ServiceDetail, source: SourceFigures) -> list[str]:
 
 
 def _failed(counts: WindowCounts | ServiceDetail, noun: str) -> str:
-    return f"{wording.whole(counts.bad)} of {wording.plural(counts.good + counts.bad, noun)} failed"
+    return f"{wording.whole(counts.bad)} of {plural(counts.good + counts.bad, noun)} failed"
 
 
 def _warning(service: ServiceDetail, source: SourceFigures) -> str:

@@ -230,11 +230,6 @@ def operation(name: str) -> str:
     return OPERATIONS.get(name, name.replace("_", " "))
 
 
-def plural(count: int, singular: str, plural_form: str | None = None) -> str:
-    """Format a count with its noun: ``1 incident``, ``2 incidents``."""
-    return f"{whole(count)} {singular if count == 1 else plural_form or singular + 's'}"
-
-
 def listing(names: Sequence[str]) -> str:
     """Join names as ``a, b and c``, or return a dash if there are none."""
     return formatting.join_names(names) if names else NOTHING

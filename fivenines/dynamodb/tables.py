@@ -8,9 +8,8 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from dashboards.console.wording import duration
+from dashboards.console.wording import duration, percent
 from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
-from fivenines.commands.display.views import format_percent
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.name_checks import resource_names, suggest_names
@@ -87,7 +86,7 @@ def _render_table(rows: list[dict[str, Any]]) -> Table:
             burns = [_format_number(windows[window]["burn_rate"]) for window in WINDOWS]
             budget = "–" if month["budget_remaining"] is None else budget_left(month["budget_remaining"])
             table.add_row(
-                Text(row["table"]), row["vantage"], side, *burns, format_percent(month["availability"]),
+                Text(row["table"]), row["vantage"], side, *burns, percent(month["availability"]),
                 budget, windows["1h"]["verdict"],
                 duration(row.get("outage_seen_after_seconds", {}).get(side)),
             )  # fmt: skip

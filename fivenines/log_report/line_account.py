@@ -13,7 +13,7 @@ from collector.logs.server_gaps import describe_gaps
 from collector.logs.verdicts import COUNTED, Verdict
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.wording import unreadable_lines
-from fivenines_core.model.formatting import duration, join_first_names, join_names
+from fivenines_core.model.formatting import duration, join_first_names, join_names, plural
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 _LEFT_OUT = {
@@ -40,8 +40,8 @@ def account_in_sentences(reading: LogReading) -> str:
 
 
 def _what_was_read(reading: LogReading) -> str:
-    files = "1 file" if len(reading.files.paths) == 1 else f"{len(reading.files.paths):,} files"
-    lines = "1 line" if reading.tally.lines == 1 else f"{reading.tally.lines:,} lines"
+    files = plural(len(reading.files.paths), "file")
+    lines = plural(reading.tally.lines, "line")
     return f"Read {lines} from {files}, in {join_names(reading.judge.format_names)}"
 
 

@@ -1,4 +1,4 @@
-"""Format percentages, times and lists of names the same way in pages, console, terminal and reports (pure)."""
+"""Format percentages, times, counts and lists of names the same way in pages, console, terminal and reports (pure)."""
 
 import datetime as dt
 from collections.abc import Iterable, Sequence
@@ -33,10 +33,15 @@ def objective_percent(ratio: float) -> str:
     return f"{ratio * 100:.10g} %"
 
 
+def rounded_percent(ratio: float) -> str:
+    """Format a ratio with three digits: ``4.31 %``."""
+    return f"{ratio * 100:.3g} %"
+
+
 def percent(ratio: float) -> str:
     """Format a statistic, such as a confidence bound: ``34.8 %``, ``99.995 %``. It never rounds up to 100 %."""
     if ratio < 0.99:
-        return f"{ratio * 100:.3g} %"
+        return rounded_percent(ratio)
     exact = Decimal(repr(float(ratio))) * 100
     rounded_down = exact.quantize(Decimal("0.0001"), ROUND_FLOOR)
     return f"{float(rounded_down):.7g} %"
@@ -117,6 +122,13 @@ def duration(seconds: float) -> str:
     return f"{whole} s"
 
 
+def plural(count: int, singular: str, plural_form: str | None = None) -> str:
+    """Format a count with its noun: ``1 incident``, ``1,200 incidents``."""
+    if count == 1:
+        return f"1 {singular}"
+    return f"{count:,} {plural_form or singular + 's'}"
+
+
 def join_names(names: Iterable[str]) -> str:
     """Join names as in ``az1, az2 and az3``."""
     *others, last = list(names) or ["nowhere"]
@@ -128,7 +140,7 @@ def join_first_names(names: Sequence[str], limit: int = 5) -> str:
     unnamed = len(names) - limit
     if unnamed <= 0:
         return join_names(names)
-    return join_names([*names[:limit], "1 other" if unnamed == 1 else f"{unnamed:,} others"])
+    return join_names([*names[:limit], plural(unnamed, "other")])
 
 
 def list_first(names: Sequence[str], limit: int) -> str:

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Protocol
 
-from fivenines_core.model.formatting import duration, join_first_names, uptime_percent
+from fivenines_core.model.formatting import duration, join_first_names, plural, uptime_percent
 
 
 class Figures(Protocol):
@@ -36,7 +36,7 @@ def all_failed(count: int | None = None) -> str:
 
 def failed_requests(count: int) -> str:
     """Return ``1 failed request`` or ``1,200 failed requests``."""
-    return "1 failed request" if count == 1 else f"{count:,} failed requests"
+    return plural(count, "failed request")
 
 
 def estimated(estimated_seconds: float, downtime_seconds: float | None) -> str:

@@ -14,8 +14,9 @@ from cfa.config.slow import SlowObjective
 from cfa.deployments.gate.comparison import GateFinding, VersionComparison
 from cfa.deployments.gate.evidence import CONFIDENCE, failure_ratio_bound
 from cfa.deployments.gate.rollout import Rollout, Sources, infer_rollout
-from cfa.deployments.gate.terms import BAKE_SECONDS, TOLERANCE, percent
+from cfa.deployments.gate.terms import BAKE_SECONDS, TOLERANCE
 from cfa.statistics.versions import CANARIES, SLOT_SECONDS, SLOTS, UNNAMED, no_counts, oldest_slot
+from fivenines_core.model.formatting import rounded_percent
 
 MAX_BAKE_SECONDS = 1200.0
 STALE_SECONDS = 30.0
@@ -111,12 +112,12 @@ def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
     elif baked < query.bake:
         reason = f"baking: watched for {baked:.0f} of {query.bake:g} s"
     elif failure_bound > query.tolerance:
-        reason = f"too few requests: up to {percent(failure_bound)} may fail, and the tolerance is {percent(query.tolerance)}"
+        reason = f"too few requests: up to {rounded_percent(failure_bound)} may fail, and the tolerance is {rounded_percent(query.tolerance)}"
     else:
         decision = "promote"
-        reason = f"less than {percent(failure_bound)} of its requests fail ({percent(CONFIDENCE)} confidence)"
+        reason = f"less than {rounded_percent(failure_bound)} of its requests fail ({rounded_percent(CONFIDENCE)} confidence)"
         if failure_bound > inputs.allowed:
-            reason += f"; that does not prove the objective, which allows {percent(inputs.allowed)}"
+            reason += f"; that does not prove the objective, which allows {rounded_percent(inputs.allowed)}"
     return GateResponse(
         decision=decision,
         reason=reason,

@@ -16,7 +16,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from cfa.incidents.source import DetectorKind
-from fivenines_core.model.formatting import time_of_day
+from fivenines_core.model.formatting import plural, time_of_day
 from fivenines_core.wire.incident import ServerAssessment, Severity
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.scope import Scope
@@ -187,7 +187,7 @@ class StalledArchiveDetector:
         name = " ".join(f"{kind} {value}" for kind, value in scope.items())
         spent = max(report.spent for report in unhealthy)
         return (
-            f"{name}: the log of {len(unhealthy)} storage node{'s' if len(unhealthy) > 1 else ''} has not reached the archive since "
+            f"{name}: the log of {plural(len(unhealthy), 'storage node')} has not reached the archive since "
             f"{since} UTC ({worst.age:.0f} s); {100 * spent:.0f} % of the log's budget is spent, at 95 % writes are refused"
         )
 

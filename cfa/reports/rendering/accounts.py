@@ -11,6 +11,7 @@ from cfa.reports.model.sources import SourceHistory
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.part_lines import hit_hardest
 from fivenines_core.model import uptime_wording
+from fivenines_core.model.formatting import plural
 from fivenines_core.model.grouping import group_by
 
 
@@ -43,7 +44,7 @@ class Account:
         shorter = [seconds for row, seconds in self.outages.items() if row in left_out]
         remaining = {"shorter outage": shorter, "brief interruption": self.blips}
         phrases = [
-            f"{wording.exact(sum(seconds))} in {wording.counted(len(seconds), noun)}"
+            f"{wording.exact(sum(seconds))} in {plural(len(seconds), noun)}"
             for noun, seconds in remaining.items()
             if sum(seconds)
         ]

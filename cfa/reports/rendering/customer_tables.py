@@ -15,7 +15,7 @@ from cfa.reports.rendering import wording
 from cfa.reports.rendering.gaps import gaps_in_brief
 from cfa.reports.rendering.tables import Table, TableRow
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.formatting import join_names, objective_percent, plural
 from fivenines_core.model.gap_wording import named_gaps, time_range
 from fivenines_core.model.grouping import group_by
 from fivenines_core.model.spans import intersect, union
@@ -126,7 +126,7 @@ def _standing(entry: CustomerEntry, report: Report) -> Standing | None:
 
 
 def _count(entries: Iterable[CustomerEntry]) -> str:
-    return wording.counted(len({entry.customer.name for entry in entries}), "customer")
+    return plural(len({entry.customer.name for entry in entries}), "customer")
 
 
 def _whom(entries: Sequence[CustomerEntry]) -> str:
@@ -166,7 +166,7 @@ def _table(standing: Standing, entries: Sequence[CustomerEntry], report: Report)
 
 def _remarks(entry: CustomerEntry, report: Report) -> Iterator[str]:
     line = entry.line
-    yield f"{_title(entry, report)}, target {wording.percent(entry.customer.target)}"
+    yield f"{_title(entry, report)}, target {objective_percent(entry.customer.target)}"
     if line.has_only_failures:
         yield uptime_wording.all_failed(line.failed_requests)
     if line.uptime_estimated:

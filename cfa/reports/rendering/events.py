@@ -10,7 +10,7 @@ from cfa.reports.rendering import wording
 from cfa.reports.rendering.accounts import Account, is_partial, public_notes
 from cfa.reports.rendering.part_lines import some_parts
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.formatting import join_names, list_first
+from fivenines_core.model.formatting import join_names, list_first, plural
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import length, union
 from fivenines_core.wire.part import parse_name
@@ -49,7 +49,7 @@ class Events(NamedTuple):
     @property
     def more(self) -> str:
         """The sentence with which the summary points to the smaller events."""
-        count = wording.counted(len(self.smaller) + len(self.left_out), "other outage")
+        count = plural(len(self.smaller) + len(self.left_out), "other outage")
         if self.left_out:
             return f"Also {count}; the largest {len(self.smaller):,} are below."
         return f"Also {count}; see below."
@@ -188,7 +188,7 @@ class _EventWriter:
         services = {row.service for row in rows}
         used = ({parse_name(name).service for name in customer.services} for customer in self._report.customers)
         if count := sum(not services.isdisjoint(each) for each in used):
-            customers = f"{wording.counted(count, 'customer')} with a contract"
+            customers = f"{plural(count, 'customer')} with a contract"
             is_total = all(row.is_recorded and not is_partial(row) for row in rows)
             yield f"It hit all users, including {customers}." if is_total else f"It may have hit {customers}."
 

@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.report import Report
-from cfa.reports.rendering import wording
+from fivenines_core.model.formatting import plural
 
 
 class JobLine(NamedTuple):
@@ -28,11 +28,11 @@ def job_lines(report: Report) -> list[JobLine]:
             if incident.is_job
             for outage in incident.outages_of(name)
         ]
-        outcome = wording.counted(len(outages), "incident") if outages else "no recorded incident"
+        outcome = plural(len(outages), "incident") if outages else "no recorded incident"
         has_failed = bool(outages)
         if name in runs:
             has_failed |= runs[name].runs_on_time < runs[name].runs
-            outcome = f"{runs[name].runs_on_time:,} of {wording.counted(runs[name].runs, 'run')} on time"
+            outcome = f"{runs[name].runs_on_time:,} of {plural(runs[name].runs, 'run')} on time"
         elif not report.incidents_known:
             outcome = "not known"
         lines.append(JobLine(report.title_of(name), schedule or "", outcome, outages, has_failed))
@@ -42,7 +42,7 @@ def job_lines(report: Report) -> list[JobLine]:
 def jobs_outcome(report: Report) -> str:
     """Summarise all jobs in a few words; "" if there are none, or their incidents are not known."""
     if report.public and (runs := sum(line.runs for line in report.runs)):
-        return f"{sum(line.runs_on_time for line in report.runs):,} of {wording.counted(runs, 'job run')} on time"
+        return f"{sum(line.runs_on_time for line in report.runs):,} of {plural(runs, 'job run')} on time"
     lines = job_lines(report) if report.incidents_known else []
     if len(lines) <= 1:
         return f"the job {lines[0].title} had {lines[0].outcome}" if lines else ""

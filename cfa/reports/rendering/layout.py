@@ -28,7 +28,7 @@ from cfa.reports.rendering.customer_tables import customers_outcome
 from cfa.reports.rendering.gaps import gaps_outcome
 from cfa.reports.rendering.heartbeats import jobs_outcome
 from cfa.reports.rendering.tenants import tenants_outcome
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.formatting import join_names, objective_percent, plural
 from fivenines_core.model.grouping import group_by
 from fivenines_core.model.resources import STORE, WHOLE_STORE, service_of
 
@@ -101,7 +101,7 @@ def report_title(report: Report) -> str:
     services = {line.service for line in report.uptime if not line.removed}
     services |= {line.scope for line in ranked_totals(report, "service")}
     groups = {"service": services, "job": report.jobs.keys() - services}
-    subject = " and ".join(wording.counted(len(names), noun) for noun, names in groups.items() if names)
+    subject = " and ".join(plural(len(names), noun) for noun, names in groups.items() if names)
     if len(names := services | report.jobs.keys()) == 1:
         subject = report.title_of(names.pop())
     if has_store(report):
@@ -222,13 +222,13 @@ def _outcome_of_only_service(line: ServiceUptime, report: Report) -> str:
     title = report.title_of(line.service)
     if line.members:
         verdict = "have no verdict on" if line.uptime_verdict == "not_enough_watched" else line.uptime_verdict
-        return f"{len(line.members):,} services together {verdict} their target of {wording.percent(line.objective)}"
+        return f"{len(line.members):,} services together {verdict} their target of {objective_percent(line.objective)}"
     if wording.awaits_verdict(line, report):
         return f"{title} is {wording.why_no_verdict(line, report)}"
     if line.uptime_verdict == "not_enough_watched":
         return f"{title} was {wording.why_no_verdict(line, report)}"
     if report.contract:
-        return f"{title} {line.uptime_verdict} its target of {wording.percent(line.objective)}"
+        return f"{title} {line.uptime_verdict} its target of {objective_percent(line.objective)}"
     if line.has_only_failures:
         return f"{title} missed its objective, as {wording.uptime(line)}"
     return f"{title} {line.uptime_verdict} its objective, with {wording.against(line.uptime, line.objective)} uptime"
@@ -301,7 +301,7 @@ def describe_failures(page: Headline, report: Report) -> str:
     incidents = {incident.id for incident, _ in page.outages}
     end = min(report.end, report.computed_at)
     seconds = _watched_seconds(((max(began, report.start), min(ended or end, end)) for began, ended in spans), report)
-    incident_sentence = wording.counted(len(incidents), "incident") + (
+    incident_sentence = plural(len(incidents), "incident") + (
         f", {wording.duration(seconds)} in all. " if seconds else ". "
     )
     caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < MIN_COVERAGE else ""

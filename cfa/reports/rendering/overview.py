@@ -21,7 +21,7 @@ from cfa.reports.rendering.tables import Tone
 from cfa.reports.rendering.wording import MAX_PHRASES, some
 from cfa.uptime.service_gaps import could_miss
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.formatting import join_names, list_first
+from fivenines_core.model.formatting import join_names, list_first, objective_percent, plural
 
 MAX_MISSED = 5
 NOTABLE_UNWATCHED_SECONDS = 60
@@ -86,7 +86,7 @@ def mostly_estimated(line: ServiceUptime, report: Report) -> Iterator[str]:
     estimated = [row for row in rows if 2 * row.estimated_downtime_seconds > row.downtime_seconds]
     if 2 * sum(row.estimated_downtime_seconds for row in estimated) > (line.downtime_seconds or 0.0):
         requests = sum(row.failed_requests or 0 for row in estimated)
-        yield f"most of the downtime is estimated from {wording.counted(requests, 'failed request')}"
+        yield f"most of the downtime is estimated from {plural(requests, 'failed request')}"
 
 
 def _missed(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple[str, str]]:
@@ -101,7 +101,7 @@ def _missed(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple
             figure = wording.uptime(line, line.objective)
             if not line.has_only_failures:
                 figure += " uptime"
-            yield report.title_of(line.service), f"{figure}; its objective is {wording.percent(line.objective)}."
+            yield report.title_of(line.service), f"{figure}; its objective is {objective_percent(line.objective)}."
 
     if breached := [line for line in layout.judged_by_requests(report) if line.verdict == "breach"]:
         yield "Too many failed requests", f"{some(report.title_of(line.scope) for line in breached)}."
@@ -157,7 +157,7 @@ def _downtime_of_many(down: Sequence[ServiceUptime], report: Report) -> str:
     if not others:
         return text
     longest = wording.downtime_in_brief(max(others, key=lambda line: line.downtime_seconds or 0))
-    return f"{text} {wording.counted(len(others), 'other service')} had up to {longest}."
+    return f"{text} {plural(len(others), 'other service')} had up to {longest}."
 
 
 def _unknown(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple[str, str]]:

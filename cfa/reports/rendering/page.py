@@ -27,7 +27,7 @@ from cfa.reports.rendering.services_table import services_table
 from cfa.reports.rendering.source_chart import STROKES, source_chart
 from cfa.reports.rendering.tenants import recorded_lines, tenant_rows, tenants_outcome
 from cfa.reports.rendering.trend_charts import hours_chart, weeks_chart
-from fivenines_core.model.formatting import WHAT_IT_SEES, sample_note
+from fivenines_core.model.formatting import WHAT_IT_SEES, objective_percent, plural, sample_note
 from fivenines_core.model.unbroken import with_unbroken_values
 
 PAGE_ROWS = 1000
@@ -139,7 +139,6 @@ def _environment(report: Report) -> jinja2.Environment:
         "impact",
         "time_to_page",
         "interval",
-        "percent",
         "within",
     )
     filters: dict[str, Any] = {
@@ -148,6 +147,7 @@ def _environment(report: Report) -> jinja2.Environment:
         "local": report.span.format_time,
         "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
         "number": lambda value: f"{value:,}",
+        "objective_percent": objective_percent,
         "service_title": report.title_of,
         "off_seconds": lambda outage: layout.off_seconds(outage, report),
         "parts_line": lambda service: parts_line(report, service),
@@ -157,7 +157,7 @@ def _environment(report: Report) -> jinja2.Environment:
         "story": lambda page: layout.describe_failures(page, report),
     }
     environment.filters |= filters | {name: getattr(wording, name) for name in names}
-    environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
+    environment.globals |= {"wording": wording, "plural": plural, "strip": strip, "shade": shade, "SHADES": SHADES}
     environment.globals |= {"trend_wording": trend_wording, "weeks_chart": weeks_chart, "hours_chart": hours_chart}
     environment.globals |= {"source_chart": source_chart, "STROKES": STROKES, "WHAT_IT_SEES": WHAT_IT_SEES}
     environment.globals["strip_title"] = strip_title

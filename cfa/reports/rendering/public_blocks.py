@@ -9,7 +9,7 @@ from cfa.reports.rendering.gaps import gap_note
 from cfa.reports.rendering.public_days import Picture, picture_of
 from cfa.reports.rendering.public_durations import DurationFormat
 from cfa.reports.rendering.public_events import Event, counted_events, uncounted_events, why_counts_differ
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.formatting import join_names, objective_percent
 
 # "open" means that there is no verdict.
 Tone = Literal["met", "missed", "open"]
@@ -81,7 +81,7 @@ def requests_block(report: Report, total: TotalLine) -> Block:
     tone = _TONES.get(total.verdict, "open")
     ratio = NO_DATA if total.ratio is None else wording.against(total.ratio, total.objective)
     figures = [
-        Figure("Availability", ratio, f"{wording.goal(report)} {wording.percent(total.objective)}"),
+        Figure("Availability", ratio, f"{wording.goal(report)} {objective_percent(total.objective)}"),
         Figure("Failed requests", f"{total.bad:,}", f"of {total.n:,}"),
     ]
     notes = ["This service is judged by the share of its requests that succeeded."]
@@ -106,7 +106,7 @@ def _figures(report: Report, line: ServiceUptime, durations: DurationFormat) -> 
     mark = " (estimated)" if line.uptime_estimated else ""
     uptime = NO_DATA if line.uptime is None else wording.uptime(line, *durations.limits(line))
     downtime = NO_DATA if line.downtime_seconds is None else durations.downtime(line.downtime_seconds)
-    yield Figure(f"Uptime{mark}", uptime, f"{wording.goal(report)} {wording.percent(line.objective)}")
+    yield Figure(f"Uptime{mark}", uptime, f"{wording.goal(report)} {objective_percent(line.objective)}")
     yield Figure(f"Downtime{mark}", downtime, f"{durations.allowed(line.objective)} allowed")
     if line.credit:
         remark = "based on estimated downtime" if line.credit_rests_on_estimate else ""
@@ -198,7 +198,7 @@ def _only_watched_time_counts(line: ServiceUptime, durations: DurationFormat) ->
         share = wording.availability(watched, 1) if watched >= 0.001 else "less than 0.1 %"
         yield f"The figures cover the time that was monitored, which is {share} of the period."
     if seemingly_missed:
-        limit = wording.percent(max(seemingly_missed))
+        limit = objective_percent(max(seemingly_missed))
         yield (
             f"Over that shorter time the uptime is below {limit}. What decides is the downtime, which is within the "
             f"{durations.allowed(max(seemingly_missed))} that {limit} allows in the whole period."

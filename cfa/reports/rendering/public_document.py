@@ -10,7 +10,7 @@ from cfa.reports.rendering.public_blocks import Block, is_running, requests_bloc
 from cfa.reports.rendering.public_durations import DurationFormat
 from cfa.reports.rendering.public_opening import opening
 from fivenines_core.model.contracts import CreditTier, are_in_days
-from fivenines_core.model.formatting import sample_note
+from fivenines_core.model.formatting import objective_percent, sample_note
 from fivenines_core.wire.api_customers import CustomerLine
 
 Labelled = tuple[str, str]
@@ -162,7 +162,7 @@ def _tiers(report: Report, durations: DurationFormat) -> Iterator[Labelled]:
         return
     for tier in contract.credits:
         downtime = "any downtime" if tier.below == 1 else f"more than {durations.allowed(tier.below)} of downtime"
-        yield f"Uptime below {wording.percent(tier.below)} ({downtime})", _credit_of(tier)
+        yield f"Uptime below {objective_percent(tier.below)} ({downtime})", _credit_of(tier)
     if (most := contract.max_credit) is not None:
         is_in_days = are_in_days(contract.credits)
         label = "At most" if any(line.members for line in report.uptime) else "At most, for each service"

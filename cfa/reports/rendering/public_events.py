@@ -12,6 +12,7 @@ from cfa.reports.rendering.accounts import is_scattered
 from cfa.reports.rendering.public_durations import DurationFormat
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.contracts import Counting
+from fivenines_core.model.formatting import plural
 
 
 class Event(NamedTuple):
@@ -52,7 +53,7 @@ def counted_events(report: Report, line: ServiceUptime, durations: DurationForma
     events = [_outage(row, report) for row in listed]
     seconds = [row.downtime_seconds for row in listed]
     summed = {
-        wording.counted(len(by_length[most:]), "shorter outage"): by_length[most:],
+        plural(len(by_length[most:]), "shorter outage"): by_length[most:],
         _name_of_the_rest(report, line, len(by_length)): list(filter(is_scattered, rows)),
     }
     for what, group in summed.items():

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering import wording
 from cfa.reports.rendering.public_blocks import is_running
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.formatting import join_names, objective_percent
 
 MAX_NAMED = 3
 
@@ -16,7 +16,7 @@ def opening(report: Report) -> str:
 
 
 def _verdicts(report: Report) -> Iterator[str]:
-    target = f"the agreed uptime of {wording.percent(report.objective)}"
+    target = f"the agreed uptime of {objective_percent(report.objective)}"
     missed = [line for line in report.uptime if line.uptime_verdict == "missed"]
     met = [line for line in report.uptime if line.uptime_verdict == "met"]
     unjudged = [line for line in report.uptime if line.uptime_verdict not in ("met", "missed")]

@@ -10,6 +10,7 @@ from cfa.reports.rendering.gaps import doubt_about
 from cfa.reports.rendering.tables import Table, TableRow, Tone
 from cfa.uptime.service_gaps import could_miss
 from cfa.uptime.timeline import Verdict
+from fivenines_core.model.formatting import plural
 
 
 def services_table(
@@ -41,9 +42,9 @@ def _under_groups(rows: dict[str, TableRow], report: Report, most: int) -> list[
 def _group_row(group: GroupUptime, verdicts: Counter[Verdict | None]) -> TableRow:
     remarks = []
     if judged := verdicts["met"] + verdicts["missed"]:
-        remarks.append(f"{verdicts['met']:,} of {wording.counted(judged, 'service')} met the objective")
+        remarks.append(f"{verdicts['met']:,} of {plural(judged, 'service')} met the objective")
     if unjudged := len(group.services) - judged:
-        remarks.append(f"no verdict on {wording.counted(unjudged, 'service')}")
+        remarks.append(f"no verdict on {plural(unjudged, 'service')}")
     if group.uptime_estimated:
         remarks.append("estimated")
     figures = (wording.against(group.uptime), wording.downtime_in_brief(group), "")

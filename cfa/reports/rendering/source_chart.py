@@ -9,7 +9,7 @@ from typing import NamedTuple
 from cfa.reports.figures.strip import svg_text
 from cfa.reports.model.period import Period
 from cfa.reports.model.sources import SourceHistory
-from cfa.reports.rendering import wording
+from fivenines_core.model.formatting import objective_percent
 from fivenines_core.model.step_graph import axis_floor, step_path
 
 
@@ -46,7 +46,7 @@ def _uptime_axis(floor: float) -> Iterator[str]:
     for fraction in (0.0, 0.5, 1.0):
         y = fraction * _PLOT_HEIGHT
         yield f'<path d="M0,{y:g}H{_PLOT_WIDTH}" stroke="#7d858e" stroke-opacity=".3"/>'
-        yield svg_text(-8, y + 4, wording.percent(1 - fraction * (1 - floor)), "end")
+        yield svg_text(-8, y + 4, objective_percent(1 - fraction * (1 - floor)), "end")
 
 
 def _time_axis(source: SourceHistory, period: Period) -> Iterator[str]:

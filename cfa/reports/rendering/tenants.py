@@ -9,7 +9,7 @@ from cfa.reports.rendering import wording
 from cfa.reports.rendering.gaps import gaps_outcome
 from cfa.reports.rendering.public_durations import DurationFormat
 from fivenines_core.model.customer_wording import NOTHING
-from fivenines_core.model.formatting import join_names
+from fivenines_core.model.formatting import join_names, objective_percent, plural
 from fivenines_core.model.gap_wording import MAX_NAMED, time_range
 from fivenines_core.model.spans import clip, union
 from fivenines_core.wire.traffic import OTHER
@@ -52,9 +52,9 @@ def tenants_outcome(report: Report) -> str:
         for verdict, count in verdicts.items()
     ]
     allowed = DurationFormat(report).allowed(report.objective)
-    outcome = f"Target {wording.percent(report.objective)}, which allows {allowed}: {', '.join(counts)}"
+    outcome = f"Target {objective_percent(report.objective)}, which allows {allowed}: {', '.join(counts)}"
     if owed := sum(bool(line.credit) for line in lines):
-        outcome += f"; {wording.counted(owed, 'credit')} due"
+        outcome += f"; {plural(owed, 'credit')} due"
     if gaps := gaps_outcome(report):
         outcome += f"; {gaps}"
     return outcome

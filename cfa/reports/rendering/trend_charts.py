@@ -9,6 +9,7 @@ from cfa.reports.figures.strip import SHADES, svg_text
 from cfa.reports.model.trend_model import WEEKDAYS, ServiceTrend, WeekTrend
 from cfa.reports.rendering import trend_wording, wording
 from fivenines_core.model import uptime_wording
+from fivenines_core.model.formatting import objective_percent, plural
 
 _WIDTH, _HEIGHT = 420, 132
 _LABEL_HEIGHT = 12
@@ -31,7 +32,7 @@ def weeks_chart(trend: ServiceTrend) -> str:
         return min(bottom - 2, top + (bottom - top) * (1 - ratio) / axis_length)
 
     line = y_of(trend.objective)
-    labels = {line: wording.percent(trend.objective)}
+    labels = {line: objective_percent(trend.objective)}
     for ratio in (1.0, lowest):
         if abs(y_of(ratio) - line) >= _LABEL_HEIGHT:
             labels[y_of(ratio)] = wording.against(ratio, trend.objective)
@@ -72,7 +73,7 @@ def _tooltip(week: WeekTrend, objective: float) -> str:
     if week.is_below_so_far(objective):
         tooltip += "; below the objective, but watched too little for a verdict"
     if week.former_objective:
-        tooltip += f"; the objective was {wording.percent(week.former_objective)}"
+        tooltip += f"; the objective was {objective_percent(week.former_objective)}"
     return tooltip
 
 
@@ -88,7 +89,7 @@ def hours_chart(trend: ServiceTrend) -> str:
     elements += [
         f'<rect x="{left + hour.hour * column}" y="{WEEKDAYS.index(hour.weekday) * row}" width="{column - 1}" height="{row - 1}"'
         f' fill="#d1343f" fill-opacity="{0.15 + 0.85 * heat(hour.bad, trend.hours[0].bad):.2f}">'
-        f"<title>{hour.weekday} {hour.hour:02d}:00: {hour.bad:,} failed, in {wording.counted(hour.weeks, 'week')}</title></rect>"
+        f"<title>{hour.weekday} {hour.hour:02d}:00: {hour.bad:,} failed, in {plural(hour.weeks, 'week')}</title></rect>"
         for hour in trend.hours
     ]
     return _svg(f"Failed {trend_wording.unit(trend)}s by hour of the week", elements)

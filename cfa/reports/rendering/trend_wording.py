@@ -7,9 +7,9 @@ from math import ceil
 from zoneinfo import ZoneInfo
 
 from cfa.reports.model.trend_model import WEEKDAYS, BlipCost, DurationSummary, ResponseTimes, ServiceTrend, Trends
-from cfa.reports.rendering.wording import against, budget, counted
+from cfa.reports.rendering.wording import against, budget
 from fivenines_core.model import uptime_wording
-from fivenines_core.model.formatting import budget_percent, downtime_left, duration, join_names, percent
+from fivenines_core.model.formatting import budget_percent, downtime_left, duration, join_names, percent, plural
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import SHORT_OUTAGE_SECONDS
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -37,7 +37,7 @@ def span(trends: Trends) -> str:
     )
     begin = date(trends.start, trends) + (f" {first}" if first != last else "")
     return (
-        f"{counted(len(trends.weeks), 'week')}, {begin} to {date(trends.until - 1, trends)} {last} ({trends.time_zone})"
+        f"{plural(len(trends.weeks), 'week')}, {begin} to {date(trends.until - 1, trends)} {last} ({trends.time_zone})"
     )
 
 
@@ -59,7 +59,7 @@ def covered_time(trend: ServiceTrend, trends: Trends) -> str:
     """Name the time behind the :func:`headline`: ``12 weeks``, or ``the 4 min measured`` for a new service."""
     if trend.watched_seconds and trend.watched_seconds < BUDGET_SECONDS:
         return f"the {duration(trend.watched_seconds)} measured"
-    return counted(len(trends.weeks), "week")
+    return plural(len(trends.weeks), "week")
 
 
 def _none_lately(trend: ServiceTrend) -> str:
@@ -102,7 +102,7 @@ def facts(trend: ServiceTrend, trends: Trends) -> Iterator[tuple[str, str]]:
         yield "Useless pages", text
     if trend.has_uptime:
         share = against(trend.ratio, trend.objective)
-        yield f"{unit(trend).capitalize()}s", f"{share} of {counted(trend.good + trend.bad, unit(trend))} succeeded."
+        yield f"{unit(trend).capitalize()}s", f"{share} of {plural(trend.good + trend.bad, unit(trend))} succeeded."
 
 
 def warnings(trend: ServiceTrend, trends: Trends) -> Iterator[tuple[str, str]]:
@@ -129,7 +129,7 @@ def forecast(trend: ServiceTrend, trends: Trends) -> str:
     if outlook.recovers_at is not None:
         return f"{left}. Back within it by {date(outlook.recovers_at, trends)} if nothing else fails."
     if outlook.runs_out_at is not None:
-        days = counted(max(1, ceil((outlook.runs_out_at - trends.until) / DAY_SECONDS)), "day")
+        days = plural(max(1, ceil((outlook.runs_out_at - trends.until) / DAY_SECONDS)), "day")
         return (
             f"{left}. At the rate of the last 7 days it runs out within {days}, on {date(outlook.runs_out_at, trends)}."
         )
@@ -149,7 +149,7 @@ def recurring_hours(trend: ServiceTrend) -> str:
         for hour, names in list(days.items())[:MAX_NAMED_HOURS]
     ]
     if len(days) > MAX_NAMED_HOURS:
-        phrases.append(counted(len(days) - MAX_NAMED_HOURS, "more hour"))
+        phrases.append(plural(len(days) - MAX_NAMED_HOURS, "more hour"))
     share = sum(hour.bad for hour in recurring) / max(1, trend.bad)
     return f"In most weeks: {'; '.join(phrases)} ({percent(share)} of its failures)." if phrases else ""
 
@@ -176,7 +176,7 @@ def response_times(times: ResponseTimes) -> Iterator[tuple[str, str]]:
     if not times.pages:
         yield "Pages", "None."
         return
-    pages = counted(times.pages, "page")
+    pages = plural(times.pages, "page")
     if times.acknowledge is None:
         yield "Time to acknowledge", f"Nobody acknowledged the {pages if times.pages > 1 else 'page'}."
     else:
@@ -190,7 +190,7 @@ def response_times(times: ResponseTimes) -> Iterator[tuple[str, str]]:
 def _recovery(times: ResponseTimes) -> str:
     if times.recover is None:
         return "Not resolved yet."
-    pages = counted(times.pages, "page")
+    pages = plural(times.pages, "page")
     if unresolved := times.pages - times.recover.count:
         pages += f", {unresolved:,} of them not resolved yet"
     return f"{_durations(times.recover)} ({pages})."
@@ -214,7 +214,7 @@ def page_after(trend: ServiceTrend) -> str:
     if not advice.useless_pages:
         return _none_lately(trend)
     verb, them = ("was", "it") if advice.useless_pages == 1 else ("were", "them")
-    finding = f"{advice.useless_pages:,} of {counted(advice.pages, 'page')} in the last 30 days {verb} for {short}."
+    finding = f"{advice.useless_pages:,} of {plural(advice.pages, 'page')} in the last 30 days {verb} for {short}."
     if advice.suggested_seconds is None:
         wait = "Ten minutes after a short outage, page_after rises to" if advice.is_raised else "page_after is now"
         return f"{finding} {wait} {duration(advice.current_seconds)}, which would have spared {them}."

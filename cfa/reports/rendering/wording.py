@@ -175,7 +175,7 @@ def uptime_verdict(line: ServiceUptime, report: Report) -> str:
     """Return ``missed its objective of 99.9 %``, or why there is no verdict. A removed service's objective is not known."""
     if line.removed:
         return "removed"
-    objective = f"its objective of {percent(line.objective)}"
+    objective = f"its objective of {formatting.objective_percent(line.objective)}"
     if line.uptime_verdict == "not_enough_watched":
         return f"no verdict on {objective}: {why_no_verdict(line, report)}"
     verdict = f"{line.uptime_verdict} {objective}"
@@ -200,7 +200,7 @@ def rests_on_checks_alone(line: ServiceUptime, report: Report) -> bool:
 def _watched(line: Uptime) -> str:
     for size, unit in ((86_400, "day"), (3_600, "hour"), (60, "minute"), (1, "second")):
         if line.watched_seconds >= size:
-            return f"watched for only {counted(int(line.watched_seconds // size), unit)}"
+            return f"watched for only {formatting.plural(int(line.watched_seconds // size), unit)}"
     return "not watched"
 
 
@@ -217,11 +217,6 @@ def downtime_in_brief(line: ServiceUptime | GroupUptime) -> str:
 def share_in_time(line: LatencyLine) -> str:
     """Return text such as ``97.10 % within 500 ms``."""
     return f"{against(line.ratio, line.objective)} within {line.limit_ms:,} ms"
-
-
-def percent(ratio: float) -> str:
-    """Format an objective as a percentage, without rounding."""
-    return formatting.objective_percent(ratio)
 
 
 def against(ratio: float | None, *objectives: float) -> str:
@@ -275,17 +270,12 @@ def credit_cell(line: ServiceUptime | CustomerLine, if_unsettled: str) -> str:
     return if_unsettled if line.credit_is_minimum else "none"
 
 
-def counted(count: int, noun: str) -> str:
-    """Format a count with its noun: ``1 incident``, ``2 incidents``."""
-    return f"{count:,} {noun}" if count == 1 else f"{count:,} {noun}s"
-
-
 def describe_failed_requests(bad: int, n: int) -> str:
     """Return a sentence that states how many of ``n`` requests failed."""
     if not bad:
-        return f"None of {counted(n, 'request')} failed."
+        return f"None of {formatting.plural(n, 'request')} failed."
     if bad * 10 > n:
-        return f"{bad:,} of {counted(n, 'request')} failed."
+        return f"{bad:,} of {formatting.plural(n, 'request')} failed."
     two_significant_digits = float(f"{n / bad:.2g}")
     return f"About 1 in {two_significant_digits:,.0f} requests failed."
 
@@ -302,7 +292,7 @@ def within(bound_ms: float | None, slow_ms: float | None) -> str:
 
 def in_time(line: LatencyLine) -> str:
     """Return a sentence that states how many responses met the latency limit."""
-    return f"{against(line.ratio, line.objective)} of the responses came within {line.limit_ms:,} ms (promised {percent(line.objective)})."
+    return f"{against(line.ratio, line.objective)} of the responses came within {line.limit_ms:,} ms (promised {formatting.objective_percent(line.objective)})."
 
 
 def milliseconds(value: float | None) -> str:
@@ -328,7 +318,7 @@ def other_locations(lines: Sequence[LocationLine], objective: float) -> str:
         facts.append(f"{without_data:,} without data")
     if with_gaps := sum(1 for line in lines if line.n and line.unobserved_minutes):
         facts.append(f"{with_gaps:,} with gaps")
-    return f"{counted(len(lines), 'more location')}: {', '.join(facts)}"
+    return f"{formatting.plural(len(lines), 'more location')}: {', '.join(facts)}"
 
 
 def describe_locations(lines: Sequence[LocationLine], objective: float) -> str:
@@ -422,11 +412,11 @@ def outcome(kind: str, lines: Sequence[TotalLine], title_of: Callable[[str], str
     verdicts = Counter(line.verdict for line in lines)
     if len(lines) == 1:
         figure = f" {against(first.ratio, first.objective)}" if first.n else ""
-        return f"{title_of(first.scope)}{figure}, promised {percent(first.objective)}: {VERDICTS[first.verdict]}"
+        return f"{title_of(first.scope)}{figure}, promised {formatting.objective_percent(first.objective)}: {VERDICTS[first.verdict]}"
     labels = VERDICTS | {"not_enough_evidence": "without enough evidence"}
     missed = lines[: verdicts["breach"]]
     if len(missed) <= MAX_PHRASES:
         labels["breach"] += f" ({', '.join(title_of(line.scope) for line in missed)})"
-    return f"{counted(len(lines), kind)}: " + ", ".join(
+    return f"{formatting.plural(len(lines), kind)}: " + ", ".join(
         f"{count:,} {labels[verdict]}" for verdict, count in verdicts.items()
     )

@@ -7,7 +7,6 @@ from typing import Annotated
 import msgspec
 import typer
 
-from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.customers.doubts import doubt_lines
 from fivenines.commands.customers.options import PERIOD_FORMS, format_of, save
@@ -19,7 +18,7 @@ from fivenines.commands.shared.options_operators import CfaOption
 from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines.commands.shared.progress import spinner
 from fivenines_core.model import customer_wording
-from fivenines_core.model.formatting import duration
+from fivenines_core.model.formatting import duration, plural
 from fivenines_core.wire.api_customers import CustomerList
 
 NOTABLE_AGE_SECONDS = 60

@@ -8,7 +8,6 @@ from typing import Annotated
 import msgspec
 import typer
 
-from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.customers.doubts import doubt_lines
 from fivenines.commands.customers.options import FinishedMonthOption, period_or_last_month
@@ -25,6 +24,7 @@ from fivenines.commands.shared.options_operators import ByOption, CfaOption, ope
 from fivenines.commands.shared.output import FINDING, fail
 from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines_core.model.customer_wording import EXPLANATIONS, inexact_figures, silence
+from fivenines_core.model.formatting import plural
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.api_customers import SENDABLE, CustomerList, CustomerRow, SendBody
 

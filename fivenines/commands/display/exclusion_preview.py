@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from fivenines.commands.display.views import format_percent
+from dashboards.console.wording import percent
 from fivenines_core.model.customer_wording import credit_amount
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.plain_text import one_line
@@ -47,7 +47,7 @@ def _downtime(figures: Figures) -> str:
 
 
 def _uptime(figures: Figures) -> str:
-    text = format_percent(figures.uptime)
+    text = percent(figures.uptime)
     return f"{text} ({figures.uptime_verdict})" if figures.uptime_verdict in ("met", "missed") else text
 
 

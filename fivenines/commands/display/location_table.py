@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 
 from dashboards.console import ages, locations, wording
-from fivenines.commands.display.views import format_percent
 from fivenines_core.wire.by_location import ByLocation, LocationFigures
 
 NAME_WIDTH_MAX = 24
@@ -37,7 +36,7 @@ def _row(width: int, row: LocationFigures) -> str:
         return _columns(width, row.location, "no data", "", "", "")
     median, p99 = (wording.milliseconds(ms) for ms in (row.p50_ms, row.p99_ms))
     failed = f"{row.bad:,} of {row.good + row.bad:,}"
-    return _columns(width, row.location, format_percent(row.availability), median, p99, failed)
+    return _columns(width, row.location, wording.percent(row.availability), median, p99, failed)
 
 
 def _columns(width: int, name: str, availability: str, median: str, p99: str, failed: str) -> str:

@@ -17,12 +17,11 @@ from fivenines.commands.display.service_table import STATES, service_lines
 from fivenines.commands.display.views import (
     breakdown_table,
     escape_for_terminal,
-    format_percent,
     incident_title,
     overload_lines,
     render_matrix,
 )
-from fivenines_core.model.formatting import duration, local_time, objective_percent, sample_note
+from fivenines_core.model.formatting import duration, local_time, objective_percent, plural, sample_note
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, ServiceDetail, ServiceIncident, Services
@@ -137,7 +136,7 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
         yield from (_line(f"{label}: {text}") for label, text in jobs.facts(service.job, service.at, time_zone).items())
     if rule := page_rule(service):
         yield Text(rule)
-        blips = wording.plural(service.blips_total, "blip")
+        blips = plural(service.blips_total, "blip")
         yield _line(f"{blips} {period(service, time_zone)} (outages too short to page).")
     for blip in service.blips[:MAX_BLIPS]:
         began = blip.first_failure_at
@@ -190,7 +189,7 @@ def _source_lines(service: ServiceDetail) -> Iterator[Text]:
     if not service.sources:
         for source, counters in service.requests_by_source.items():
             failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
-            yield _line(f"{source.capitalize()}: {format_percent(counters.availability)}, {failed}.")
+            yield _line(f"{source.capitalize()}: {wording.percent(counters.availability)}, {failed}.")
 
 
 def _line(text: str, style: str = "") -> Text:

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from dashboards.console import jobs, overview
-from fivenines.commands.display.views import format_percent
+from dashboards.console.wording import percent
 from fivenines_core.model.formatting import budget_left, downtime_left, duration, objective_percent
 from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_services import Service
@@ -79,7 +79,7 @@ def _figures(service: Service, at: float) -> dict[str, str]:
         # The forecast assumes that the last hour's failures go on, so it would mislead once the service is healthy.
         if service.budget_ends_at and service.state != "ok":
             budget += f", gone in {_rough_duration(service.budget_ends_at - at)}"
-        return cells | {"ratio": format_percent(service.availability), "budget": budget}
+        return cells | {"ratio": percent(service.availability), "budget": budget}
     if service.downtime_seconds is None or service.downtime_allowed_seconds is None:
         return cells
     mark = "~" if service.uptime_estimated and not service.has_only_failures else ""

@@ -13,6 +13,7 @@ from cfa.reports.model.trend_model import WEEKDAYS, ServiceTrend, Trends, WeekTr
 from cfa.reports.rendering import trend_wording, wording
 from cfa.reports.rendering.trend_charts import heat
 from fivenines.commands.display.views import escape_for_terminal
+from fivenines_core.model.formatting import objective_percent, plural
 from fivenines_core.model.uptime_wording import all_failed
 
 BARS, SHADES = "▁▂▃▄▅▆▇█", "·░▒▓█"
@@ -64,7 +65,7 @@ def _overview(trends: Trends, width: int) -> Iterator[Text]:
     yield Text()
     if len(warned) > MAX_WARNED_SERVICES:
         yield from _wrap(
-            f"Findings for {wording.counted(len(warned) - MAX_WARNED_SERVICES, 'more service')} are not shown.", width
+            f"Findings for {plural(len(warned) - MAX_WARNED_SERVICES, 'more service')} are not shown.", width
         )
     yield Text("One service in detail: fivenines trends SERVICE", "dim")
 
@@ -104,7 +105,7 @@ def _cells(trend: ServiceTrend) -> list[Text]:
 
 def _detail(trend: ServiceTrend, trends: Trends, width: int) -> Iterator[Text]:
     title = f"{trend.title} (removed)" if trend.removed else trend.title
-    objective = wording.percent(trend.objective)
+    objective = objective_percent(trend.objective)
     yield from _wrap(f"{title}: {trend_wording.headline(trend)}, objective {objective}", width, "bold")
     counted_by = "" if trend.source == "canary" else f". Counted by: {wording.SOURCES[trend.source]}"
     yield from _wrap(trend_wording.span(trends) + counted_by, width, "dim")

@@ -28,7 +28,6 @@ from fivenines_core.model.formatting import (
     local_time,
     objective_percent,
     shown_percent,
-    uptime_percent,
 )
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.public_updates import numbered_updates
@@ -59,11 +58,6 @@ _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]"
 def escape_for_terminal(text: str) -> str:
     """Escape control characters and indent continuation lines, so that user text cannot pass for our own output."""
     return _CONTROL.sub(lambda match: ascii(match[0])[1:-1], text.replace("\r\n", "\n")).replace("\n", "\n      ")
-
-
-def format_percent(ratio: float | None) -> str:
-    """Format an uptime or availability, or return a dash if it is unknown."""
-    return wording.NOTHING if ratio is None else uptime_percent(ratio)
 
 
 def _new_table(title: str, padding: int = 1) -> Table:
@@ -197,7 +191,7 @@ def _format_cell(cell: Cell | None) -> Text:
     if cell is None or cell.availability is None:
         return Text(f"{sign}–", style=style)
     if cell.availability < 1:
-        return Text(f"{sign}{format_percent(cell.availability)}", style=style)
+        return Text(f"{sign}{wording.percent(cell.availability)}", style=style)
     p50 = cell.latency_ms_p50
     return Text(f"{sign}{p50:.0f}" if p50 is not None else sign, style=style)
 
@@ -293,7 +287,9 @@ def breakdown_table(service: ServiceDetail) -> Table:
             name += " ✖ refused now"
         rows.append((name, part.windows))
     for name, windows in rows:
-        table.add_row(Text(escape_for_terminal(name)), *(format_percent(windows[key].availability) for key in headings))
+        table.add_row(
+            Text(escape_for_terminal(name)), *(wording.percent(windows[key].availability) for key in headings)
+        )
     return table
 
 

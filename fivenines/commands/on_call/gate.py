@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 import typer
 
-from cfa.deployments.gate.terms import BAKE_SECONDS, TOLERANCE, percent
+from cfa.deployments.gate.terms import BAKE_SECONDS, TOLERANCE
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
@@ -19,6 +19,7 @@ from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option
 from fivenines.commands.shared.options_operators import CfaOption, escape_invalid_utf8
 from fivenines.commands.shared.output import JsonOption, fail, print_json
 from fivenines.commands.shared.times import format_time
+from fivenines_core.model.formatting import rounded_percent
 
 EXIT_STATUS = {"promote": 0, "roll_back": 1, "hold": 3}
 POLL_SECONDS, PROGRESS_SECONDS = 1.0, 10.0
@@ -138,7 +139,7 @@ def _format_evidence(evidence: dict[str, Any]) -> str:
         if evidence["baseline_total"]
         else "no baseline"
     )
-    return f"  {evidence['source']:<13} {criterion:<12} {observed:<14} {baseline:<26} allowed {percent(evidence['allowed']):<8} {evidence['result']}"
+    return f"  {evidence['source']:<13} {criterion:<12} {observed:<14} {baseline:<26} allowed {rounded_percent(evidence['allowed']):<8} {evidence['result']}"
 
 
 def _print_decision(response: dict[str, Any], as_json: bool) -> None:

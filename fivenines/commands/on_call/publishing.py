@@ -6,10 +6,10 @@ from collections.abc import Callable, Sequence
 import typer
 
 from dashboards.console.publishing import addressee_text, latest_update
-from dashboards.console.wording import plural
 from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.display.views import escape_for_terminal
 from fivenines.commands.shared.output import exit_on, fail
+from fivenines_core.model.formatting import plural
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_status_pages import Addressee, PageLink
 

@@ -16,8 +16,9 @@ from zoneinfo import ZoneInfo
 
 import typer
 
+from dashboards.console.wording import percent
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
-from fivenines.commands.display.views import escape_for_terminal, format_percent
+from fivenines.commands.display.views import escape_for_terminal
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance
 from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option
@@ -263,7 +264,7 @@ def availability(
 
 
 def _availability_line(row: dict[str, Any]) -> str:
-    ratio = "nothing seen" if row["availability"] is None else format_percent(row["availability"])
+    ratio = "nothing seen" if row["availability"] is None else percent(row["availability"])
     omitted = "".join(f", {row[name]:,} {name}" for name in ("recused", "excluded") if row[name])
     versions = ", ".join(f"{count} at version {number}" for number, count in row["versions"].items())
     return (

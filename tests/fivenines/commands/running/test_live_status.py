@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from fivenines.commands.display.views import format_percent, render_status
+from dashboards.console.wording import percent
+from fivenines.commands.display.views import render_status
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_status import Status
@@ -25,7 +26,7 @@ from fivenines_core.wire.api_status import Status
 )
 def test_a_ratio_is_never_rounded_up(ratio: float | None, shown: str) -> None:
     """What is not 100 % never reads 100 %, and nothing measured is a dash."""
-    assert format_percent(ratio) == shown
+    assert percent(ratio) == shown
 
 
 def status(**changes: Any) -> dict[str, Any]:
