@@ -165,7 +165,7 @@ def _with_imports(files: set[Path]) -> set[Path]:
     # The list grows during the loop, so the imports of each module that is found are followed too.
     for folder, file in pending:
         with suppress(OSError):  # ``copy_config`` reports an unreadable file
-            lines = re.findall(r"(?m)^\s*(?:from|import)\s(.*)", file.read_text(errors="replace"))
+            lines = re.findall(r"(?m)^\s*(?:lazy\s+)?(?:from|import)\s(.*)", file.read_text(errors="replace"))
             # Every word of an import statement is tried as the name of a module or a package.
             for name in set(re.findall(r"\w+", " ".join(lines))):
                 new = {*folder.glob(f"{name}.py"), *folder.glob(f"{name}/**/*.py")} - found

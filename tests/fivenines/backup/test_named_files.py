@@ -234,11 +234,12 @@ def test_a_file_that_is_left_out_is_named(fivenines, original, empty, name, reas
 @pytest.mark.slow
 def test_the_modules_that_a_python_check_imports_are_restored(fivenines, original, empty):
     (original / "fivenines.yaml").write_text("services: {shop: {python: 'probe.py:run'}}")
-    for name, text in {"probe": "import os, first", "first": "from second import x", "second": "", "other": ""}.items():
+    imports = {"probe": "import os, first", "first": "from second import x", "second": "lazy import third"}
+    for name, text in (imports | {"third": "", "other": ""}).items():
         (original / f"{name}.py").write_text(text)
     fivenines(original, "backup", "../backup.tar")
     fivenines(empty, "restore", "../backup.tar")
-    assert {path.stem for path in empty.glob("*.py")} == {"probe", "first", "second"}
+    assert {path.stem for path in empty.glob("*.py")} == {"probe", "first", "second", "third"}
 
 
 @pytest.mark.slow
