@@ -3,15 +3,12 @@
 import logging
 import ssl
 from collections.abc import Callable
-from time import monotonic
 
 from canary.client.response import MalformedHttp, Response
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.collector_link import CollectorLink, Dial, dial_directly
-from canary.reporting.older_collectors import NEWER_FIELDS, refused_field, without_fields
 from canary.reporting.transport import SendResult
 from fivenines_core.model.masking import without_secrets
-from fivenines_core.wire.codec import encode_batch
 from fivenines_core.wire.error_body import error_in
 
 logger = logging.getLogger("canary")
@@ -25,8 +22,6 @@ BATCH_HEADERS = "Content-Type: application/json\r\nDurability: relaxed\r\n"
 REJECTION_STATUSES = frozenset({400, 413, 422})
 NOT_STORED_ERRORS = frozenset({"busy", "unauthorized", "revoked", "wrong_location"})
 """Error codes that guarantee the batch was not stored. After ``storage_unavailable`` it may still have been."""
-OLD_COLLECTOR_SECONDS = 300.0
-"""How long batches are sent without a field after a collector of an older version has refused it."""
 
 
 class HttpTransport:
@@ -45,8 +40,6 @@ class HttpTransport:
     ) -> None:
         self.name = without_secrets(url)
         self._link = CollectorLink(url, token, dial or dial_directly(url, tls, CONNECT_TIMEOUT_SECONDS))
-        self._refused_at: dict[str, float] = {}
-        """For each field of a batch that this collector is too old to know, the monotonic time of its last refusal."""
         self._last_status = 200
 
     async def offer(self, bound: BoundBatch) -> SendResult:
@@ -56,19 +49,12 @@ class HttpTransport:
         except OSError as error:
             logger.debug("collector %s: %r", self.name, error)
             return SendResult.NOT_TAKEN
-        omitted = [name for name, at in self._refused_at.items() if monotonic() - at < OLD_COLLECTOR_SECONDS]
-        body = encode_batch(without_fields(bound.batch, omitted)) if omitted else bound.body
-        timeout_seconds = POST_TIMEOUT_SECONDS + len(body) / MIN_BYTES_PER_SECOND
+        timeout_seconds = POST_TIMEOUT_SECONDS + len(bound.body) / MIN_BYTES_PER_SECOND
         try:
-            response = await self._link.request("/v1/batches", timeout_seconds, body, BATCH_HEADERS)
+            response = await self._link.request("/v1/batches", timeout_seconds, bound.body, BATCH_HEADERS)
         except (OSError, MalformedHttp) as error:
             logger.debug("collector %s: %r", self.name, error)
             return SendResult.IN_DOUBT
-        refused = refused_field(response.body) if response.status == 400 else None
-        if refused is not None and refused not in omitted:
-            logger.warning("collector %s is too old to store %s; upgrade it", self.name, NEWER_FIELDS[refused])
-            self._refused_at[refused] = monotonic()
-            return await self.offer(bound)
         return self._interpret(response)
 
     async def probe(self) -> bool:

@@ -8,9 +8,7 @@ import asyncio
 import contextlib
 import logging
 import zlib
-from collections import Counter
 
-import msgspec
 lazy from nats.aio.client import Client
 lazy from nats.aio.msg import Msg
 lazy from nats.errors import ConnectionClosedError, Error, MaxPayloadError, NoRespondersError
@@ -20,10 +18,8 @@ lazy from nats.js.errors import APIError, NoStreamResponseError
 from canary.config.transport import JetStreamConfig
 from canary.reporting.backlog import BoundBatch
 from canary.reporting.confirmation_requests import RETRY_SECONDS, RequestHandler
-from canary.reporting.older_collectors import without_fields
 from canary.reporting.transport import SendResult
 from fivenines_core.io.nats_access import connect, require_packages
-from fivenines_core.wire.codec import Batch, encode_batch
 from fivenines_core.wire.confirmation import SUBJECT, decode_confirmation_requests
 
 logger = logging.getLogger("canary")
@@ -46,26 +42,10 @@ class JetStreamTransport:
         self._config = config
         self._client: Client | None = None
         self._stream: JetStreamContext | None = None
-        self._reports_sent = Counter[str]()
 
     async def offer(self, bound: BoundBatch) -> SendResult:
-        """Publish the batch and wait for the server's acknowledgement.
-
-        An older collector would discard a batch with the canary's report, and no response says so. The report
-        therefore follows in a batch of its own, numbered apart from the results.
-        """
-        batch = bound.batch
-        if batch.health is None or batch.health.report is None:
-            return await self._publish(batch, bound.body)
-        result = await self._publish(batch, encode_batch(without_fields(batch, {"report"})))
-        if result is SendResult.TAKEN:
-            boot, sequence = f"{batch.boot}.report", self._reports_sent[batch.boot] + 1
-            report = msgspec.structs.replace(batch, boot=boot, sequence=sequence, readings=(), unobserved=())
-            if await self._publish(report, encode_batch(report)) is SendResult.TAKEN:
-                self._reports_sent[batch.boot] += 1
-        return result
-
-    async def _publish(self, batch: Batch, body: bytes) -> SendResult:
+        """Publish the batch and wait for the server's acknowledgement."""
+        batch, body = bound.batch, bound.body
         try:
             stream = await self._ensure_connection()
         except (Error, OSError) as error:

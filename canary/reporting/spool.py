@@ -26,7 +26,7 @@ from canary.reporting.backlog import (
     summarize_dropped,
 )
 from canary.reporting.counts import BatchContent, readings_as_unobserved
-from fivenines_core.wire.codec import Batch, encode_batch
+from fivenines_core.wire.codec import Batch, encode_readings
 from fivenines_core.wire.series import Health, Reading, Unobserved
 
 FAILOVER_SECONDS = 0.3
@@ -217,7 +217,7 @@ class Spool:
         """Assign the batch to the stream, give it the stream's next sequence number, and store it."""
         stream.sequence += 1
         batch = msgspec.structs.replace(batch, boot=stream.boot, sequence=stream.sequence)
-        bound = BoundBatch(stream.name, batch, encode_batch(batch))
+        bound = BoundBatch(stream.name, batch, encode_readings(batch))
         self._storage.bind(bound, now=now, instead_of=instead_of.boot if instead_of else None)
         stream.current = _Offer(bound, now, doubtful=False)
 
@@ -270,7 +270,7 @@ class Spool:
     def _replace(self, offer: _Offer, unobserved: tuple[Unobserved, ...], now: float) -> None:
         """Replace a batch's contents with ``unobserved``, keeping its sequence number."""
         batch = msgspec.structs.replace(offer.bound.batch, readings=(), unobserved=unobserved, health=None)
-        offer.bound = BoundBatch(offer.bound.stream, batch, encode_batch(batch))
+        offer.bound = BoundBatch(offer.bound.stream, batch, encode_readings(batch))
         self._storage.bind(offer.bound, now=now)
 
     def _give_up_if_old(self, state: Stream, offer: _Offer, now: float) -> None:

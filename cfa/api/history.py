@@ -160,8 +160,7 @@ class HistoryApi:
         outcomes = await self._read_ledgers("tables", names, starts, cached.missing)
         now = self._engine.now()
         latencies = await self._read_ledgers("latency", names, starts, cached.missing)
-        # An older collector does not know this kind. That must not mark its other counts as missing.
-        left_out = await self._read_ledgers("left_out", names, starts, dict(cached.missing))
+        left_out = await self._read_ledgers("left_out", names, starts, cached.missing)
         incidents = await self._services.incidents(starts.start, _is_shaded)
         await self._services.uptime.refresh()
         calculator = self._services.uptime.calculator()
@@ -256,10 +255,7 @@ class HistoryApi:
         return has_checks or not is_probed
 
     async def _read_locations(self, cached: _CachedGraphs, name: str) -> list[LocationCounts] | None:
-        """Return a service's probes by location, or None if they would lack a collector that its graph includes.
-
-        That happens with an older collector, which does not know this query.
-        """
+        """Return a service's probes by location, or None if they would lack a collector that its graph includes."""
         checks = self._services.catalogue.checks_of(name)
         missing = dict(cached.missing)  # the reads add the collectors that fail
         cells = []

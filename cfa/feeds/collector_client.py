@@ -5,7 +5,6 @@ import contextlib
 import json
 import ssl
 from collections.abc import Callable
-from http import HTTPStatus
 from pathlib import Path
 
 import aiohttp
@@ -15,17 +14,19 @@ from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.io.http_client import http_session, read_within
 from fivenines_core.io.secret_file import bearer_header
 from fivenines_core.model.part_detail import PartDetail
-from fivenines_core.wire.codec import BY_PART_HEADER, IntervalRow, UnobservedRow, WireError, decode_feed
+from fivenines_core.wire.codec import IntervalRow, UnobservedRow, WireError, decode_feed
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.internal_problems import INTERNAL_PROBLEMS_PATH, InternalProblem, InternalProblemKind
 from fivenines_core.wire.series import FeedEntry
-from fivenines_core.wire.totals import COMPACT_HEADER, TRAFFIC_KINDS, Totals
+from fivenines_core.wire.totals import Totals
 
 RESPONSE_TIMEOUT_SECONDS = 5.0
 """The time allowed for a response beyond the requested long-poll wait."""
 LEDGER_TIMEOUT_SECONDS = 120.0
 CONNECT_SECONDS = 2.0
 MAX_RESPONSE_BYTES = 256 * 1024 * 1024
+_COMPACT_FORMS = {"Feed-By-Part": "1", "Totals-Compact": "1"}
+"""While a pair is upgraded, the other machine's collector may be of 0.7.0, which sends these forms only on request."""
 
 _decode_internal_problems = msgspec.json.Decoder(list[InternalProblem]).decode
 
@@ -61,17 +62,8 @@ class CollectorClient:
         """Fetch the sums of the ledger intervals that begin in ``[start, end)``; raise :class:`FeedUnavailable`."""
         query = {"kind": kind, "start": f"{start:.0f}", "end": f"{end:.0f}"}
         if parts != "all":
-            try:
-                return await self.fetch("/v1/totals", query | {"parts": parts}, LEDGER_TIMEOUT_SECONDS, Totals.decode)
-            except FeedUnavailable as error:
-                if error.status != HTTPStatus.BAD_REQUEST:  # an older collector does not know this parameter
-                    raise
-        try:
-            return await self.fetch("/v1/totals", query, LEDGER_TIMEOUT_SECONDS, Totals.decode)
-        except FeedUnavailable as error:
-            if error.status == HTTPStatus.BAD_REQUEST and kind in TRAFFIC_KINDS:  # nor does it know these kinds
-                return Totals.empty(kind)
-            raise
+            query["parts"] = parts
+        return await self.fetch("/v1/totals", query, LEDGER_TIMEOUT_SECONDS, Totals.decode)
 
     async def canary_intervals(self, start: float, end: float) -> list[IntervalRow]:
         """Fetch the canaries' counts of each series and interval; raise :class:`FeedUnavailable`."""
@@ -107,8 +99,7 @@ class CollectorClient:
 
     async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:
         try:
-            # These two headers tell the collector that this client can read its newer, more compact formats.
-            headers = bearer_header(self._token_file) | {BY_PART_HEADER: "1", COMPACT_HEADER: "1"}
+            headers = bearer_header(self._token_file) | _COMPACT_FORMS
             timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=self._connect_seconds)
             async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as response:
                 body = await read_within(response, MAX_RESPONSE_BYTES)
@@ -122,7 +113,7 @@ class CollectorClient:
             raise FeedGap(_parse_oldest_cursor(body))
         if response.status not in (200, 204):
             excerpt = body[:200].decode(errors="replace")
-            raise FeedUnavailable(f"HTTP {response.status}: {excerpt}", status=response.status)
+            raise FeedUnavailable(f"HTTP {response.status}: {excerpt}")
         return body
 
 

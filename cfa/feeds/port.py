@@ -11,11 +11,6 @@ from fivenines_core.wire.series import FeedEntry
 class FeedUnavailable(Exception):
     """The collector did not respond, or its response was invalid; the message gives the reason."""
 
-    def __init__(self, reason: str, *, status: int | None = None) -> None:
-        super().__init__(reason)
-        self.status = status
-        """The HTTP status, if the collector responded with an error."""
-
 
 class FeedGap(Exception):
     """The entries after the cursor are no longer retained; ``oldest`` is the first that is."""

@@ -4,7 +4,7 @@
 with ``"seconds": 0`` releases the lease. The epoch is a number that grows with each new holder.
 
 Alarm engines that have only the read token share a secret key, and send it in the header ``Lease-Key`` so that other
-readers cannot take their lease. Older collectors ignore that header. The rules are in :mod:`collector.api.lease`.
+readers cannot take their lease. The rules are in :mod:`collector.api.lease`.
 """
 
 import time

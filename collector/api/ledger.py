@@ -35,9 +35,7 @@ from collector.queries.service_points import ServicePoints
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_scopes import stored_filter
 from fivenines_core.model.plain_text import without_controls
-from fivenines_core.wire.packed_integers import pack_compact, pack_plain
 from fivenines_core.wire.progress import UNSTORED_PATH, Unstored
-from fivenines_core.wire.totals import COMPACT_HEADER
 
 _TEXT = Annotated[str, msgspec.Meta(min_length=1, max_length=1024)]
 
@@ -78,8 +76,7 @@ class LedgerApi:
         totals = await self._reader.totals(
             params.kind, params.start, params.end, params.parts, version=params.version, where=dict(params.where)
         )
-        pack = pack_compact if COMPACT_HEADER in request.headers else pack_plain
-        body = await asyncio.to_thread(totals.encode, pack)
+        body = await asyncio.to_thread(totals.encode)
         return web.Response(body=body, content_type="application/json")
 
     async def get_availability(self, request: web.Request) -> web.Response:

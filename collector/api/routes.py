@@ -19,7 +19,6 @@ from prometheus_client.registry import Collector
 from collector.api import parameters as query
 from collector.api.backlogs import BacklogQueue
 from collector.api.confirmations import ConfirmationApi
-from collector.api.expanded_feed import expand_entries
 from collector.api.http import answer_expect, render_metrics
 from collector.api.leases import PATH as LEASE_PATH
 from collector.api.leases import LeaseApi
@@ -67,15 +66,6 @@ _QUERIES_WITHOUT_COMMIT = frozenset(
     }
 )
 """Most other queries make the ledger commit its pending results first, so that they see every accepted batch."""
-
-_DEFAULT_PROBLEM_KINDS = (
-    "cannot_store,disk_nearly_full,out_of_files,backup_failed,evaluation_failed,engine_name_taken,component_failed,"
-    "replicas_indistinct,data_damaged,state_lost"
-)
-"""The kinds of internal problem that are reported to an older alarm engine, which does not say which kinds it knows.
-
-Never add one: such an engine refuses the whole list if it holds an unknown kind.
-"""
 
 
 def _error_response(status: int, code: str, detail: str, **extra: Any) -> web.Response:
@@ -295,12 +285,8 @@ class CollectorApi:
         oldest, entries = await self._reader.feed.read(params.after, params.limit)
         if oldest is not None and params.after < oldest - 1:
             return self._gone_response(oldest, "older entries are not kept any more")
-        # A reader without this header gets a reading for each tenant or route, in place of the compact ``by_part``.
-        if codec.BY_PART_HEADER not in request.headers:
-            entries = await asyncio.to_thread(expand_entries, entries)
-        else:
-            # The tallies, from which leads are found, are kept only in memory and so are not in the stored entries.
-            entries = list(map(self._writer.tallies.added_to, entries))
+        # The tallies, from which leads are found, are kept only in memory and so are not in the stored entries.
+        entries = list(map(self._writer.tallies.added_to, entries))
         return web.Response(body=b"[" + b",".join(entries) + b"]", content_type="application/json")
 
     async def _read_issued_cursor(self) -> int:
@@ -361,8 +347,11 @@ class CollectorApi:
 
 
 async def _get_internal_problems(request: web.Request) -> web.StreamResponse:
-    kinds = request.query.get("kinds", _DEFAULT_PROBLEM_KINDS).split(",")
-    return json_response([problem for problem in INTERNAL_PROBLEMS.reports() if problem.kind in kinds])
+    problems = INTERNAL_PROBLEMS.reports()
+    if "kinds" in request.query:
+        kinds = request.query["kinds"].split(",")
+        problems = [problem for problem in problems if problem.kind in kinds]
+    return json_response(problems)
 
 
 async def _stream_rows(request: web.Request, chunks: AsyncIterator[list[Any]]) -> web.StreamResponse:

@@ -13,7 +13,7 @@ class CanaryNameServers:
     def record_batch(self, batch: Batch) -> None:
         """Pass on only a change. A canary that looks up no names would contradict other processes on its machine."""
         report = batch.health.report if batch.health else None
-        if report is None or not report.machine:  # canaries up to 0.6.0 name no machine
+        if report is None:
             return
         if self._silent.get(batch.host) != report.silent_name_servers:
             self._silent[batch.host] = report.silent_name_servers

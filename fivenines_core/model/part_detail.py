@@ -9,7 +9,7 @@ from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.part import SUM_OF_PARTS, Part
 
 PartDetail = Literal["all", "large", "failing", "summed"]
-"""What the ledger may leave out. An older collector and the Parquet files always give ``all``, which readers accept.
+"""What the ledger may leave out. The Parquet files always give ``all``, which readers accept.
 
 * ``all``: nothing.
 * ``large``: a service with more than ``MAX_SEPARATE_PARTS`` has its small parts added up, under :func:`small_parts_of`.

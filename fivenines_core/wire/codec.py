@@ -7,8 +7,8 @@ The endpoints take a bearer token in ``Authorization`` if one is configured:
   busy. A sender with ``Durability: relaxed`` must send one batch at a time, in order.
 * ``GET /v1/feed?after=CURSOR&limit=N&wait=SECONDS`` → JSON list of :class:`~fivenines_core.wire.series.FeedEntry`,
   oldest first. Waits up to ``wait`` seconds for the first one. 410 if ``after`` is older than the retained entries
-  (``{"oldest": cursor}``). Only a request with ``BY_PART_HEADER`` gets ``by_part``; others get a reading for each part.
-  Cursors increase, may skip numbers, and are never reused. After a 410, continue from ``oldest - 1``.
+  (``{"oldest": cursor}``). Cursors increase, may skip numbers, and are never reused. After a 410, continue from
+  ``oldest - 1``.
 * ``GET /v1/intervals?start=EPOCH&end=EPOCH[&vantage=…][&by=zone,endpoint][&version=N]`` → JSON list of
   :class:`IntervalRow`, ordered by ``start``. ``by`` sums over the other dimensions, which are then null or ""; source,
   operation and level are always kept. ``version`` selects the newest version up to N. A sealed version never changes; 0
@@ -30,8 +30,6 @@ from fivenines_core.wire.series import FeedEntry, Health, Reading, Series, Unobs
 
 MAX_BODY_BYTES = 4 * 1024 * 1024
 MAX_READINGS_PER_BATCH = 10_000
-BY_PART_HEADER = "Feed-By-Part"
-"""Asks for feed entries with ``by_part``. It is a header because an older collector refuses an unknown parameter."""
 
 
 class Batch(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -122,12 +120,6 @@ class WireError(ValueError):
 def encode(value: object) -> bytes:
     """Encode any message as JSON."""
     return msgspec.json.encode(value)
-
-
-def encode_batch(batch: Batch) -> bytes:
-    """Encode a batch without the defaults of newer fields, which an older collector refuses whatever their value."""
-    # Replacing bytes cannot damage a text value, because quotes within a JSON string are escaped and would not match.
-    return encode_readings(batch).replace(b',"attributes":null', b"").replace(b',"report":null', b"")
 
 
 def encode_readings(message: Batch | FeedEntry) -> bytes:

@@ -1,11 +1,9 @@
-"""Compress a column of integers, in a plain or in a compact form (pure).
+"""Compress a column of integers (pure).
 
-The *plain* form is deflated little-endian 64-bit integers, which every release reads. The *compact* form is one byte
-with the width of an integer, and then a zstd frame of integers that are no wider than the column needs. Most counts fit
-one or two bytes, so it is several times quicker to write and to read.
+A packed column is one byte with the width of an integer, and then a zstd frame of integers that are no wider than the
+column needs. Most counts fit one or two bytes, which are several times quicker to write and to read than eight.
 """
 
-import zlib
 from compression import zstd
 
 import msgspec
@@ -15,16 +13,11 @@ from numpy.typing import NDArray
 from fivenines_core.wire.compression import compress
 
 _WIDTHS = (1, 2, 4, 8)
-"""The possible widths in bytes. zlib's output never begins with such a byte, so the first byte tells the forms apart."""
+"""The possible widths in bytes."""
 
 
-def pack_plain(column: NDArray[np.int64]) -> bytes:
-    """Return a column in the plain form."""
-    return zlib.compress(column.astype("<i8").tobytes(), 1)
-
-
-def pack_compact(column: NDArray[np.int64]) -> bytes:
-    """Return a column in the compact form."""
+def pack(column: NDArray[np.int64]) -> bytes:
+    """Return the packed column."""
     # A negative n needs as many bits as -1 - n: -128 fits one byte, as 127 does. One more bit holds the sign.
     largest = max(int(column.max(initial=0)), -1 - int(column.min(initial=0)))
     width = next(width for width in _WIDTHS if largest.bit_length() < 8 * width)
@@ -32,18 +25,18 @@ def pack_compact(column: NDArray[np.int64]) -> bytes:
 
 
 def unpack(packed: bytes) -> NDArray[np.signedinteger]:
-    """Return a column from either form, with integers as wide as they were packed. Raises ValueError."""
+    """Return a column, with integers as wide as they were packed. Raises ValueError."""
+    if not packed or packed[0] not in _WIDTHS:
+        raise ValueError("damaged column of integers: it does not begin with a width")
     try:
-        if packed[0] in _WIDTHS:
-            return np.frombuffer(zstd.decompress(packed[1:]), f"<i{packed[0]}")
-        return np.frombuffer(zlib.decompress(packed), "<i8")
-    except (IndexError, zstd.ZstdError, zlib.error) as error:
+        return np.frombuffer(zstd.decompress(packed[1:]), f"<i{packed[0]}")
+    except zstd.ZstdError as error:
         raise ValueError(f"damaged column of integers: {error}") from error
 
 
 def pack_columns(table: NDArray[np.int64]) -> bytes:
-    """Return a table, whose first index is the column, with each column in the compact form."""
-    return msgspec.msgpack.encode([pack_compact(column) for column in table])
+    """Return a table, whose first index is the column, with each column packed."""
+    return msgspec.msgpack.encode([pack(column) for column in table])
 
 
 def unpack_columns(packed: bytes) -> NDArray[np.int64]:

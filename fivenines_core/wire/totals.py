@@ -12,7 +12,7 @@ in which each column is base64 of packed integers (:mod:`fivenines_core.wire.pac
 less detail of tenants and routes (:mod:`fivenines_core.model.part_detail`).
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Self
@@ -25,7 +25,7 @@ from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import BAD, Level, OperationClass, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import BUCKETS, LATENCY_COLUMNS, OUTCOME_COLUMNS, OUTCOMES
-from fivenines_core.wire.packed_integers import pack_plain, unpack
+from fivenines_core.wire.packed_integers import pack, unpack
 from fivenines_core.wire.part import Part, parse_part
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.slots import SLOT_COLUMNS
@@ -42,15 +42,10 @@ KINDS = {
 """The column names of each kind of totals."""
 
 TRAFFIC_KINDS = ("hosts", "slots")
-"""The kinds that collectors up to 0.4.0 do not know. They can be neither filtered nor read in an earlier version."""
+"""The kinds that are only about real requests. They take no filters, and no ``version``."""
 
 UNSEALED = 0
 """The version of counts that may still change. The sealed versions of an interval count from 1."""
-
-COMPACT_HEADER = "Totals-Compact"
-"""A request with this header gets compact columns, which readers up to 0.5.0 do not know."""
-
-type Packing = Callable[[Ints], bytes]
 
 
 class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -74,7 +69,7 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     untrusted: bool = msgspec.field(name="recused", default=False)
     excluded: bool = False
     host: str | msgspec.UnsetType = msgspec.UNSET
-    """Set only in the kind ``hosts``. Other kinds leave it out of their JSON, as older readers refuse an unknown field."""
+    """Set only in the kind ``hosts``. Other kinds leave it out of their JSON."""
 
     @property
     def part(self) -> Part | None:
@@ -126,11 +121,11 @@ class Totals:
         none = np.zeros(0, dtype=np.int64)
         return cls(kind, (), none, none, none, np.zeros((len(KINDS[kind]), 0), dtype=np.int64))
 
-    def encode(self, pack: Packing = pack_plain) -> bytes:
+    def encode(self) -> bytes:
         """Encode the totals as JSON with compressed columns."""
         columns = {"key": self.key, "start": self.start, "version": self.version}
         columns |= dict(zip(KINDS[self.kind], self.counts, strict=True))
-        packed = {name: pack(each) if each.any() else _pack_zeros(len(each), pack) for name, each in columns.items()}
+        packed = {name: pack(each) if each.any() else _pack_zeros(len(each)) for name, each in columns.items()}
         return msgspec.json.encode(_EncodedTotals(self.kind, self.keys, packed))
 
     @classmethod
@@ -173,7 +168,7 @@ class Totals:
 
 
 @lru_cache(maxsize=1)
-def _pack_zeros(length: int, pack: Packing) -> bytes:
+def _pack_zeros(length: int) -> bytes:
     """Pack a column of zeros only once: most outcomes and latency buckets never occur."""
     return pack(np.zeros(length, dtype=np.int64))
 

@@ -264,7 +264,6 @@ class FakeCollector:
         self.arrivals: list[Batch] = []
         self.statuses: list[int] = []
         self.lose_answers = 0
-        self.knows_attributes = self.knows_report = True
         self.tokens: list[str | None] = []
         self.url = ""
         self.server: asyncio.Server | None = None
@@ -284,12 +283,6 @@ class FakeCollector:
                     writer.write(f"HTTP/1.1 {status} X\r\nContent-Length: 2\r\n\r\n{{}}".encode())
                     continue
                 self.tokens.append(headers.get("authorization"))
-                known = {b"attributes": self.knows_attributes, b"report": self.knows_report}
-                if name := next((name for name in known if not known[name] and b'"%b":' % name in body), None):
-                    # as release 5dc1857 responds
-                    out = b'{"error":"unknown_field","detail":"body: Object contains unknown field `%b` - at"}' % name
-                    writer.write(f"HTTP/1.1 400 X\r\nContent-Length: {len(out)}\r\n\r\n".encode() + out)
-                    continue
                 status = self.statuses.pop(0) if self.statuses else 200
                 if status == 200:
                     self.take(decode_batch(body))

@@ -11,7 +11,7 @@ from collector.clients.streams import SECOND_NS, StreamPoint, StreamTracker, dig
 from collector.config.customers import CustomersConfig
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
-from fivenines_core.wire.codec import Batch, decode_batch, encode_batch
+from fivenines_core.wire.codec import Batch, decode_batch, encode_readings
 from fivenines_core.wire.series import Reading, Series
 from tests.collector.scrape.service_ledger import Ledger
 
@@ -24,9 +24,9 @@ def batch_covering(seconds):
     return Batch(host="web", zone="", boot="one", sequence=1, sent_at=reading.at, readings=(reading,))
 
 
-def test_a_single_second_is_not_sent_because_an_older_collector_would_refuse_it():
-    assert b"covered_seconds" not in encode_batch(batch_covering(1))
-    assert decode_batch(encode_batch(batch_covering(15))).readings[0].covered_seconds == 15
+def test_a_single_second_is_not_sent_because_it_is_the_default():
+    assert b"covered_seconds" not in encode_readings(batch_covering(1))
+    assert decode_batch(encode_readings(batch_covering(15))).readings[0].covered_seconds == 15
 
 
 @pytest.mark.parametrize("seconds", [0, 1.5, 86_401], ids=["zero", "a fraction", "more than a day"])

@@ -85,7 +85,7 @@ class Location(msgspec.Struct):
 
     @property
     def reports(self) -> list[CanaryReport]:
-        """The reports of its hosts. Canaries of older releases send none."""
+        """The reports of its hosts. A host's first batches may have none."""
         return [host.report for host in self.hosts.values() if host.report]
 
     @property

@@ -3,13 +3,11 @@
 import contextlib
 import json
 from collections.abc import AsyncIterator
-from http import HTTPStatus
 
 import msgspec
 
 from cfa.config import CfaConfig
 from cfa.feeds.collector_client import RESPONSE_TIMEOUT_SECONDS, CollectorClient
-from cfa.feeds.port import FeedUnavailable
 from cfa.reports.generating.fetching import REPORT_CONNECT_SECONDS, REPORT_TIMEOUT_SECONDS
 from cfa.services.ledgers import CombinedLedgers
 from fivenines_core.io.client_tls import collector_tls
@@ -52,12 +50,7 @@ async def fetch_unstored(config: CfaConfig, start: float, end: float) -> Unstore
     unstored = Unstored()
     for url in config.ledger_urls:
         async with _connect(config, url) as collector:
-            try:
-                own = await collector.fetch(UNSTORED_PATH, span, REPORT_TIMEOUT_SECONDS, _decode_unstored)
-            except FeedUnavailable as error:
-                if error.status == HTTPStatus.NOT_FOUND:  # an older collector does not know the query
-                    continue
-                raise
+            own = await collector.fetch(UNSTORED_PATH, span, REPORT_TIMEOUT_SECONDS, _decode_unstored)
         unstored = Unstored(unstored.sources | own.sources, unstored.problem or own.problem)
     return unstored
 

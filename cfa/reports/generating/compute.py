@@ -18,12 +18,10 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Sequence
 from copy import replace
-from http import HTTPStatus
 
 import numpy as np
 
 from cfa.config import CfaConfig
-from cfa.feeds.port import FeedUnavailable
 from cfa.reports.contracts.judging import judged_by_contract
 from cfa.reports.contracts.periods import contract_of_report, is_customer_in
 from cfa.reports.figures.aggregate import IntervalAggregator
@@ -176,16 +174,11 @@ async def _read_period(
 
 async def _read_latency_and_locations(ledger: LedgerSource, bins: ReportBins, start: int, end: int) -> Totals:
     """Add the services' sums by location to ``bins``, and return the latency histograms, which are part of those sums."""
-    if bins.has_services:
-        try:
-            by_location = await ledger.totals("locations", start, end, "large")
-        except FeedUnavailable as error:
-            if error.status != HTTPStatus.BAD_REQUEST:  # an older collector does not know this kind
-                raise
-        else:
-            bins.locations.add(by_location)
-            return _latency_of(by_location)
-    return await ledger.totals("latency", start, end, "large")
+    if not bins.has_services:
+        return await ledger.totals("latency", start, end, "large")
+    by_location = await ledger.totals("locations", start, end, "large")
+    bins.locations.add(by_location)
+    return _latency_of(by_location)
 
 
 def _latency_of(by_location: Totals) -> Totals:

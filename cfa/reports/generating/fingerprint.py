@@ -36,7 +36,7 @@ async def fingerprint_of(order: Order, until: float, *more_inputs: object) -> by
         revisions = await fetch_revisions(order.config, since, until)
         async with open_collectors(order.config) as ledgers:
             exclusions = [each for each in await ledgers.excluded_times() if each.start < until]
-    except FeedUnavailable:  # as from a collector of 0.4.0, which does not know the query
+    except FeedUnavailable:
         return None
     if None in revisions:
         return None

@@ -6,16 +6,14 @@ import pytest
 from msgspec import structs
 
 from canary.config import CanaryConfig
-from canary.reporting.backlog import BoundBatch
 from canary.reporting.counts import BatchContent
-from canary.reporting.http import HttpTransport
 from canary.reporting.own_report import ReportTimer, build_report
 from canary.reporting.spool import Spool
 from canary.reporting.transport import SendResult
 from collector.ingest import shape
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.canary_report import REPORT_SECONDS, CanaryReport, UnusableCheck
-from fivenines_core.wire.codec import Batch, encode_batch
+from fivenines_core.wire.codec import Batch, encode_readings
 from fivenines_core.wire.series import Health
 from tests.canary.reporting.transports import transport_rig, until
 from tests.canary.running.fake_stack import free_ports, running
@@ -43,26 +41,16 @@ def test_long_texts_fit_the_collectors_limits():
     unusable = [UnusableCheck(check="c" * 999, reason="cannot_prepare", detail="\udcff" + "d" * 9999)] * 50
     report = build_report(CanaryConfig(), "z", "1", unusable)
     shape.check(
-        encode_batch(
+        encode_readings(
             Batch(host="h", zone="z", boot="b", sequence=1, sent_at=0, health=structs.replace(HEALTH, report=report))
         )
     )
     assert (report.unusable_count, len(report.unusable)) == (50, 20)
 
 
-async def test_an_older_collector_gets_the_results_without_the_report():
-    batch = make_batch(health=structs.replace(HEALTH, report=REPORT))
-    async with collector_server() as collector:
-        collector.knows_report = False
-        transport = HttpTransport(collector.url, lambda: None)
-        assert await transport.offer(BoundBatch("", batch, encode_batch(batch))) is SendResult.TAKEN
-        await transport.close()
-    assert (collector.readings(), collector.batches[0].health) == (list(batch.readings), HEALTH)
-
-
 @pytest.mark.peer
 @pytest.mark.slow
-async def test_with_jetstream_the_report_follows_in_a_batch_of_its_own(tmp_path):
+async def test_with_jetstream_the_report_arrives_with_the_results(tmp_path):
     batch = make_batch()
     batch = make_batch(
         health=structs.replace(HEALTH, host=batch.host, zone=batch.zone, at=batch.sent_at, report=REPORT)
@@ -71,15 +59,12 @@ async def test_with_jetstream_the_report_follows_in_a_batch_of_its_own(tmp_path)
         assert await link.offer(batch) is SendResult.TAKEN
         entries = []
 
-        async def both_arrived():
+        async def has_arrived():
             _, entries[:] = await client.get("/v1/feed?after=0")
-            return len(entries) == 2
+            return bool(entries)
 
-        await until(both_arrived, 60)
-    assert [(len(entry["readings"]), bool(entry["health"][0].get("report"))) for entry in entries] == [
-        (1, False),
-        (0, True),
-    ]
+        await until(has_arrived, 60)
+    assert [(len(entry["readings"]), bool(entry["health"][0].get("report"))) for entry in entries] == [(1, True)]
 
 
 @pytest.mark.slow

@@ -91,18 +91,13 @@ async def test_a_refused_batch_does_not_block_those_after_it() -> None:
         assert [b.sequence for b in collector.batches] == list(range(1, len(collector.batches) + 1))
 
 
-async def test_an_older_collector_gets_every_failure_without_its_attributes() -> None:
-    """It rejects a batch with an unknown field, and a lost failure would never page."""
-    failures = [observation(1.0), structs.replace(observation(2.0), attributes={"body": ',"attributes":null'})]
-    for knows_attributes, expected in ((True, failures), (False, [observation(1.0), observation(2.0)])):
-        async with collector_server() as collector, reporting(collector.url) as (tally, reporter):
-            collector.knows_attributes = knows_attributes
-            for count, failure in enumerate(failures, 1):
-                tally.failure(series(), failure)
-                reporter.flush_now()
-                await collector.until(lambda count=count: len(collector.readings()) == count)
-        assert [reading.failures[0] for reading in collector.readings()] == expected
-        assert not any(batch.unobserved for batch in collector.batches)
+async def test_a_failure_arrives_with_its_attributes_even_if_they_look_like_a_default() -> None:
+    failure = structs.replace(observation(2.0), attributes={"body": ',"refusals":null'})
+    async with collector_server() as collector, reporting(collector.url) as (tally, reporter):
+        tally.failure(series(), failure)
+        reporter.flush_now()
+        await collector.until(lambda: bool(collector.readings()))
+    assert [reading.failures for reading in collector.readings()] == [(failure,)]
 
 
 async def test_a_lost_response_delays_no_other_batch() -> None:

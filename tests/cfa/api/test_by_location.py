@@ -185,11 +185,6 @@ async def report_without_locations(status):
         return await compute_report(CfaConfig(), DAY, ledgers, (), DAY.end + 1000)
 
 
-async def test_an_older_collector_still_gives_a_report():
-    report = await report_without_locations(status=400)
-    assert (report.totals[0].n, report.summaries[-1].p99_ms, report.locations) == (5, 20, ())
-
-
-async def test_a_failing_collector_is_not_taken_for_an_older_one():
+async def test_a_collector_that_fails_one_query_gives_no_report():
     with pytest.raises(FeedUnavailable, match="HTTP 503"):
         await report_without_locations(status=503)

@@ -1,4 +1,4 @@
-"""Several collectors, of this release or an older one, are read as one ledger."""
+"""Several collectors are read as one ledger."""
 
 import contextlib
 import time
@@ -7,7 +7,6 @@ import pytest
 
 from cfa.feeds.collector_client import CollectorClient
 from cfa.services.ledgers import CombinedLedgers
-from collector.api import parameters
 from collector.config import CollectorConfig
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.interval import interval_of
@@ -70,8 +69,6 @@ async def test_a_failing_part_has_its_successes_from_every_collector(collector_w
 
 
 @pytest.mark.parametrize("kind", TRAFFIC_KINDS)
-async def test_a_collector_that_does_not_know_a_kind_has_no_rows_of_it(collector_with, monkeypatch, kind):
+async def test_the_kinds_about_real_requests_are_read(collector_with, kind):
     collector = await collector_with(counted("api/acme", START, 1, 2))
     assert (await collector.totals(kind, START, END, "large")).start.tolist() == [START]
-    monkeypatch.setattr(parameters, "KINDS", ["tables"])
-    assert (await collector.totals(kind, START, END, "large")).start.tolist() == []

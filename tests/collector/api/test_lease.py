@@ -78,9 +78,9 @@ def test_readers_cannot_take_all_names(pair: Claim) -> None:
     assert leases.acquire("j", "a", **request, claim=pair).granted
 
 
-def test_an_older_alarm_engine_leads_until_an_upgraded_one_asks() -> None:
+def test_a_reader_without_a_key_leads_until_one_with_a_key_asks() -> None:
     """Without a key, the read token gets the lease, and loses it to an engine with a key."""
     leases, request = Leases(0.0), {"seconds": 6, "epoch": 0, "at": 100.0, "wall": 1.0}
-    old, new = Claim(may_write=False), Claim(may_write=False, key="ours")
-    turns = [("a", old), ("b", old), ("b", new), ("a", old)]
+    plain, keyed = Claim(may_write=False), Claim(may_write=False, key="ours")
+    turns = [("a", plain), ("b", plain), ("b", keyed), ("a", plain)]
     assert [leases.acquire("j", who, **request, claim=claim).holder for who, claim in turns] == ["a", "a", "b", "b"]

@@ -1,10 +1,7 @@
 """The ledger API: sums, availability, exclusions, validation and authorization."""
 
 import asyncio
-import base64
-import json
 import time
-import zlib
 from collections.abc import Callable
 from pathlib import Path
 
@@ -16,7 +13,7 @@ from collector.config import CollectorConfig
 from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.series import Reading
-from fivenines_core.wire.totals import COMPACT_HEADER, Totals, sum_rows
+from fivenines_core.wire.totals import Totals, sum_rows
 from tests.collector.ledger.ledger_samples import compute_availability
 from tests.collector.samples import Client, make_batch, make_series, running
 
@@ -79,21 +76,6 @@ async def test_a_running_collector_serves_sums_and_availability(client: Client) 
         ("canary", [0, 1, 1, *(0,) * 10])
     ]
     assert (await client.get("/v1/totals", params=span))[0] == 400
-
-
-async def test_totals_are_compact_only_for_a_reader_that_asks(client: Client) -> None:
-    await client.post(make_batch())
-    url = f"{client.base}/v1/totals"
-    params = {"kind": "tables", "start": time.time() - 3600, "end": time.time() + 600}
-    async with client.session.get(url, params=params) as answer:
-        plain = await answer.read()
-    async with client.session.get(url, params=params, headers={COMPACT_HEADER: "1"}) as answer:
-        compact = await answer.read()
-
-    successes = zlib.decompress(base64.b64decode(json.loads(plain)["columns"]["success"]))  # as the manual says
-    assert int.from_bytes(successes, "little") == 2
-    assert compact != plain
-    assert Totals.decode(compact).counts.tolist() == Totals.decode(plain).counts.tolist()
 
 
 async def test_an_exclusion_posted_over_http_creates_a_version(

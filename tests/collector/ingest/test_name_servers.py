@@ -34,6 +34,6 @@ def test_a_canary_that_notices_nothing_does_not_end_the_problem_of_its_machine()
     assert problems() == [("machine centre", "no answer from 10.0.0.2")]
 
 
-def test_an_older_canary_says_nothing_about_name_servers():
-    CanaryNameServers().record_batch(batch())
-    assert INTERNAL_PROBLEMS.reports() == []
+def test_a_first_report_without_silent_name_servers_is_no_problem():
+    CanaryNameServers().record_batch(batch(machine="edge"))
+    assert problems() == []

@@ -64,11 +64,12 @@ async def test_the_collector_reports_the_trouble_and_its_end(client, monkeypatch
         assert reports == [("canary az1-canary-1", is_over)]
 
 
-async def test_an_older_engine_gets_no_kind_of_trouble_that_would_make_it_refuse_the_whole_list(client):
+async def test_all_troubles_are_listed_unless_the_reader_names_some_kinds(client):
     INTERNAL_PROBLEMS.report(InternalProblemKind.OVERLOADED, "canary az1-canary-1", "no CPU")
     INTERNAL_PROBLEMS.report(InternalProblemKind.OUT_OF_FILES, "canary az1-canary-1", "no files")
     kinds = {trouble["kind"] for trouble in (await client.get("/v1/troubles"))[1]}
-    assert kinds & {"out_of_files", "overloaded"} == {"out_of_files"}
+    assert kinds >= {"out_of_files", "overloaded"}
+    assert [trouble["kind"] for trouble in (await client.get("/v1/troubles?kinds=overloaded"))[1]] == ["overloaded"]
     engine = CollectorClient(client.base)
     assert {trouble.kind for trouble in await engine.problems()} >= {"out_of_files", "overloaded"}
     await engine.close()

@@ -1,16 +1,13 @@
-"""Counts by part stay exact on their way to the ledger, to Prometheus and to older readers of the feed."""
+"""Counts by part stay exact on their way to the ledger and to Prometheus."""
 
 import contextlib
-import json
 
-from collector.api.expanded_feed import expand_entries
 from collector.ingest.submission import ScrapeSubmission, build_feed_entry
 from collector.ledger import journal, pending
 from collector.ledger.ledger import Ledger
 from collector.ledger.running_totals import ExportTotals, cell_samples
 from fivenines_core.model.renames import Renames
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
-from fivenines_core.wire.codec import encode_readings
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.series import PartReadings, Series
 from tests.collector.ledger.ledger_samples import START, kill, no_writes, query
@@ -91,16 +88,6 @@ def test_published_parts_are_exported_beyond_both_limits_and_take_no_room_from_o
         totals.settle_parts()
     tables = {dict(labels)["table"] for cell in totals.cells.items() for _, labels, _ in cell_samples(*cell)}
     assert tables == {f"api/{tenant}" for tenant in tenants}
-
-
-def test_a_reader_of_an_older_release_gets_a_reading_for_each_part():
-    entry = build_feed_entry(scrape(FIRST), cursor=1, received_at=FIRST)
-    (expanded,) = map(json.loads, expand_entries([encode_readings(entry)]))
-    assert "by_part" not in expanded
-    assert {each["series"]["table"]: each["counts"] for each in expanded["readings"]} == {
-        "api/acme": {"success": 5},
-        "api/elm": {"success": 5, "server_fault": 1},
-    }
 
 
 def test_counts_from_before_a_rename_belong_to_the_new_name():

@@ -9,7 +9,6 @@ import pytest
 
 from cfa.detectors.leads.recent import RecentTallies
 from collector.leads.tallying import ROWS_MAX, Tallying
-from fivenines_core.wire.codec import BY_PART_HEADER
 from fivenines_core.wire.series import FeedEntry
 from tests.collector.logs.lines.samples import SAMPLES, Sample, text_of
 from tests.collector.logs.stored_log import BEGIN, Pushed, lines
@@ -97,7 +96,7 @@ async def test_routes_reach_the_feed_but_no_file_or_log(config_of, tmp_path, cap
     text = lines("acme", time.time(), **request) + lines("acme", time.time(), status=502, **request)
     async with running(config_of(logs=[{"service": "shop", "part": "host"}])) as client:
         await client.session.post(f"{client.base}/v1/logs/shop", data=text, raise_for_status=True)
-        response = await client.session.get(f"{client.base}/v1/feed?after=0", headers={BY_PART_HEADER: "1"})
+        response = await client.session.get(f"{client.base}/v1/feed?after=0")
         feed = await response.read()
     files = b"".join(path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
     written = files + "".join([caplog.text, *capfd.readouterr()]).encode()

@@ -11,7 +11,7 @@ import pytest
 
 from collector.logs import pushed_log
 from collector.logs.push_route import BODY_BYTES_MAX, LINES_MAX
-from fivenines_core.wire.codec import BY_PART_HEADER, decode_feed
+from fivenines_core.wire.codec import decode_feed
 from tests.collector.child_process import process
 from tests.collector.logs.stored_log import lines, once
 from tests.collector.samples import Client, running
@@ -100,7 +100,7 @@ async def test_a_shipper_is_known_by_its_name_or_else_by_its_address(collector):
     async with collector() as client:
         for query, status in {"from=web1": 200, "from=": 200, "from=a%0Ab": 400, f"from={'a' * 254}": 400}.items():
             assert (await post(client, batch("a"), to=f"shop?{query}")).status == status
-        response = await client.session.get(f"{client.base}/v1/feed?after=0", headers={BY_PART_HEADER: "1"})
+        response = await client.session.get(f"{client.base}/v1/feed?after=0")
         writers = [parts.writer for entry in decode_feed(await response.read()) for parts in entry.by_part]
     assert writers == ["the shipper web1", "the shipper at 127.0.0.1"]
 

@@ -65,7 +65,7 @@ class FakeServer:
 
 async def entries_of(client: Client) -> list[FeedEntry]:
     async with client.session.get(f"{client.base}/v1/feed?after=0") as answer:
-        return codec.decode_feed(await answer.read())
+        return [entry.expanded() for entry in codec.decode_feed(await answer.read())]
 
 
 def states_of(entries: list[FeedEntry], target: str) -> list[str]:

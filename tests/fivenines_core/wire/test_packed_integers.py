@@ -1,24 +1,22 @@
-"""A column of integers comes back from both forms as it was, and damage is noticed."""
+"""A column of integers comes back as it was, and damage is noticed."""
 
 import numpy as np
 import pytest
 
-from fivenines_core.wire.packed_integers import pack_columns, pack_compact, pack_plain, unpack, unpack_columns
+from fivenines_core.wire.packed_integers import pack, pack_columns, unpack, unpack_columns
 
 EDGES = [sign * 2**bits + step for bits in (7, 15, 31) for sign in (1, -1) for step in (-1, 0)]
 
 
-@pytest.mark.parametrize("pack", [pack_plain, pack_compact])
 @pytest.mark.parametrize("values", [[], [0], [2**63 - 1, -(2**63)], *([0, edge] for edge in EDGES)])
-def test_a_column_comes_back_unchanged(pack, values):
+def test_a_column_comes_back_unchanged(values):
     assert unpack(pack(np.array(values, np.int64))).tolist() == values
 
 
-@pytest.mark.parametrize("pack", [pack_plain, pack_compact])
-def test_a_damaged_column_is_refused(pack):
+def test_a_damaged_column_is_refused():
     packed = pack(np.arange(1000))
     with_a_wrong_bit = packed[:-9] + bytes([packed[-9] ^ 1]) + packed[-8:]
-    for damaged in (b"", packed[:-5], with_a_wrong_bit):
+    for damaged in (b"", b"x" + packed[1:], packed[:-5], with_a_wrong_bit):
         with pytest.raises(ValueError, match="damaged"):
             unpack(damaged)
 

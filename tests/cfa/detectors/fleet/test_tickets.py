@@ -127,7 +127,7 @@ def test_locations_that_fail_together_share_a_ticket_until_the_last_is_back():
     assert story.titles()[1:] == ["RESOLVED locations az2 and az3: reporting again"]
 
 
-def test_a_file_that_differs_is_reported_but_an_older_release_is_only_unknown():
+def test_a_file_that_differs_is_reported_but_a_host_without_a_report_is_only_unknown():
     story = started(joined=())
     story.set("az3", digest=None)
     story.run(70)
