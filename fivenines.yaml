@@ -406,9 +406,6 @@ cfa:
   region: local
   # Derived from the top-level `time_zone`.
   time_zone: UTC
-  # These two have no effect: zones and endpoints are taken from the results.
-  zones: [az1, az2, az3]
-  endpoints: [standard, fips, dualstack, account]
   # Canary endpoint → the endpoint whose host it probes; its attempts count for both.
   endpoint_via: {}
   host: 127.0.0.1

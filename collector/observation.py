@@ -4,4 +4,4 @@ from fivenines_core.wire.categories import *  # noqa: F403
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.observation import *  # noqa: F403
 
-Vantage = Source  # its released name
+Vantage = Source  # the name in docs/reference/bulk.md

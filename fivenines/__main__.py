@@ -7,11 +7,10 @@ import sys
 
 def main() -> None:
     """Tune the interpreter for a fast start, then run the command line."""
-    # A checkout that was updated still runs in the environment of its earlier release.
+    # A checkout may run in an environment that was made with another Python.
     if sys.version_info < (3, 15):  # noqa: UP036
         sys.exit(
-            f"fivenines needs Python 3.15 or newer, but {sys.prefix} has {sys.version.split()[0]}. "
-            "Run `make install`, or check out the earlier release again."
+            f"fivenines needs Python 3.15 or newer, but {sys.prefix} has {sys.version.split()[0]}. Run `make install`."
         )
     # numpy starts a busy-waiting thread per core, here and in each child process; nothing here needs them.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")

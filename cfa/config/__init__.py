@@ -19,7 +19,7 @@ from cfa.config.slow import SlowObjective
 from cfa.config.supplier import Supplier
 from fivenines_core.io.text_file import read_text_file
 from fivenines_core.model.contracts import Customer
-from fivenines_core.model.input_kinds import ListOf, Names
+from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.listening import without_wildcard
 from fivenines_core.model.setting_rules import refuse_written_inventory, require_both_or_neither
@@ -143,8 +143,6 @@ class CfaConfig(Frozen):
     time_zone: Annotated[TimeZone, Holds.PUBLIC] = Field(
         "UTC", description="The time zone in which times are shown. It is filled in from the top-level `time_zone`."
     )
-    zones: Names = ("az1", "az2", "az3")
-    endpoints: Names = ("standard", "fips", "dualstack", "account")
     endpoint_via: dict[str, str] = Field(
         {},
         description="For a canary endpoint that probes the host of a different endpoint, maps the first "

@@ -61,8 +61,6 @@ def service_row(
         full_budget_remaining=full.left,
         full_budget_gone_at=full.gone_at,
         slow_ms=slow.limit_ms if slow else None,
-        # A service whose main figures come from its checks has its requests beside them.
-        counters=requests if has_requests and facts.has_checks and service.is_probed else None,
         traffic=_requests_by_source(counts, number) if has_requests and service.has_uptime else {},
         pending_seconds=states.pending_seconds(number),
         page_after_seconds=page_after_seconds,

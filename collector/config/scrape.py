@@ -192,7 +192,6 @@ class ServiceCounters(CountedRequests):
         0.0, ge=0, description="How much to read from Prometheus of the time before counting began."
     )
     slow_ms: float | None = Field(None, gt=0, description="The service's `slow`, at which one latency bucket ends.")
-    asked: tuple[str, ...] = Field((), description="Has no effect: the parts that checks probe are counted too.")
 
     @model_validator(mode="after")
     def _check_failures(self) -> Self:

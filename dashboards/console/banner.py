@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from dashboards.console.incident import is_acute, title_of
+from dashboards.console.incident import is_acute
 from dashboards.console.overview import STALE_AFTER_SECONDS
 from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.formatting import plural
@@ -100,7 +100,7 @@ def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Bann
     failing = [incident for incident in open_incidents if not incident.works_since]
     paging = [incident for incident in failing if incident.severity == "page"]
     shown = paging or failing or list(open_incidents)
-    detail = "; ".join(title_of(incident) for incident in shown[:3])
+    detail = "; ".join(incident.title for incident in shown[:3])
     if shown and not failing:
         recovery = wording.recovered(max(incident.works_since or 0.0 for incident in shown), status.at)
         return Banner("warn", "✓", wording.capital(recovery), detail)
@@ -131,12 +131,7 @@ def _just_closed(closed_incidents: Sequence[Incident], now: float) -> Incident |
         and incident.closed_at is not None
         and now - incident.closed_at <= JUST_CLOSED_SECONDS
     ]
-    return max(recently_closed, key=_severity_rank, default=None)
-
-
-def _severity_rank(incident: Incident) -> int:
-    # An engine of another release may send a severity that the console does not know. It counts as the lowest.
-    return SEVERITY_ORDER.index(incident.severity) if incident.severity in SEVERITY_ORDER else 0
+    return max(recently_closed, key=lambda incident: SEVERITY_ORDER.index(incident.severity), default=None)
 
 
 def _no_incident_banner(matrix: Sequence[Cell], breach_note: str, just_closed: Incident | None) -> Banner:
@@ -153,7 +148,7 @@ def _no_incident_banner(matrix: Sequence[Cell], breach_note: str, just_closed: I
     if failing:
         failure_text = f"{wording.whole(failing)} of {cells} saw a failure in the last minute"
         if just_closed is not None:
-            detail = f"{title_of(just_closed)}; {failure_text}."
+            detail = f"{just_closed.title}; {failure_text}."
             if just_closed.may_still_fail:
                 return Banner("warn", "!", "An incident was just closed", detail)
             return Banner("warn", "✓", "An incident was just resolved", detail)

@@ -10,7 +10,6 @@ from dashboards.console.engine_client import (
     COMPUTING_TIMEOUT_SECONDS,
     LONG_TIMEOUT_SECONDS,
     AlarmEngineClient,
-    NotFound,
     decode,
 )
 from dashboards.console.excluding import exclusion_choices, outage_choices, recording_choices
@@ -62,10 +61,7 @@ class ExcludingPages:
 
     async def _groups_among(self, options: Collection[str]) -> dict[str, list[str]]:
         """Return the groups that a dialog offers, each with those of its services that are among the ``options``."""
-        try:
-            groups = (await self._engine.read("/v1/groups", GroupList)).by_title()
-        except NotFound:  # an older alarm engine
-            return {}
+        groups = (await self._engine.read("/v1/groups", GroupList)).by_title()
         offered = {title: [name for name in members if name in options] for title, members in groups.items()}
         return {title: members for title, members in offered.items() if members}
 

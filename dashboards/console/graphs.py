@@ -328,8 +328,8 @@ def _lost_shares(series: Series) -> list[float]:
 
 def _step_texts(series: Series) -> list[str]:
     if series.requests_per_second:
-        refusals = series.refused or [None] * len(series.good)  # an older alarm engine sends none
-        return [_requests_text(*counts, refused) for counts, refused in zip(_counts(series), refusals, strict=False)]
+        steps_of_requests = zip(_counts(series), series.refused, strict=False)
+        return [_requests_text(*counts, refused) for counts, refused in steps_of_requests]
     if series.has_uptime:
         steps = zip(series.uptime or (), series.downtime_seconds or (), strict=False)
         return ["no data" if down is None else f"{wording.percent(up)}, {wording.downtime(down)}" for up, down in steps]

@@ -181,8 +181,6 @@ class HistoryCache:
         series = {}
         for name in names:
             graph = history.services.get(name, Graph())
-            if query.source and graph.source != query.source:
-                graph = Graph()  # an older alarm engine ignores ``source``, and answers with the probes
             if graph.loading:
                 continue  # the page says so for a missing series, whereas an empty one means that there were no results
             series[name] = Series(

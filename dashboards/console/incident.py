@@ -59,7 +59,7 @@ def card(incident: Incident, now: float, zone: str) -> IncidentCard:
         severity="blip" if incident.is_blip else incident.severity,
         state=state,
         recovery=recovery,
-        title=title_of(incident),
+        title=incident.title,
         duration=duration_of(incident, now),
         brief=" · ".join([*brief, *chips]),
         chips=chips,
@@ -87,11 +87,6 @@ def _seen_by(incident: Incident) -> list[str]:
     if of_traffic and any(each.checks for each in incident.affected):
         return ["checks", *sorted(of_traffic)]
     return sorted(of_traffic)
-
-
-def title_of(incident: Incident) -> str:
-    """Return the incident's title. An older alarm engine sends none, and its whole summary stands in."""
-    return incident.title or incident.summary or wording.capital(wording.scope(incident.scope))
 
 
 def duration_of(incident: Incident, now: float) -> str:

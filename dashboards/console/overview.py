@@ -186,7 +186,7 @@ def period(service: Service, zone: str = "UTC") -> str:
 def cause(service: Service) -> str:
     """Return the title of the service's worst incident, without the service name that its row already shows."""
     worst = service.incidents[0]
-    title = without_name(service.name, without_name(service.label, worst.title or worst.summary))
+    title = without_name(service.name, without_name(service.label, worst.title))
     if worst.is_note:
         return f"Note: {title}"
     return f"Was: {title}" if worst.recovered_at else title

@@ -175,7 +175,7 @@ def counts_heading(service: ServiceDetail) -> str:
     """Return the heading above the counts of a service that has an uptime. A refused request has not failed."""
     if service.source == "counters":
         return "Requests that did not fail"
-    return "Probes and requests that did not fail" if service.counters else "Probes that succeeded"
+    return "Probes and requests that did not fail" if service.has_probes_and_requests else "Probes that succeeded"
 
 
 def window_headings(service: ServiceDetail) -> dict[str, str]:

@@ -8,7 +8,7 @@ from collector.ledger.file import FILE_NAME, database_path
 from fivenines.analysis.dataset import Dataset
 from fivenines.clients.records import Records
 from fivenines.config import Config, load
-from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, read_resolved
+from fivenines.embedded.resolved import FOR_COMMANDS, RESOLVED, load_resolved, read_resolved
 from fivenines_core.io.default_paths import ENGINE_DATABASE
 
 
@@ -25,8 +25,8 @@ def from_files(path: str | Path, *, config: str | Path | None = None) -> Dataset
     """
     folder = Path(path).expanduser().absolute()
     folder = folder.parent if folder.name == FILE_NAME else folder
-    saved = folder / RESOLVED
-    settings = _load(config or (saved if saved.exists() else None))
+    uses_saved = config is None and (folder / RESOLVED).exists()
+    settings = load_resolved(folder, FOR_COMMANDS) if uses_saved else _load(config)
     # Only a running collector can give the bulk counters, so they are left out.
     records = Records(settings.cfa.model_copy(update={"counters_feed": None}))
     for data_dir in (folder / "collector", folder):

@@ -74,7 +74,7 @@ class AlarmEngineClient:
 
     ``token`` is sent as a bearer token; operator actions need the operator token, and record ``by`` as their author.
 
-    A method whose name ends in ``_json`` returns what the engine sent, including fields unknown to this release.
+    A method whose name ends in ``_json`` returns what the engine sent, for a command's ``--json``.
     """
 
     def __init__(self, base_url: str, timeout_seconds: float = TIMEOUT_SECONDS, token: str | None = None) -> None:
@@ -139,10 +139,8 @@ class AlarmEngineClient:
         return self._get(f"/v1/services?{query}" if query else "/v1/services")
 
     def groups(self) -> dict[str, list[str]]:
-        """Return the services of each group, by its title. An older alarm engine has none."""
-        with contextlib.suppress(RequestRejected):
-            return read(self._get("/v1/groups"), GroupList).by_title()
-        return {}
+        """Return the services of each group, by its title."""
+        return read(self._get("/v1/groups"), GroupList).by_title()
 
     def service(self, name: str) -> ServiceDetail:
         """Return a service with its worst components; raise :class:`RequestRejected` if there is none of that name."""
@@ -153,7 +151,7 @@ class AlarmEngineClient:
         return self._get(f"/v1/services/{_path_segment(name)}")
 
     def parts(self, service: str) -> Parts:
-        """Return a service's worst parts; raise :class:`RequestRejected` if it is unknown, or the engine too old."""
+        """Return a service's worst parts; raise :class:`RequestRejected` if it is unknown or has none."""
         return msgspec.convert(self._get(f"/v1/services/{_path_segment(service)}/parts"), Parts)
 
     def part_json(self, service: str, part: str) -> dict[str, Any]:
@@ -164,7 +162,7 @@ class AlarmEngineClient:
         return self._get(f"/v1/services/{_path_segment(service)}/part?{query}")
 
     def locations(self) -> Fleet:
-        """Return ``GET /v1/locations``; raise :class:`RequestRejected` if the engine is a standby or too old."""
+        """Return ``GET /v1/locations``; raise :class:`RequestRejected` if the engine is a standby."""
         return msgspec.convert(self._get("/v1/locations"), Fleet)
 
     def by_location(self, service: str | None = None) -> ByLocation:
@@ -224,10 +222,7 @@ class AlarmEngineClient:
 
         ``to`` chooses the status pages that show it, by naming services, parts or ``/status``.
         """
-        body: dict[str, Any] = {"by": by, "text": text}
-        if to:  # an older engine refuses the field
-            body["to"] = to
-        return self._request("POST", f"{_incident_path(name)}/publish", body)
+        return self._request("POST", f"{_incident_path(name)}/publish", {"by": by, "text": text, "to": to})
 
     def retract_update(self, name: str, by: str, text: str, number: int) -> dict[str, Any]:
         """Remove the public update with this number, and return the updated incident."""
@@ -264,20 +259,16 @@ class AlarmEngineClient:
         return self._get(f"/v1/recorded-times?{urllib.parse.urlencode({'service': service})}")
 
     def recorded_between(self, start: float, end: float, service: str = "") -> list[RecordedTime]:
-        """Return the recorded times that touch a period. An older alarm engine has none."""
-        with contextlib.suppress(RequestRejected):
-            return [each for each in self.recorded_times(service) if each.start < end and start < each.end]
-        return []
+        """Return the recorded times that touch a period."""
+        return [each for each in self.recorded_times(service) if each.start < end and start < each.end]
 
     def preview_recording(self, body: RecordBody) -> Preview:
         """Return whose figures would change if a time were recorded as downtime."""
         return msgspec.convert(self._get(f"/v1/recorded-times/preview?{body.query()}"), Preview)
 
     def silent_too(self, body: RecordBody) -> tuple[str, ...]:
-        """Return the other services on the same log that had no requests in a time. An older alarm engine has none."""
-        with contextlib.suppress(RequestRejected):
-            return msgspec.convert(self._get(f"/v1/recorded-times/choices?{body.query()}"), RecordingChoices).silent_too
-        return ()
+        """Return the other services on the same log that had no requests in a time."""
+        return msgspec.convert(self._get(f"/v1/recorded-times/choices?{body.query()}"), RecordingChoices).silent_too
 
     def services_with_uptime(self) -> tuple[str, ...]:
         """Return the services for which a time can be recorded."""

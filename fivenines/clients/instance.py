@@ -43,10 +43,7 @@ class LedgerAccess(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Instance(msgspec.Struct, frozen=True, kw_only=True):
-    """The addresses, token files and names of one instance.
-
-    A field that is added after a release needs a default, because that release may still be running.
-    """
+    """The addresses, token files and names of one instance."""
 
     engine_url: str
     peer_url: str | None
@@ -64,7 +61,7 @@ class Instance(msgspec.Struct, frozen=True, kw_only=True):
     """The names of the checks and of the DynamoDB endpoints."""
     services_by_team: dict[str, list[str]]
     destination_titles: dict[str, str]
-    console_url: str = ""
+    console_url: str
 
     @classmethod
     def from_config(cls, config: Config) -> Self:

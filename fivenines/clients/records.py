@@ -162,7 +162,8 @@ class Records:
             # If the file is STATE_DIR/cfa/cfa.sqlite, prefer an engine that is running in that state folder.
             if running := running_in(self.incidents.parent.parent):  # its file is up to two minutes behind
                 with contextlib.suppress(OSError):
-                    return await fetch_record(running.url, since, AlarmEngineClient.from_config(self.config).headers)
+                    headers = AlarmEngineClient.from_config(self.config).headers
+                    return await fetch_record(running.instance.engine_url, since, headers)
             return await asyncio.to_thread(
                 read_record, self.incidents, self.config.region, self.config.inventory, since, now
             )

@@ -20,18 +20,13 @@ _STATE_DIR = re.compile(r"""(?m)^[^#\n]*?state_dir["']?[ \t]*:[ \t]*["']?([^"'\r
 
 
 class Running(msgspec.Struct, frozen=True):
-    """The note of a running ``up``. Its paths are absolute.
-
-    Older releases note no ``instance``, and their commands read ``url`` and ``token_files``.
-    """
+    """The note of a running ``up``. Its paths are absolute."""
 
     pid: int
     config_file: str
-    url: str
-    token_files: list[str]
-    state_dir: str = ""
-    is_demo: bool = False
-    instance: Instance | None = None
+    state_dir: str
+    is_demo: bool
+    instance: Instance
 
     def to_json(self) -> str:
         """Return the text of the note. Paths are made absolute, because a command may run in another folder."""
@@ -72,10 +67,9 @@ def running_in(state_dir: Path) -> Running | None:
         running = _NOTE_DECODER.decode((state_dir / RUNNING).read_bytes())
         holder = msgspec.json.decode((state_dir / "lock").read_bytes(), type=_LockHolder)
         os.kill(running.pid, 0)  # sends no signal, but raises if the process is gone
-        is_here = state_dir.samefile(running.state_dir or state_dir)
+        is_here = state_dir.samefile(running.state_dir)
     except OSError, ValueError, msgspec.DecodeError:
         return None
-    running = msgspec.structs.replace(running, state_dir=str(state_dir.absolute()))  # older releases noted none
     return running if holder.pid == running.pid and is_here else None
 
 

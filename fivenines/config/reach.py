@@ -167,10 +167,7 @@ def _remedy(destination: str, cfa: CfaConfig) -> str:
 
 def delivery_digest(destination: Destination) -> str:
     """Return a digest of what a test page tries: the address and the login, but not the destination's name."""
-    mail_server = ""
-    if smtp := destination.smtp:  # the address omits its login
-        # An older release may still be running, whose digest has no oauth2.
-        mail_server = smtp.model_dump_json(exclude=None if smtp.oauth2 else {"oauth2"})
+    mail_server = destination.smtp.model_dump_json() if destination.smtp else ""  # the address omits its login
     return hashlib.sha256(f"{destination.address}{mail_server}".encode()).hexdigest()
 
 

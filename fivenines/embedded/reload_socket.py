@@ -19,8 +19,6 @@ from fivenines_core.model.formatting import list_first
 logger = logging.getLogger("fivenines")
 RESPONSE_TIMEOUT_SECONDS = 180.0
 COMPARISON_TIMEOUT_SECONDS = 20.0
-_NO_FILE = ""
-"""The ``file`` in a request to compare. An older release sees only a file that is not its own, and does nothing."""
 MAX_KEYS_SHOWN = 20
 
 
@@ -117,7 +115,7 @@ def send_reload_request(path: Path, request: ReloadRequest) -> ReloadOutcome | N
 
 def request_comparison(path: Path, file: Path) -> Comparison | None:
     """Return the answer, or None if the process is gone or uses another file; raise ``OSError`` on no response."""
-    request = ReloadRequest(apply=False, file=_NO_FILE, compare_with=str(file.resolve()))
+    request = ReloadRequest(apply=False, compare_with=str(file.resolve()))
     response = _exchange(path, request, COMPARISON_TIMEOUT_SECONDS)
     if response is None:
         return None

@@ -12,10 +12,11 @@ import msgspec
 
 from fivenines.clients.instance import Instance
 from fivenines.clients.running import RUNNING, Running
-from fivenines.config import Config, load
+from fivenines.config import Config, parse, read_config_text
 from fivenines.config.origin import NO_COMPONENT, Purpose
 from fivenines.config.shorthand import Watched
 from fivenines.embedded.saved_variables import VARIABLES, saved_variables
+from fivenines.migrations.saved_settings import in_current_form
 from fivenines_core.io.default_paths import DEFAULT_FILES
 from fivenines_core.io.durable_files import replacing
 from fivenines_core.io.variables import escape_variables
@@ -50,15 +51,12 @@ def save(state_dir: Path, given: Config, resolved: Config) -> None:
 
 
 def _running(given: Config, resolved: Config) -> Running:
-    instance = Instance.from_config(resolved)
     return Running(
         pid=os.getpid(),
         config_file=str(Path(given.origin.tree.file or DEFAULT_FILES[0]).absolute()),
-        url=instance.engine_url,
-        token_files=[str(file.absolute()) for file in (instance.read_token_file, instance.operator_token_file) if file],
         state_dir=str(resolved.state_dir.absolute()),
         is_demo=given.is_demo,
-        instance=instance,
+        instance=Instance.from_config(resolved),
     )
 
 
@@ -71,10 +69,17 @@ def _write_private(path: Path, text: str) -> None:
 def read_resolved(config: Config) -> Config:
     """Return the saved resolved configuration if it was derived from ``config``, otherwise ``config`` itself."""
     try:
-        same = (config.state_dir / GIVEN).read_text() == _serialize(config)
+        given = (config.state_dir / GIVEN).read_text(encoding="utf-8")
     except FileNotFoundError, PermissionError:  # missing, or owned by another user
         return config
-    return load(config.state_dir / RESOLVED, NO_COMPONENT) if same else config
+    is_same = in_current_form(given) == in_current_form(_serialize(config))
+    return load_resolved(config.state_dir, NO_COMPONENT) if is_same else config
+
+
+def load_resolved(state_dir: Path, purpose: Purpose) -> Config:
+    """Load the resolved configuration that is saved in a state directory; raise :class:`ConfigError` if that fails."""
+    path = state_dir / RESOLVED
+    return parse(in_current_form(read_config_text(path)), str(path), purpose)
 
 
 FOR_COMMANDS = Purpose((COMMANDS,), saved_variables)

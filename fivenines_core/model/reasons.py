@@ -208,7 +208,7 @@ _NAMED_BY_STATUS = ("unexpected_status", "http_5xx", "http_unexpected")
 
 
 def phrase_of(reason: str, status: int | None = None) -> str:
-    """Say what happened, such as ``connection refused`` or ``HTTP 500``. A newer canary's reason is spelled out."""
+    """Say what happened, such as ``connection refused`` or ``HTTP 500``. A reason without a phrase is spelled out."""
     if status is not None and reason in _NAMED_BY_STATUS:
         return f"HTTP {status}"
     return REASONS[reason].phrase if reason in REASONS else reason.replace("_", " ")

@@ -1,9 +1,9 @@
-"""Read the response of an alarm engine that may be of another release (pure)."""
+"""Read the alarm engine's response, so that one odd incident does not hide the others (pure)."""
 
 from dataclasses import is_dataclass
 from functools import cache
 from types import UnionType
-from typing import Any, Literal, Union, cast, get_args, get_origin, get_type_hints
+from typing import Any, Union, cast, get_args, get_origin, get_type_hints
 
 import msgspec
 
@@ -16,8 +16,7 @@ _field_types = cache(get_type_hints)
 def read[T](value: object, kind: type[T]) -> T:
     """Convert decoded JSON to ``kind``, or raise ``msgspec.ValidationError``.
 
-    Unknown keys are ignored, and a ``Literal`` accepts any text. An incident's field of the wrong type is left out, so
-    that it hides neither that incident nor the others.
+    An incident's field of the wrong type is left out. An infinite number, for example, arrives as null.
     """
     return cast("T", _read(value, kind))
 
@@ -28,8 +27,6 @@ def _read(value: object, kind: Any) -> object:
     except msgspec.ValidationError:
         # The value does not fit as a whole, so its members are converted one by one. ``...`` marks a tuple[X, ...].
         origin, arguments = get_origin(kind), get_args(kind)
-        if origin is Literal and isinstance(value, str):
-            return value
         if origin in (Union, UnionType):  # X | None
             return _read(value, arguments[0])
         if (origin is list or ... in arguments) and isinstance(value, list | tuple):

@@ -117,13 +117,6 @@ class Blip(msgspec.Struct, frozen=True, kw_only=True):
     duration_seconds: float | None = None
     downtime_seconds: float | None = None
 
-    @property
-    def seconds(self) -> float:
-        """Its length. An older alarm engine sends only the time at which it closed."""
-        if self.duration_seconds is not None:
-            return self.duration_seconds
-        return (self.closed_at or self.first_failure_at) - self.first_failure_at
-
 
 class DiscoveredFrom(msgspec.Struct, frozen=True, kw_only=True):
     """An Ingress or HTTPRoute in Kubernetes. ``deleted_at`` is when it was found to serve the host no longer."""
@@ -157,7 +150,6 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
       Without planned probes, it is the same as ``budget_remaining``.
     * ``burn_rate``: that of the last hour. ``budget_gone_at`` and ``full_budget_gone_at`` estimate when each of the two
       budgets will be spent at this rate. They are null if that never happens, or has happened already.
-    * ``counters``: the counted requests of a service that has checks too.
     * ``traffic``: the requests that its ``servers`` and its ``clients`` have counted in 30 days.
     * ``pending_seconds``: the downtime that counts towards the page, while it is down and has not paged.
     * ``page_after_reason``: ``configured``, ``objective`` or ``recent_short_outage``; null without checks.
@@ -207,7 +199,6 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     full_budget_remaining: float | None = None
     full_budget_gone_at: float | None = None
     slow_ms: float | None = None
-    counters: WindowCounts | None = None
     traffic: dict[str, WindowCounts] = {}
     pending_seconds: float | None = None
     page_after_seconds: float | None = None
@@ -222,9 +213,9 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
         return self.title or self.name
 
     @property
-    def requests_by_source(self) -> dict[str, WindowCounts]:
-        """Its ``traffic``. An older alarm engine sends only ``counters``."""
-        return self.traffic or ({"counters": self.counters} if self.counters else {})
+    def has_probes_and_requests(self) -> bool:
+        """True if its main counts are those of its checks, and it has ``traffic`` beside them."""
+        return self.source == "canaries" and bool(self.traffic)
 
     @property
     def runbook_url(self) -> str | None:
@@ -243,17 +234,13 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def budget_left(self) -> float | None:
-        """The fraction of the error budget to show. An older alarm engine sends only ``budget_remaining``."""
-        if self.has_uptime:
-            return self.downtime_budget_remaining
-        return self.budget_remaining if self.full_budget_remaining is None else self.full_budget_remaining
+        """The fraction of the error budget to show."""
+        return self.downtime_budget_remaining if self.has_uptime else self.full_budget_remaining
 
     @property
     def budget_ends_at(self) -> float | None:
         """The time at which a budget in requests is spent at the current rate, if ever."""
-        if self.has_uptime:
-            return None
-        return self.budget_gone_at if self.full_budget_remaining is None else self.full_budget_gone_at
+        return None if self.has_uptime else self.full_budget_gone_at
 
 
 class Refusals(msgspec.Struct, frozen=True, kw_only=True):

@@ -27,14 +27,14 @@ DNS = """
 name: endpoint-dns-empty
 faults: [{at: 1s, for: 8s, kind: dns, endpoint: standard, answer: empty}]
 expect:
-  incident: {scope: {endpoint: standard}, operations: [read, write], side: client-only, severity: page, within: 2m}
+  incident: {scope: {endpoint: standard}, operations: [read, write], side: client, severity: page, within: 2m}
   pages_at_most: 1
 """
 TLS = """
 name: endpoint-tls-expired
 faults: [{at: 1s, for: 8s, kind: tls, endpoint: fips, problem: expired}]
 expect:
-  incident: {scope: {endpoint: fips}, operations: [read, write], side: client-only, severity: page, within: 2m}
+  incident: {scope: {endpoint: fips}, operations: [read, write], side: client, severity: page, within: 2m}
   pages_at_most: 1
 """
 NOBODY = """

@@ -18,7 +18,6 @@ from cfa.messages.titles import describe, title_of
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.faults import healthy_seconds, page_time
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.incident import AffectedService, Episode, Fault, TimelineEntry
 from fivenines_core.wire.part import ServiceOrPart
 
@@ -232,11 +231,10 @@ class ReportedIncident:
 
     def outages_of(self, service: str | None) -> list[Outage]:
         """Return one service's outages, or for None those of the whole incident, merged where several fail at once."""
-        if not self.outages:  # an older alarm engine reports only episodes
-            is_affected = service is None or service in map(owner_of, self.tables)
-            return list(map(self._episode_as_outage, range(len(self.episodes)))) if is_affected else []
         if service is not None:
             return [outage for outage in self.outages if outage.service == service]
+        if not self.outages:  # it is about no service, but for example about a location
+            return list(map(self._episode_as_outage, range(len(self.episodes))))
         if len({outage.service for outage in self.outages}) == 1:
             return list(self.outages)
         # Each group becomes one row. A group is a whole episode, except that a fault which begins after all earlier

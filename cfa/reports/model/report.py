@@ -455,7 +455,7 @@ class Report:
     * ``off_spans``: the start and end of each long stretch without any data, in which fivenines was off.
     * ``titles``: the title of each service that has one.
     * ``jobs``: the schedule of each service that has a heartbeat; None in a public report.
-    * ``trends``: the weeks up to the end of the period; None if the report came from an older alarm engine.
+    * ``trends``: the weeks up to the end of the period; None in a public report.
     * ``uptime``, ``downtime``: the services' figures, worst first, and the rows that add up to them. The operator's
       report also has the rows of the downtime that was recorded for single parts.
     * ``public``: it is for customers, and holds only what :mod:`cfa.reports.model.public_fields` names.

@@ -47,7 +47,6 @@ class Headline:
     """The contents of the page for the store, the region, or for a service that has no uptime, such as a DynamoDB table.
 
     ``figure`` is the availability from the preferred source, and ``others`` holds that from the remaining sources.
-    ``summary`` is None if the report came from an older alarm engine.
     """
 
     name: str
@@ -55,7 +54,7 @@ class Headline:
     figure: AvailabilityFigure
     days: tuple[DayLine, ...]
     others: tuple[AvailabilityFigure, ...]
-    summary: ScopeSummary | None
+    summary: ScopeSummary
     latency: LatencyLine | None
     outages: tuple[tuple[ReportedIncident, Outage], ...]
     locations: tuple[LocationLine, ...]
@@ -145,7 +144,7 @@ def build_headlines(report: Report) -> list[Headline]:
                 figure=first,
                 days=tuple(days.get((kind, scope, first.source), ())),
                 others=tuple(others),
-                summary=summaries.get((kind, scope)),
+                summary=summaries[kind, scope],
                 latency=next((line for line in report.latency if line.scope == scope and line.n), None),
                 outages=tuple(outage_rows(notified, name or None, report)),
                 locations=tuple(locations.get(scope, ()) if scope else ()),
@@ -155,8 +154,7 @@ def build_headlines(report: Report) -> list[Headline]:
     services.sort(key=lambda page: worst_first(page.figure))
     if store := [page for page in pages if page.figure.scope_kind == "store"]:
         return services + store
-    # The report of an older alarm engine has the store only as a part of the region.
-    show_region = not (services or report.uptime) or has_store(report)
+    show_region = not (services or report.uptime)
     return services + [page for page in pages if page.figure.scope_kind == "region" and show_region]
 
 
@@ -311,8 +309,7 @@ def describe_failures(page: Headline, report: Report) -> str:
 
 def mail_facts(page: Headline, report: Report) -> Iterator[tuple[str, str]]:
     """Yield the page's summary cards as (label, text) lines for the mail."""
-    if (summary := page.summary) is None:
-        return
+    summary = page.summary
     yield "Failures allowed in 30 days", wording.budget(summary.shown_budget_left)
     yield (
         "Last four weeks",

@@ -17,7 +17,6 @@ from fivenines.commands.display.service_table import STATES, service_lines
 from fivenines.commands.display.views import (
     breakdown_table,
     escape_for_terminal,
-    incident_title,
     overload_lines,
     render_matrix,
 )
@@ -175,7 +174,7 @@ def _uptime_lines(row: Service) -> Iterator[Text]:
 
 
 def _source_lines(service: ServiceDetail) -> Iterator[Text]:
-    """Yield the uptime by checks, servers and clients. An older alarm engine sends only the counts of requests."""
+    """Yield the uptime by checks, servers and clients."""
     for card in sources.cards(service):
         yield Text(f"{card.name.capitalize():<8}{card.uptime:>10}  {', '.join(card.facts)}")
         if card.is_failing:
@@ -186,8 +185,8 @@ def _source_lines(service: ServiceDetail) -> Iterator[Text]:
         for warning in figures.warnings:
             for line in f"{figures.name.capitalize()}: {warning}".splitlines():
                 yield Text(escape_for_terminal(line), "yellow")
-    if not service.sources:
-        for source, counters in service.requests_by_source.items():
+    if not service.sources:  # requests may be counted for a service that has no settings for them
+        for source, counters in service.traffic.items():
             failed = f"{counters.bad:,} of {counters.good + counters.bad:,} requests failed"
             yield _line(f"{source.capitalize()}: {wording.percent(counters.availability)}, {failed}.")
 
@@ -222,7 +221,7 @@ def _summary_line(overview: Services, *, monitoring_ok: bool) -> Text:
 def _incident_lines(incidents: Sequence[Incident | ServiceIncident], total: int, at: float) -> Iterator[Text]:
     for incident in incidents[:MAX_INCIDENTS]:
         style = "red" if incident.severity == "page" else "yellow"
-        yield _line(f"{incident.severity.upper():<7}{incident_title(incident)}", style)
+        yield _line(f"{incident.severity.upper():<7}{incident.title}", style)
         facts = [incident.id, duration(at - incident.first_failure_at)]
         if incident.muted_by:
             facts.append("muted")

@@ -34,7 +34,7 @@ from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.resources import is_check
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Health, Mute
-from fivenines_core.wire.api_services import ServiceDetail, ServiceIncident
+from fivenines_core.wire.api_services import ServiceDetail
 from fivenines_core.wire.api_status import Cell, Status, Window
 from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.incident import UNCONFIRMED_ENDS, TimelineEntry
@@ -216,11 +216,6 @@ def _format_window(window: Window) -> Text:
     return Text(number, style=style if window.verdict != "ok" else "")
 
 
-def incident_title(incident: Incident | ServiceIncident) -> str:
-    """Return the incident's title, or its summary if an older alarm engine sent none."""
-    return incident.title or incident.summary
-
-
 def incident_table(incidents: list[Incident]) -> Table:
     """Render each incident's headline, its times, and the id for ``fivenines incidents show`` and ``ack``."""
     table = Table.grid(Column(no_wrap=True), Column(overflow="fold"), padding=(1, 1))
@@ -228,7 +223,7 @@ def incident_table(incidents: list[Incident]) -> Table:
         is_open, times = incident.state == "open", _describe_times(incident)
         acknowledgement = incident.acknowledged_by and f"acknowledged by {incident.acknowledged_by}"
         facts = " · ".join(filter(None, (times, notification_summary(incident), acknowledgement)))
-        description = Text(escape_for_terminal(incident_title(incident))).append(
+        description = Text(escape_for_terminal(incident.title)).append(
             f"\n{escape_for_terminal(facts)}\n{incident.id}", style="dim"
         )
         table.add_row(
@@ -278,7 +273,7 @@ def breakdown_table(service: ServiceDetail) -> Table:
     headings = window_headings(service)
     for heading in headings.values():
         table.add_column(heading.lower(), justify="right", no_wrap=True)
-    rows = [("all checks" if service.counters else "all", service.windows)]
+    rows = [("all checks" if service.has_probes_and_requests else "all", service.windows)]
     for part in sorted(service.parts, key=lambda part: (not is_locked_out(service, part), -part.windows["5m"].bad)):
         name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.scope.items()) or "all"
         if part.source != "canary":
@@ -308,7 +303,7 @@ def format_scope(scope: dict[str, str]) -> str:
 
 def incident_text(incident: Incident, width: int = 10_000) -> str:
     """Format an incident in full: its message, its leads, who was notified, what mutes it, and its timeline."""
-    message = incident.message or f"{incident.severity.upper()} {incident_title(incident)}"
+    message = incident.message or f"{incident.severity.upper()} {incident.title}"
     rows = [*_extra_rows(incident), ("Incident", f"{incident.id}  {format_scope(incident.scope)}")]
     lines = [*message.split("\n"), *lead_section(incident), "", *(f"{name:<12} {text}" for name, text in rows)]
     wrap = textwrap.TextWrapper(width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False).fill

@@ -18,11 +18,7 @@ MAX_LINES = 10
 
 def check_addressees(client: AlarmEngineClient, incident: str, text: str, to: Sequence[str]) -> None:
     """Exit with the choices for ``--to`` if it is wrong, or if it is missing and the update needs it."""
-    try:
-        preview = client.preview_update(incident)
-    except RequestRejected:
-        # An older engine has no preview. If the incident is unknown instead, the request to publish will say so.
-        return
+    preview = client.preview_update(incident)
     if to:
         with exit_on(RequestRejected, prefix="fivenines incidents: --to"):
             client.preview_update(incident, to)

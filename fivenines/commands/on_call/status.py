@@ -29,8 +29,6 @@ from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.unread import not_scraped
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_services import ServiceDetail
-from fivenines_core.wire.by_location import ByLocation
-from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.part import parse_part
 lazy from fivenines.commands.shared.options import load_region_configs
 
@@ -131,19 +129,19 @@ def render_screen(
         row = client.service(service)
         about_parts = parts_lines(_parts(client, service) if row.traffic else None)
         screen = render_service_detail(
-            row, _by_location(client, service), width, about_parts, _gaps_and_records(client, row)
+            row, client.by_location(service), width, about_parts, _gaps_and_records(client, row)
         )
         return screen, bool(row.incidents)
     if filters:
         overview = client.services(**filters)
-        return render_overview(overview, width, fleet=_fleet(client)), bool(overview.incidents_open)
+        return render_overview(overview, width, fleet=client.locations()), bool(overview.incidents_open)
     if not detail:
-        with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
+        with contextlib.suppress(RequestRejected):  # a standby serves only /v1/status
             overview = client.services()
-            screen = render_overview(overview, width, fleet=_fleet(client), figures=_by_location(client))
+            screen = render_overview(overview, width, fleet=client.locations(), figures=client.by_location())
             return screen, bool(overview.incidents_open)
     engine_status, incidents = client.status_and_incidents()
-    screen = Group(render_status(engine_status, incidents), *render_locations(_by_location(client), engine_status.at))
+    screen = Group(render_status(engine_status, incidents), *render_locations(client.by_location(), engine_status.at))
     return screen, any(incident.state == "open" for incident in incidents)
 
 
@@ -163,7 +161,7 @@ def _json_body(client: AlarmEngineClient, service: str, filters: dict[str, str])
         body = client.services_json(**filters)
         return body, bool(body["incidents_open"])
     body = client.service_json(service) if service else client.status_json()
-    body["by_location"] = msgspec.to_builtins(_by_location(client, service))
+    body["by_location"] = msgspec.to_builtins(client.by_location(service))
     if body.get("traffic"):
         body["by_part"] = msgspec.to_builtins(_parts(client, service))
     return body, bool(body["incidents" if service else "incidents_open"])
@@ -181,7 +179,7 @@ def _part_json(client: AlarmEngineClient, service: str, part: str) -> tuple[dict
 
 
 def _parts(client: AlarmEngineClient, service: str) -> Parts | None:
-    with contextlib.suppress(RequestRejected):  # an older alarm engine
+    with contextlib.suppress(RequestRejected):  # the service has no parts
         parts = client.parts(service)
         # The first figures of a small service are worth a short wait. Thousands of parts take longer.
         deadline = time.monotonic() + PARTS_WAIT_SECONDS
@@ -189,17 +187,4 @@ def _parts(client: AlarmEngineClient, service: str) -> Parts | None:
             time.sleep(0.2)
             parts = client.parts(service)
         return parts
-    return None
-
-
-def _by_location(client: AlarmEngineClient, service: str | None = None) -> ByLocation | None:
-    with contextlib.suppress(RequestRejected):  # an older alarm engine
-        return client.by_location(service)
-    return None
-
-
-def _fleet(client: AlarmEngineClient) -> Fleet | None:
-    """Return the state of the locations that probe, or None if the alarm engine does not serve it."""
-    with contextlib.suppress(RequestRejected):  # an older alarm engine
-        return client.locations()
     return None

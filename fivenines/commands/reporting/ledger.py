@@ -145,7 +145,7 @@ def exclude(
     source: Annotated[str | None, typer.Option("--vantage", help="Only counts from this source: canary, customer or server.")] = None,
     reason: Annotated[str | None, typer.Option("--reason", help="The reason, saved in the ledger.")] = None,
     anyway: AnywayOption = False,
-    by: Annotated[str | None, typer.Option("--who", "--by", help="Your name. Default: login name.")] = None,
+    by: Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")] = None,
     undo: Annotated[int | None, typer.Option("--undo", help="Undo the exclusion with this number.")] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only show whose figures would change.")] = False,
     list_: Annotated[bool, typer.Option("--list", help="List exclusions.")] = False,

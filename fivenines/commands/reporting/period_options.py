@@ -54,7 +54,7 @@ def parse_period(
 
 
 def _parse_week(text: str, zone: str) -> Period:
-    """Parse ``--week``. ``2026-47`` is a week, but ``2026-11`` stays a month, because releases have documented that."""
+    """Parse ``--week``. ``2026-47`` is a week, but ``2026-11`` stays a month, as the manual says."""
     match = re.fullmatch(r"(?P<year>\d{4})[-/\s]+(?P<number>\d\d?)", text.strip())
     if match is None:
         return Period.parse(text, zone)

@@ -300,12 +300,7 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services:
         # "week" is the id of the default report, which has all services.
         path = "/v1/report" if chosen.id == "week" else f"/v1/report/scheduled/{chosen.id}"
         return asyncio.run(fetch_report(url, period.name, headers, path=path))
-    content = asyncio.run(fetch_report(url, period.name, headers, query=query))
-    # An older engine ignores the parameters and returns the full report, which a customer must not get.
-    if not content.services:
-        option = "--service" if services else "--group"
-        raise ValueError(f"the alarm engine at {url} is too old for {option}; upgrade and restart it")
-    return content
+    return asyncio.run(fetch_report(url, period.name, headers, query=query))
 
 
 def _print_gaps_and_records(content: Report) -> None:

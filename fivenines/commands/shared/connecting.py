@@ -23,7 +23,7 @@ COMPUTING_TIMEOUT_SECONDS = 600.0
 def find_instance(path: Path | None, state_dir: Path | None = None, *, warn_of_edit: bool = True) -> Instance:
     """Return the instance that ``--config``, ``--state-dir`` and ``--region`` choose, or exit with status 2."""
     running = find_running(path, state_dir)
-    if running and running.instance and REGION.get() is None:
+    if running and REGION.get() is None:
         if warn_of_edit:
             warn_of_unapplied_edit(running)
         return running.instance

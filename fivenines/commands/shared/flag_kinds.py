@@ -79,7 +79,7 @@ class Time(_Typed):
     """The value of a :func:`time_option`."""
 
     dates_are_utc: bool = False
-    """True where a release documented that a date without a zone is UTC. Scripts rely on that."""
+    """True where the manual says that a date without a zone is UTC. Scripts rely on that."""
     may_be_age: bool = False
     """True if ``6h`` means ``6h ago``. Elsewhere it could be meant as a length, or as six o'clock."""
 

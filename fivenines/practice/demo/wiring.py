@@ -59,8 +59,6 @@ def resolve(config: Config, topology: Topology, state_dir: Path, *, shop: bool =
     required_cells = 0 if config.canary.endpoints else len(canary.zones) * quick_cells(canary)
     cfa_values = {
         "region": cluster.region,
-        "zones": cluster.zones,
-        "endpoints": cluster.endpoints,
         # The store's global tables are probed through a regional endpoint, under endpoint names of their own. This
         # mapping makes a failure of that endpoint open one incident, instead of one for each name.
         "endpoint_via": {} if config.canary.endpoints else global_canaries.underlying_endpoints(cluster),

@@ -74,16 +74,11 @@ class ExpectedIncident(Frozen):
     scope: Scope
     scope_or: tuple[Scope, ...] = Field((), description="other acceptable scopes, such as one router of one zone")
     operations: tuple[Literal["read", "write"], ...] | None = None
-    side: Literal["client", "server", "both", "client-only", "server-only"] | None = None
+    side: Literal["client", "server", "both"] | None = None
     severity: Literal["page", "ticket"] = "page"
     category: str | None = None
     finding: str | None = None
     within: Duration = 30.0
-
-    @property
-    def expected_side(self) -> str | None:
-        """The expected side as incidents spell it, without ``-only``."""
-        return self.side.removesuffix("-only") if self.side else None
 
     @property
     def scopes(self) -> tuple[dict[str, str], ...]:

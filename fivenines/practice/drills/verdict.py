@@ -319,7 +319,7 @@ def incident_problems(
     if expected.operations is not None and sorted(incident["operations"]) != sorted(expected.operations):
         problems.append(f"operations are {incident['operations']}, expected {list(expected.operations)}")
     for attribute, wanted_value in (
-        ("side", expected.expected_side),
+        ("side", expected.side),
         ("severity", expected.severity),
         ("category", expected.category),
         ("finding", expected.finding),

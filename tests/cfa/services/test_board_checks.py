@@ -91,7 +91,7 @@ def test_the_state_is_the_worse_of_checks_and_counters(probes: int, good: int, b
     count(evaluator, 11, "shop" if probes else "other", 1)
     row = rows(evaluator)["shop"]
     assert row["state"] == state
-    assert row["counters"] == ({"good": good, "bad": bad, "availability": good / (good + bad)} if probes else None)
+    assert row["traffic"] == {"servers": {"good": good, "bad": bad, "availability": good / (good + bad)}}
 
 
 def test_the_budget_is_that_of_30_days_and_is_the_one_that_the_page_uses() -> None:

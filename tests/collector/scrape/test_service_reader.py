@@ -118,8 +118,8 @@ def test_only_requests_that_match_total_are_counted() -> None:
     assert ledger.counts == {"shop/a": {"success": 1}}
 
 
-def test_a_probed_route_is_counted_even_if_an_earlier_release_listed_it() -> None:
-    ledger = Ledger(asked=["/health", "/"])
+def test_a_probed_route_is_counted() -> None:
+    ledger = Ledger()
     ledger.read(page({("/health", 200): 1, ("/", 200): 1, ("/a", 200): 1}))
     ledger.read(page({("/health", 200): 9, ("/", 200): 9, ("/a", 200): 9}))
     assert ledger.counts == {"shop/health": {"success": 8}, "shop//": {"success": 8}, "shop/a": {"success": 8}}

@@ -16,11 +16,17 @@ from tests.dashboards.conftest import console
 from tests.dashboards.sample_services import row
 from tests.dashboards.samples import NOW, state
 
-BLIP = {"id": "i-blip", "title": "shop: HTTP 502 on GET /", "first_failure_at": NOW - 906, "closed_at": NOW - 900}
+BLIP = {
+    "id": "i-blip",
+    "title": "shop: HTTP 502 on GET /",
+    "first_failure_at": NOW - 906,
+    "closed_at": NOW - 900,
+    "duration_seconds": 6,
+}
 PENDING = row(
     "shop", 6, state="degraded", since=NOW - 4, pending_seconds=4.2, page_after_seconds=30.0, kind="service",
     page_after_reason="recent_short_outage", budget_remaining=-40.0, full_budget_remaining=0.88, watched_since=1_766_707_200.0,
-    counters={"good": 990, "bad": 10, "availability": 0.99}, blips=[BLIP], blips_total=1, watched_seconds=7200,
+    traffic={"servers": {"good": 990, "bad": 10, "availability": 0.99}}, blips=[BLIP], blips_total=1, watched_seconds=7200,
 )  # fmt: skip
 FACTS = ("for 4 s, pages at 30 s", "43 min 6 s", "in the 2 h measured", "10 of 1")
 DETAILS = ("Pages after 30 s of downtime, because it had an outage of under two minutes", "shop: HTTP 502 on GET /")

@@ -16,7 +16,7 @@ from fivenines.practice.drills.power_off import RandomPowerOffs
 from fivenines_core.io.quantities import parse_duration
 from tests.fivenines.config.errors import problem
 
-CLEAN = "cfa:\n  region: Zürich\n  zones: [süd, nord]\n  port: 9999\n"
+CLEAN = "cfa:\n  region: Zürich\n  endpoint_via: {süd: nord}\n  port: 9999\n"
 SAVED = [
     *(CLEAN.encode(name) for name in ("utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252")),
     *(CLEAN.replace("\n", end).encode() for end in ("\r\n", "\r", " \t\n", "\xa0\r\n")),
@@ -30,7 +30,7 @@ SAVED = [
 def test_it_does_not_matter_how_a_file_was_saved(data: bytes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("fivenines.yml").write_bytes(data)
-    assert load(None).cfa == CfaConfig(region="Zürich", zones=("süd", "nord"), port=9999)
+    assert load(None).cfa == CfaConfig(region="Zürich", endpoint_via={"süd": "nord"}, port=9999)
 
 
 @pytest.mark.parametrize("name", ["Москва".encode("cp1251"), "Zürich".encode("mac-roman"), "ü".encode() + b" \xfc"])
@@ -43,8 +43,8 @@ def test_other_encodings_are_not_read_as_western(name: bytes, tmp_path: Path) ->
 @pytest.mark.parametrize("name", ["2026-11-24", "10:00", "00123", "1e5", "1.10", "404", "0x1F", "true", "5s", "a\xa0b"])
 def test_names_stay_as_written(name: str) -> None:
     """As a value, as a key, in a service's check, and in a drill."""
-    cfa = parse(f"cfa: {{zones: [{name}], objectives: {{tables: {{{name}: 0.99}}}}}}", "a").cfa
-    assert (cfa.zones, cfa.objectives.tables) == ((name,), {name: 0.99})
+    config = parse(f"canary: {{zones: [{name}]}}\ncfa: {{objectives: {{tables: {{{name}: 0.99}}}}}}", "a")
+    assert (config.canary.zones, config.cfa.objectives.tables) == ((name,), {name: 0.99})
     (check,) = parse(f"services: {{a: [{{post: http://a/, body: {name}}}]}}", "a").canary.checks
     assert check.model_dump()["body"] == name
     drill = scenario.parse(f"name: a\nfaults: [{{kind: power_off, zone: {name}}}]", "a")

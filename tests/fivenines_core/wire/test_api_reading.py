@@ -1,4 +1,4 @@
-"""Readers tolerate an alarm engine of another release."""
+"""One odd incident hides nothing else in the alarm engine's response."""
 
 import msgspec
 import pytest
@@ -7,12 +7,10 @@ from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.api_services import Services
 
 
-def test_new_values_are_kept_and_an_incidents_odd_field_is_left_out() -> None:
-    entry = {"at": 1, "event": "new_event", "severity": "page", "reason": "", "new_field": 1}
-    fields = {"id": "i-1", "severity": "page", "finding": "new_finding", "timeline": [entry], "opened_at": "soon"}
+def test_an_incidents_odd_field_is_left_out() -> None:
+    fields = {"id": "i-1", "severity": "page", "opened_at": None}
     (incident,) = read({"at": 2, "incidents": [fields]}, Services).incidents
-    assert (incident.severity, incident.finding, incident.opened_at) == ("page", "new_finding", 0.0)
-    assert incident.timeline[0].event == "new_event"
+    assert (incident.severity, incident.opened_at) == ("page", 0.0)
 
 
 @pytest.mark.parametrize("odd", [{"incidents": [{}]}, {"incidents": 1}, {"monitoring": {"feed_error": 1}}])

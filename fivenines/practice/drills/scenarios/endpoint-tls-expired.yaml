@@ -3,7 +3,7 @@ about: The certificate of the FIPS endpoint has expired; no request reaches a ro
 faults:
   - {at: 5s, for: 20s, kind: tls, endpoint: fips, problem: expired}
 expect:
-  incident: {scope: {endpoint: fips}, operations: [read, write], side: client-only, severity: page, within: 10s}
+  incident: {scope: {endpoint: fips}, operations: [read, write], side: client, severity: page, within: 10s}
   pages_at_most: 1
   clears_after: 20s
   clears_within: 60s

@@ -5,7 +5,7 @@ faults:
   - {at: 8s, for: 30s, kind: error, router: az3-router-2, status: 500}
 expect:
   incidents:
-    - {scope: {endpoint: fips}, side: client-only, severity: page, within: 10s}
+    - {scope: {endpoint: fips}, side: client, severity: page, within: 10s}
     - {scope: {router: az3-router-2}, severity: page, within: 20s}
   pages_at_most: 2
   clears_within: 100s

@@ -66,9 +66,9 @@ def test_exclusions_are_added_listed_and_undone(fivenines: Callable[..., tuple[i
     assert fivenines("exclude", *span)[0] == 2
     assert fivenines("exclude", "--reason", "x")[0] == 2
     assert fivenines("exclude", "--start", "noon", "--end", "later", "--reason", "x")[0] == 2
-    status, text = fivenines("exclude", *span, "--zone", "az1", "--reason", "power works", "--who", "ann", "--json")
+    status, text = fivenines("exclude", *span, "--zone", "az1", "--reason", "power works", "--by", "ann", "--json")
     assert (status, json.loads(text)) == (0, {"id": 1})
-    status, text = fivenines("exclude", "--undo", "1", "--reason", "not ours", "--who", "bob")
+    status, text = fivenines("exclude", "--undo", "1", "--reason", "not ours", "--by", "bob")
     assert status == 0
     assert fivenines("exclude", "--undo", "1", "--reason", "again")[0] == 2
     status, text = fivenines("exclude", "--list")

@@ -5,17 +5,13 @@ import json
 import time
 
 import pytest
-from aiohttp import web
-from aiohttp.test_utils import TestServer
 from typer.testing import CliRunner
 
 from cfa.reports.model.period import Period
-from cfa.reports.model.public_fields import to_document
 from fivenines import cli
 from fivenines.config import parse
 from tests.cfa.api.running_engine import collector, engine
 from tests.cfa.process_support import config_for, get
-from tests.cfa.reports.sample_tenants import tenants_report
 from tests.collector.tenant_ledger import ODD_NAME, write_tenants
 
 pytestmark = pytest.mark.slow
@@ -60,18 +56,6 @@ async def test_a_tenant_has_the_same_figure_on_demand_and_in_its_configured_repo
             assert await downtime("--public", "--service", "shop/t7", *days) == {"shop/t7": (150, True)}
             for query in ("public=true", "service=shop&public=yes", "service=shop/other", "service=shop/", "service="):
                 assert (await get(config, f"/v1/report?week={DAY.name}&{query}"))[0] == 400
-
-
-async def test_the_full_report_of_an_older_engine_is_not_written_as_a_customers(tmp_path):
-    async def full_report(_request):
-        return web.json_response(to_document(await tenants_report(public=False)))
-
-    app = web.Application()
-    app.router.add_get("/v1/report", full_report)
-    async with TestServer(app) as server:
-        result = await report(tmp_path, "--service", "shop/t7", "--public", port=server.port)
-    assert "too old" in result.output
-    assert not (tmp_path / "out").exists()
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,7 @@ BERLIN = ZoneInfo("Europe/Berlin")
 MONDAY = datetime(2027, 1, 4, 0, 30, tzinfo=BERLIN)
 OF_NO_KIND = {
     "one name": "name service kind --name --service --team --region --zone --endpoint --host --table --operation "
-    "--vantage --by --who --page --report --profile --as --group --version --version-header --time-zone --order --sla",
+    "--vantage --by --page --report --profile --as --group --version --version-header --time-zone --order --sla",
     "an address": "url file --cfa --listen --health-port --mail-server --endpoint-url --history --archive --prometheus",
     "free text": "text --comment --reason --search --public-message --public-reason --token --total --part --part-pattern --log-format --skip",
     "a number": "--objective --tolerance --pid --limit --update --undo --seed --repeat --weeks",

@@ -188,10 +188,8 @@ def test_an_engine_without_data_must_report_that_in_time() -> None:
     ]
 
 
-@pytest.mark.parametrize("side", ["client", "client-only"])
-def test_client_only_is_the_same_side_as_client(side: str) -> None:
-    """Both spellings of a client-only incident are understood."""
-    text = ZONE.replace("side: both", f"side: {side}")
+def test_a_scenario_can_expect_failures_that_only_clients_see() -> None:
+    text = ZONE.replace("side: both", "side: client")
     assert evaluate_drill(scenario(text), seen(incident(side="client"), pages=(page(),)), seed=0).passed
 
 
@@ -209,7 +207,7 @@ def test_an_error_names_the_line_and_no_choice_that_was_not_meant() -> None:
     assert str(caught.value).splitlines() == [
         "mine.yaml:5: faults.1.for: '5x' is not a duration; write it like 500ms, 5s, 10m or 1h30m",
         "mine.yaml:7: expect.incident.scope: this key is missing",
-        "mine.yaml:8: expect.incident.side: write 'client', 'server', 'both', 'client-only' or 'server-only', not 'left'",
+        "mine.yaml:8: expect.incident.side: write 'client', 'server' or 'both', not 'left'",
     ]
 
 
