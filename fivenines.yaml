@@ -189,7 +189,7 @@ cluster:
     pages_every_seconds: 300.0
   # When a partition is split in two (docs/dynamodb/partitions.md).
   splits:
-    # false: start no new splits. After the first split, a downgrade to format 3 is impossible.
+    # false: start no new splits.
     enabled: true
     # A partition that is throttled for this long is split, if splitting would help.
     hot_seconds: 20.0

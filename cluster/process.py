@@ -124,7 +124,7 @@ class Ports:
     gateway_carrier: Callable[[ClusterConfig, Topology, str], Carrier] = tcp_carrier
     """The transport between regions."""
     formats: Callable[[ClusterConfig, str], Formats] = zone_formats
-    """Tracks the version of the data format, for rolling upgrades."""
+    """Tracks the version of the data format."""
     disk: Callable[[ClusterConfig, str, FaultSet], Disk] = node_disk
     worker: Callable[[str], Worker] = ThreadWorker
     """Runs blocking I/O. Its argument is a node's name, with ``-archive`` appended for the archive's worker."""

@@ -1,6 +1,6 @@
 """The format of an assignment's settings: one location's share of the checks and DynamoDB endpoints (pure).
 
-Defaults are left out, so that an older canary can run every check that uses no newer setting.
+Defaults are left out, so that a canary of the previous release can run every check that uses no new setting.
 """
 
 from typing import Any, Self

@@ -54,7 +54,7 @@ class Unusable(Exception):
 
 
 def too_old(what: str) -> Unusable:
-    """Return the error for something that only a newer version knows."""
+    """Return the error for something that only the centre's release, the next one, knows."""
     return Unusable("canary_too_old", f"this canary's version does not know {what}; upgrade it to the centre's")
 
 

@@ -31,7 +31,6 @@ from cluster.api.seen import IDS_MAX, SeenRequests
 from cluster.api.signature import Keyring
 from cluster.config import ClusterConfig
 from cluster.contract.admission import Throttled
-from cluster.contract.formats import ZoneBehind
 from cluster.contract.metrics_text import metrics_text
 from cluster.contract.store import ErrorKind, Store, StoreError, Via
 from cluster.model import complaints
@@ -301,9 +300,8 @@ class Front:
                 self.metrics.throttled([exception])
                 return throttle_error(exception, call.arn(exception.table))
             name = KINDS[exception.kind]
-            # Hide the store's internal messages. Clients see only their own mistakes, and that a zone has yet to be
-            # started or upgraded.
-            shows_message = MEANINGS[name].outcome is Outcome.CUSTOMER_FAULT or isinstance(exception, ZoneBehind)
+            # Hide the store's internal messages. Clients see only their own mistakes.
+            shows_message = MEANINGS[name].outcome is Outcome.CUSTOMER_FAULT
             message = str(exception) if shows_message else ""
             # An error without a message of its own gets the API's default message.
             return ApiError(name, "" if message == exception.kind.value else message)

@@ -135,9 +135,7 @@ class ScrubConfig(Frozen):
 class SplitConfig(Frozen):
     """The conditions under which a partition is split in two."""
 
-    enabled: bool = Field(
-        default=True, description="If false, no new split begins. The first split rules out a downgrade to format 3."
-    )
+    enabled: bool = Field(default=True, description="If false, no new split begins.")
     hot_seconds: float = Field(
         20.0, gt=0, description="A partition that throttles for this long is split, if that helps."
     )

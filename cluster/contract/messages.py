@@ -91,7 +91,7 @@ class FleetNow(Payload, frozen=True):
     config_lsn: int = 0
     move: tuple[str, str, str] | None = None
     further_moves: tuple[tuple[str, str, str], ...] = ()
-    """More moves to make at the same time. A node of an older release reads only ``move``."""
+    """More moves to make at the same time."""
 
 
 class Damaged(Payload, frozen=True):
@@ -317,7 +317,7 @@ class Grant(Payload, frozen=True):
 
 
 class WhatTable(Payload, frozen=True):
-    """One table. Answered by :class:`TableNow`."""
+    """One table. Answered by :class:`TableNow`. Only a zone of 0.7.0 asks this, until it has met all others."""
 
     name: str
 

@@ -363,10 +363,7 @@ class Store(Protocol):
     async def scan(
         self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None, segment: Segment = WHOLE_RING
     ) -> RangeAnswer:
-        """Return items of ``segment`` in ring order, after ``after``.
-
-        A node of an older version ignores ``segment``, so the answer may include items outside it.
-        """
+        """Return items of ``segment`` in ring order, after ``after``."""
         ...
 
     async def sizes(self, table: Table) -> Sizes:

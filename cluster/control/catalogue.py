@@ -86,18 +86,14 @@ def creation(table: Table, partitions: int = 1) -> WriteRequest:
 
 
 def completion(table: Table) -> WriteRequest:
-    """Return the write that ends a table's creation.
-
-    It is a CreateTable, because a leader of an older release treats any unknown operation as a deletion.
-    """
+    """Return the write that ends a table's creation: a CreateTable whose ``completed`` is the table's id."""
     return WriteRequest(operation="CreateTable", parameters={"completed": table.id})
 
 
 def redefinition(expected: Table, changed: Table) -> WriteRequest:
     """Return the write that replaces a table on condition that it still equals ``expected``, members included.
 
-    A leader of an older release treats any unknown operation as a deletion. So this is a CreateTable with ``completed``
-    set to None, which such a leader safely refuses.
+    It is a CreateTable whose ``completed`` is None.
     """
     # The stored status is always ACTIVE (see ``table_at``), and ``before`` must equal what is stored.
     before = msgspec.structs.replace(expected, status="ACTIVE")

@@ -37,7 +37,7 @@ class NoSplit(StrEnum):
     SEQUENTIAL = "sequential"
     DISABLED = "disabled"
     PARTITION_LIMIT = "partition_limit"
-    OLDER_VERSION = "older_version"
+    FORMAT_NOT_RECORDED = "older_version"
     ZONE_UNAVAILABLE = "zone_unavailable"
     CATALOGUE_BUSY = "catalogue_busy"
 

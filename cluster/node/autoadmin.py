@@ -92,7 +92,6 @@ class Autoadmin:
                     ),
                     names(replica.members),
                     replica.config_lsn,
-                    # The first move has its own field, which is the only one that older releases read.
                     moves[0] if moves else None,
                     tuple(moves[1:]),
                 )

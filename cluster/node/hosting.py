@@ -273,7 +273,7 @@ class Replicas:
         """Delete a replica. Nothing changes if the disk rejects the write."""
         for fact in (_log_only_fact(group), _born_fact(group), _lacks_items_fact(group)):
             self._node.items.set_fact(fact, 0)
-        # Leave the rows for a background sweep only under the newest data format: older releases may have no sweep.
+        # Only the newest data format allows rows without a group, which a background sweep deletes.
         self._node.items.drop(group, lazily=self._hub.formats.writes == NEWEST)
         logger.info("%s drops %s", self._node.name, group)
         hosted = self.groups.pop(group)

@@ -137,9 +137,9 @@ class SplitPlanner:
             if {zone_of(node) for node in child.replicas} != wanted_zones:
                 return NoSplit.ZONE_UNAVAILABLE
         try:
-            self._formats.require("partition splits")
+            self._formats.require_newest()
         except StoreError:
-            return NoSplit.OLDER_VERSION
+            return NoSplit.FORMAT_NOT_RECORDED
         planned = await self._redefine(table, lineage.plan(table, parent, point, placed))
         return None if planned else NoSplit.CATALOGUE_BUSY
 

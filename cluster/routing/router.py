@@ -127,11 +127,8 @@ class RouterBack:
 
     async def create_table(self, table: Table) -> Table:
         """Add the table to the catalogue, whose leader places its partitions, and wait until each has a leader."""
-        # ``require`` refuses a feature while some zone runs an older release that could not read its data.
-        if table.indexes:
-            self._hub.formats.require("secondary indexes")
-        if table.deletion_protection:
-            self._hub.formats.require("deletion protection")
+        if table.indexes or table.deletion_protection:
+            self._hub.formats.require_newest()
         # The stored status is always ACTIVE. The table shows as CREATING until the second write below, or until
         # CREATE_SECONDS have passed, so a router that dies in between leaves no table stuck.
         wanted = catalogue.creation(msgspec.structs.replace(table, status="ACTIVE"), self._config.default_partitions)
@@ -190,7 +187,7 @@ class RouterBack:
                 return table
             if changed.ttl_attribute:
                 global_tables.refuse_if_strong("time to live", [changed])
-            self._hub.formats.require("changes of tables")
+            self._hub.formats.require_newest()
             try:
                 answer = await self.write(self._catalogue, key, catalogue.redefinition(table, changed))
             except ConditionFailed as conflict:
@@ -329,7 +326,7 @@ class RouterBack:
     async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
         """Apply all actions or none. The region's first transaction creates the table of records."""
         global_tables.refuse_if_strong("transactions", (action.table for action in actions))
-        self._hub.formats.require("transactions")
+        self._hub.formats.require_newest()
         if await self.table(records.TABLE.name) is None:
             async with self._first_transaction:
                 try:

@@ -15,9 +15,7 @@ from cluster.contract.messages import (
     Refused,
     Routes,
     RoutesChanged,
-    TableNow,
     WhatRoutes,
-    WhatTable,
 )
 from cluster.contract.store import ErrorKind, StoreError, Table
 from cluster.faults.fault import FaultKind
@@ -88,10 +86,6 @@ class TableCache:
             self._schedule_batch()
         if isinstance(answer := await waiting, LookedUp):
             return answer.tables[name]
-        # During an upgrade, a MemDS of the older release cannot read batches, so ask for this table alone.
-        if self._hub.formats.behind and isinstance(answer := await self._ask(WhatTable(name)), TableNow):
-            self.put(answer.table, name=name)
-            return answer.table
         raise StoreError(ErrorKind.UNAVAILABLE, "no routes are known")
 
     def _flush_if_due(self) -> None:
@@ -134,7 +128,7 @@ class TableCache:
             raise StoreError(ErrorKind.UNAVAILABLE, "no routes are known")
         return answer.tables or ()
 
-    async def _ask(self, request: WhatTable | WhatRoutes) -> Body | None:
+    async def _ask(self, request: WhatRoutes) -> Body | None:
         answers: asyncio.Queue[Body | None] = asyncio.Queue()
         ask_in_turn(self._hub, self._router, self._memds, request, answers.put_nowait, timeout_seconds=ASK_SECONDS)
         return await answers.get()

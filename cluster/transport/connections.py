@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import cast
 
 from cluster.config.topology import Address, Topology
-from cluster.contract.formats import NEWEST, OLDEST, Formats
+from cluster.contract.formats import NEWEST, Formats
 from cluster.transport.frames import (
     BadFrame,
     Frame,
@@ -61,7 +61,6 @@ class Link(asyncio.Protocol):
         self._timer: asyncio.TimerHandle | None = None
         self.peer: str | None = None
         """The other zone's name, or None until the handshake has succeeded."""
-        self.peer_reads = OLDEST
         """The newest data format that the peer can read."""
         self.reason = "lost"
         """Why the connection ended. It stays "lost" unless this side aborts it."""
@@ -74,7 +73,7 @@ class Link(asyncio.Protocol):
         self._transport.set_write_buffer_limits(high=QUEUE_BYTES)
         self._timer = self._loop.call_later(HELLO_SECONDS, self.abort, "hello_timeout")
         if not self._dials:
-            self._transport.write(encode_hello(Hello(self._zone, self._nonce, b"")))
+            self._transport.write(encode_hello(Hello(self._zone, self._nonce, b"", NEWEST)))
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002 (`reason` says more)
         """Report the end of the connection, and its reason, to ``closed``."""
@@ -122,7 +121,6 @@ class Link(asyncio.Protocol):
         if not self._dials:
             own = proof(self._secret, "accept", self._zone, self._nonce, hello.nonce)
             self._transport.write(encode_hello(Hello(self._zone, b"", own, NEWEST)))
-        self.peer_reads = hello.reads
         self._open(hello.zone)
 
     def _open(self, peer: str) -> None:
@@ -211,11 +209,7 @@ class Connections:
             old.abort("replaced")
         self._links[link.peer] = link
         logger.info("transport: %s is connected with %s", self._zone, link.peer)
-        if not self._formats.met(link.peer, link.peer_reads):
-            logger.error(
-                "transport: %s cannot read the region's format %d: upgrade it", link.peer, self._formats.writes
-            )
-            link.abort("older_version")
+        self._formats.met(link.peer)
         return True
 
     def _link_closed(self, link: Link, reason: str) -> None:

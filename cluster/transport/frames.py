@@ -10,7 +10,6 @@ import zlib
 
 import msgspec
 
-from cluster.contract.formats import OLDEST
 from cluster.contract.messages import Body
 
 MAX_FRAME_BYTES = 16 * 1024 * 1024
@@ -60,8 +59,8 @@ class Hello(msgspec.Struct, array_like=True, frozen=True):
     zone: str
     nonce: bytes
     proof: bytes
-    reads: int = OLDEST
-    """The newest format that the sender reads; older versions neither send nor read this field."""
+    reads: int
+    """The newest format that the sender reads. A zone of 0.7.0 withholds messages from one that does not say so."""
 
 
 _encoder = msgspec.msgpack.Encoder()

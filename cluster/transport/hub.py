@@ -35,8 +35,6 @@ LEAVING_SECONDS = 5.0
 """A zone that announces its stop gets no requests until its connection ends, or for this long."""
 DRAIN_SECONDS = 0.05
 """The time allowed for that announcement, and for requests already in flight, to arrive."""
-REDIRECT_SECONDS = 2.0
-"""A zone of an older release cannot read the announcement. Its routers get this long to find the new leaders."""
 MAX_HELD = 10_000
 """Frames kept for a paused component; older ones are lost."""
 
@@ -81,8 +79,8 @@ class Carrier(Protocol):
     def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None], formats: Formats) -> None:
         """Set the callbacks for incoming frames and lost connections.
 
-        ``lost`` gets the zone (None if the connection was not in use for one) and the reason. ``formats`` is told which
-        data format each connecting zone can read.
+        ``lost`` gets the zone (None if the connection was not in use for one) and the reason. ``formats`` is told of
+        each zone that connects.
         """
         ...
 
@@ -236,10 +234,9 @@ class Hub:
 
     async def leave(self) -> None:
         """Tell the other zones to stop asking. A write that met a closing connection would have an unknown outcome."""
-        # ``formats.behind`` holds the zones that run an older release.
-        for zone in sorted(self.connected() - self.formats.behind):
+        for zone in sorted(self.connected()):
             self._carrier.send(zone, Frame(FrameKind.LEAVING, 0, self.zone, zone, LEAVING_SECONDS, None))
-        await asyncio.sleep(REDIRECT_SECONDS if self.connected() & self.formats.behind else DRAIN_SECONDS)
+        await asyncio.sleep(DRAIN_SECONDS)
 
     # --- sending --------------------------------------------------------------------------------------------------------
 
@@ -326,10 +323,8 @@ class Hub:
         if zone in self._leaving and frame.kind == FrameKind.ASK and self.time() < self._leaving[zone]:
             self._fail(frame.id, sent=False)
             return
-        # A zone of an older release would close the connection on a message that it does not know.
-        unreadable = zone in self.formats.behind and not self.formats.older_reads(frame.body)
         try:
-            refusal = "older_version" if unreadable else self._carrier.send(zone, frame)
+            refusal = self._carrier.send(zone, frame)
         except BadFrame:
             refusal = "too_long"
             logger.warning("transport: a frame from %s to %s is too long", frame.sender, frame.receiver)

@@ -14,6 +14,7 @@ from prometheus_client import CollectorRegistry
 from cluster.config import ClusterConfig
 from cluster.config.topology import Zone
 from cluster.contract.build import build_version
+from cluster.contract.formats import NEWEST
 from cluster.control import global_tables
 from cluster.regions.replicator import Replicator
 from cluster.routing.memds import MemDs
@@ -125,7 +126,7 @@ class ZoneAdmin:
             "version": build_version(),
             "at": time.time(),
             "connected": sorted(self.hub.connected()),
-            "format": {"reads": self.hub.formats.reads, "writes": self.hub.formats.writes},
+            "format": {"reads": NEWEST, "writes": self.hub.formats.writes},
             "transport_refusals": dict(self.hub.refusals),
             "memds": {"name": self.memds.name, "version": self.memds.version},
             "routers": {router.name: {"up": self.components.up(router.name)} for router in self.zone.routers},

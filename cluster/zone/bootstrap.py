@@ -42,8 +42,8 @@ async def keep_tables(
             for table in wanted:
                 try:
                     if table.replication is not None:
-                        # This raises until every zone is known to support them. The next poll tries again.
-                        formats.require("global tables")
+                        # This raises if the disk fails. The next poll tries again.
+                        formats.require_newest()
                 except StoreError as error:
                     logger.info("table %s waits: %s", table.name, error)
                     continue

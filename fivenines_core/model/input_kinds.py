@@ -97,7 +97,7 @@ Names = Annotated[tuple[Public, ...], ListOf.NAMES]
 Recipients = Annotated[tuple[Public, ...], ListOf.RECIPIENTS]
 
 MAY_BE_EMPTY = BeforeValidator(lambda value: [] if value == "" else value)
-"""For the lists in which releases have accepted an empty text, such as ``${OPERATORS:-}``."""
+"""For the lists that accept an empty text, such as ``${OPERATORS:-}``."""
 
 
 def validate_one_line(text: str) -> str:

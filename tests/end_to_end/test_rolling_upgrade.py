@@ -1,11 +1,10 @@
-"""The store goes from its first release to this one and back, zone by zone, under open-loop traffic without retries."""
+"""The store goes from the previous release to this one and back, zone by zone, under open-loop traffic without retries."""
 
 import asyncio
 import contextlib
 import itertools
 import json
 import os
-import re
 import signal
 import subprocess
 import sys
@@ -17,11 +16,12 @@ import pytest
 
 from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
+from cluster.contract.formats import NEWEST, OLDEST
 from fivenines.practice.drills.store_client import DrillStoreClient, create_session
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="kills")]
 NEW = Path(__file__).parents[2]
-FIRST_RELEASE = "bb358b5"
+PREVIOUS_RELEASE = "5a8cf96e"
 SETTINGS = {
     "http_port": 14000, "https_port": 14443, "transport_port": 13000, "admin_port": 13001, "metrics_port": 15100,
     "routers_per_zone": 1, "nodes_per_zone": 1, "signatures": "off", "tables": [{"name": "orders", "partitions": 3}],
@@ -70,19 +70,12 @@ class Deployment:
                     if len(state["connected"]) == 2 and (await self.admin(zone, "GET", "/ready"))["ready"]:
                         break
                 await asyncio.sleep(0.1)
-        assert ("format" in state) == (tree == NEW), "the zone runs the wrong version"
         self.serving.append(zone)
 
     async def stop(self, zone, how=signal.SIGTERM):
         """Drain the zone and end it; returns when the signal was sent."""
         self.serving.remove(zone)
         await asyncio.gather(*(task for task, through in self.open.items() if through == zone))
-        state = await self.admin(zone, "GET", "/state")
-        if "format" not in state:  # the extra step of docs/reference/upgrade.md
-            for node in state["nodes"]:
-                fault = {"kind": "restart", "node": node}
-                assert "in_force_at" in await self.admin(zone, "POST", "/faults", id="hand-over", fault=fault)
-            await asyncio.sleep(2)
         at = time.monotonic()
         self.processes[zone].send_signal(how)
         await self.processes[zone].wait()
@@ -127,16 +120,15 @@ class Deployment:
 
 @pytest.fixture(scope="module")
 def old(tmp_path_factory):
-    """The source of the first release, with the SQLite that it pinned: it cannot write with 3.55 or later."""
-    packed = subprocess.run(["git", "archive", FIRST_RELEASE], cwd=NEW, capture_output=True, check=False)
+    """The source of the previous release."""
+    packed = subprocess.run(["git", "archive", PREVIOUS_RELEASE], cwd=NEW, capture_output=True, check=False)
     if packed.returncode:
-        pytest.skip(f"needs a clone that has commit {FIRST_RELEASE}")
+        pytest.skip(f"needs a clone that has commit {PREVIOUS_RELEASE}")
     tree = tmp_path_factory.mktemp("old")
     subprocess.run(["tar", "-x"], input=packed.stdout, cwd=tree, check=True)
-    pin = re.search(r"(?m)^apsw==.*\n( +--hash.*\n)+", (tree / "requirements/run.txt").read_text())
-    (tree / "apsw.txt").write_text(pin[0])
-    install = [sys.executable, "-m", "pip", "install", "--quiet", "--target", tree, "-r", tree / "apsw.txt"]
-    subprocess.run(install, check=True)
+    where = [sys.executable, "-c", "import cluster; print(cluster.__file__)"]
+    found = subprocess.check_output(where, cwd=tree.parent, env=os.environ | {"PYTHONPATH": str(tree)}, text=True)
+    assert found.startswith(str(tree)), "a zone would run the wrong version"
     return tree
 
 
@@ -161,8 +153,6 @@ async def test_upgrade_and_downgrade_work_under_traffic(store, old):
         for zone, tree in [("az1", NEW), ("az2", NEW), ("az3", NEW), ("az3", old), ("az2", old)]:
             await store.replace(zone, tree)
         assert store.failed == []
-        refused = await store.ask("az1", "TransactWriteItems", TRANSACTION)
-        assert "start or upgrade az2, az3" in refused.reason
 
         killed_at = await store.stop("az1", signal.SIGKILL)
         await asyncio.sleep(CONFIG.timing.lease_seconds + 1)
@@ -180,13 +170,22 @@ async def test_upgrade_and_downgrade_work_under_traffic(store, old):
     assert not [zone for zone in store.zones if "refused the peer" in (store.folder / zone / "log").read_text()]
 
 
-async def test_the_first_release_refuses_files_that_hold_a_transaction(store, old):
-    """The first transaction marks the files of every zone, so an older version stops before it can harm them."""
-    await asyncio.gather(*(store.start(zone, NEW) for zone in store.zones))
+@pytest.mark.parametrize("through", ["az1", "az2"], ids=["this release", "the previous release"])
+async def test_the_first_transaction_raises_the_format_in_zones_of_both_releases(store, old, through):
+    """A zone that is stopped at that time follows when it returns."""
+    trees = {"az1": NEW, "az2": old, "az3": old if through == "az1" else NEW}
+    await asyncio.gather(*(store.start(zone, tree) for zone, tree in trees.items()))
+
+    async def formats():
+        return {(await store.admin(zone, "GET", "/state"))["format"]["writes"] for zone in store.zones}
+
+    assert await formats() == {OLDEST}
+    await store.stop("az3")
     async with asyncio.timeout(30):
-        while (await store.ask("az1", "TransactWriteItems", TRANSACTION)).status != 200:
+        while (await store.ask(through, "TransactWriteItems", TRANSACTION)).status != 200:
             await asyncio.sleep(0.2)
-        await store.stop("az3")
-        await store.launch("az3", old)
-        assert await store.processes["az3"].wait() != 0
-    assert "format 4" in (store.folder / "az3" / "log").read_text()
+    await store.start("az3", trees["az3"])
+    item = TRANSACTION["TransactItems"][0]["Put"]["Item"]
+    answer = await store.ask("az3", "GetItem", {"TableName": "orders", "Key": item, "ConsistentRead": True})
+    assert answer.body == {"Item": item}
+    assert await formats() == {NEWEST}

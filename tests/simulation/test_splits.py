@@ -13,7 +13,7 @@ from cluster.archive.memory import MemoryStore
 from cluster.archive.restore import read_table
 from cluster.config import SplitConfig
 from cluster.config.topology import RING_END, key_hash
-from cluster.contract.formats import NEWEST, OLDEST
+from cluster.contract.formats import OLDEST
 from cluster.contract.store import Action, Index, IndexRange, ItemKey, KeyAttribute, WriteRequest
 from cluster.control import lineage
 from cluster.control.healing import Move
@@ -189,21 +189,16 @@ async def test_a_large_partition_is_halved_by_bytes_up_to_the_cap(s):
 @pytest.mark.slow
 @simulated_test
 async def test_a_refused_split_leaves_the_old_format(s):
-    """Nothing is split, and a downgrade stays possible, beside an older zone, without a zone, and with splits turned off."""
-    s.world.readable_formats["az3"] = OLDEST
-    await s.world.restart("az3")
-    await s.seconds(3)
-    await plan(s)
+    """Nothing is split without a zone, nor with splits turned off."""
     await s.world.zones_off("az3")
     await s.seconds(5)
     await plan(s)
-    s.world.readable_formats["az3"] = NEWEST
     await s.world.zone_on("az3")
     await s.seconds(3)
     configure(s, enabled=False)
     await plan(s)
     await settled(s, "0")
-    assert {decision for _, decision in decisions(s)} == {"older_version", "zone_unavailable", "disabled"}
+    assert {decision for _, decision in decisions(s)} == {"zone_unavailable", "disabled"}
     assert set(s.world.written_formats.values()) == {OLDEST}
 
 

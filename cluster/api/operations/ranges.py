@@ -27,7 +27,7 @@ from cluster.contract.store import (
 from cluster.indexes.entries import key_names, projected
 from cluster.indexes.keys import ring_prefix
 from cluster.model import capacity
-from cluster.model.attributes import check_item, key_attributes, key_of, key_part, partition_key_bytes
+from cluster.model.attributes import check_item, key_attributes, key_of, key_part
 from cluster.model.call import Call
 from cluster.model.errors import Invalid
 from cluster.model.shapes import at_least_one, capacity_mode, checked_name, choice, constraint, table_name
@@ -184,29 +184,14 @@ async def scan(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
 async def _scan_segment(
     call: Call, page: Page, table: Table, start: ItemKey | None, segment: tuple[int, int]
 ) -> RangeAnswer:
-    """Return a page with only the segment's items.
-
-    A storage node of an older version ignores ``segment`` and scans its whole partition. So skip the pages that end
-    before the segment, and drop the items outside it.
-    """
+    """Return a page with only the segment's items."""
     low, high = segment
     if start is not None and not low <= key_hash(start.partition_key) < high:
         raise Invalid(
             "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment."
         )
-    while True:
-        # Unlike ours, the store's segment includes its upper end.
-        found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start, segment=(low, high - 1))
-        if not page.stops_early(found) or _ring_position(table, found.items[-1]) >= low:
-            break
-        start = key_of(table, key_part(table, found.items[-1]))
-    items = tuple(item for item in found.items if low <= _ring_position(table, item) < high)
-    more = page.stops_early(found) and _ring_position(table, found.items[-1]) < high
-    return RangeAnswer(items=items, more=more, via=found.via)
-
-
-def _ring_position(table: Table, item: Item) -> int:
-    return key_hash(partition_key_bytes(table, item[table.hash_key.name]))
+    # Unlike ours, the store's segment includes its upper end.
+    return await call.store.scan(table, strong=page.strong, limit=page.limit, after=start, segment=(low, high - 1))
 
 
 def _segment(parameters: dict[str, Any]) -> tuple[int, int] | None:

@@ -77,7 +77,7 @@ class SimulatedNetwork:
         self._loop.call_later(self._rng.uniform(*REDIAL_SECONDS), self._connect, link)
 
     def _connect(self, link: frozenset[str]) -> None:
-        """Connect two running zones, or retry later if their link is broken. Incompatible formats disconnect them."""
+        """Connect two running zones, or retry later if their link is broken."""
         if link in self._connection_ids or not all(self._carriers[zone].running for zone in link):
             return
         if self._break_counts.get(link):
@@ -87,10 +87,7 @@ class SimulatedNetwork:
         self._connection_ids[link] = self._last_connection_id
         self._trace.note(self._loop.time(), "link", f"{' and '.join(sorted(link))} are connected")
         for here, there in permutations(sorted(link)):
-            # ``met`` records which data formats the peer reads, and returns whether it can read this zone's data.
-            if not self._carriers[here].formats.met(there, self._carriers[there].formats.reads):
-                self._cut(link, "older_version")
-                return
+            self._carriers[here].formats.met(there)
 
     def _cut(self, link: frozenset[str], reason: str) -> None:
         self._connection_ids.pop(link)

@@ -16,7 +16,7 @@ from cluster import process
 from cluster.archive.memory import MemoryStore
 from cluster.config import ClusterConfig
 from cluster.config.topology import build, gateways
-from cluster.contract.formats import NEWEST, OLDEST, Formats
+from cluster.contract.formats import OLDEST, Formats
 from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
 from fivenines.practice.checkers.replica_checkers import ReplicaCheckers
@@ -81,8 +81,6 @@ class World:
         self.clocks = {name: self._new_clock(clock_rng) for name in self.zone_of}
         self.disks = {name: SimulatedDisk(name, self.faults, self.rng_for(f"disk {name}")) for name in self.zone_of}
         self.zones: dict[str, SimulatedZone] = {}
-        self.readable_formats = dict.fromkeys(self.config.zones, NEWEST)
-        """For each zone, the newest data format number that its installed software version can read."""
         self.written_formats = dict.fromkeys(self.config.zones, OLDEST)
         """For each zone, the data format number in which it writes. A real zone records this number on disk."""
         self._nonces = self.rng_for("nonces")
@@ -179,7 +177,6 @@ class World:
         """Build the object with which a zone agrees on a data format with the other zones."""
         return Formats(
             (other for other in config.zones if other != zone),
-            reads=self.readable_formats[zone],
             writes=self.written_formats[zone],
             mark=lambda number: self.written_formats.update({zone: number}),
         )

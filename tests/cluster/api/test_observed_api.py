@@ -162,12 +162,9 @@ def test_a_query_without_a_sort_key_neither_takes_nor_gives_a_start_key(client, 
     assert paged(client.query, **query, Limit=1, ConsistentRead=True) == [key]
 
 
-@pytest.mark.parametrize("older_node", [False, True])
-def test_a_scan_resumes_only_in_its_own_segment(world, monkeypatch, older_node):
-    """Also when a node ignores the segment, the store must accept every LastEvaluatedKey that it gives."""
-    client, scan = world.client(), world.store.scan
-    if older_node:
-        monkeypatch.setattr(world.store, "scan", lambda table, segment, **page: scan(table, **page))
+def test_a_scan_resumes_only_in_its_own_segment(world):
+    """The store must accept every LastEvaluatedKey that it gives."""
+    client = world.client()
     client.batch_write_item(RequestItems={"notes": [{"PutRequest": {"Item": text(pk=str(n))}} for n in range(20)]})
     segments = [{"TableName": "notes", "TotalSegments": 3, "Segment": number} for number in range(3)]
     paginate = client.get_paginator("scan").paginate

@@ -1,13 +1,10 @@
 """Simulate a rolling deployment at the end of a run, and check that no request fails during it (shell).
 
-Each zone in turn is drained of traffic, restarted and given traffic again. If no zone has written the newest data
-format yet, there are two rounds: a downgrade to a version that reads only the older format, and then an upgrade.
+Each zone in turn is drained of traffic, restarted and given traffic again.
 """
 
 import asyncio
-import itertools
 
-from cluster.contract.formats import NEWEST
 from fivenines.practice.checkers.history import OperationKind, OperationOutcome
 from tests.simulation.store import gating
 from tests.simulation.store.clients import SLOTS, SimulatedClient
@@ -29,13 +26,10 @@ async def maybe_deploy(world: DrivenWorld, client: SimulatedClient) -> None:
     serving = list(world.config.zones)
     async with asyncio.TaskGroup() as tasks:
         traffic = tasks.create_task(_send_traffic(world, client, serving, tasks))
-        newest_written = max(world.written_formats.values())
-        rounds = sorted({newest_written, NEWEST})
-        for readable_format, zone in itertools.product(rounds, world.config.zones):
+        for zone in world.config.zones:
             serving.remove(zone)
             await asyncio.sleep(DRAIN_SECONDS)
-            world.note("deployment", f"{zone} gets a version that reads format {readable_format}")
-            world.readable_formats[zone] = readable_format
+            world.note("deployment", f"{zone} is restarted")
             await world.restart(zone)
             if (reason := await _wait_until_ready(world, zone)) is not None:
                 world.verdict.record_violation(
