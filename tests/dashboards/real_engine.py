@@ -9,6 +9,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 import aiohttp
+from aiohttp import web
 from aiohttp.test_utils import TestServer
 from prometheus_client import CollectorRegistry
 from rich.console import Console
@@ -26,8 +27,11 @@ from dashboards.console import app
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.views import incident_table, incident_text
 from fivenines.commands.on_call.status import render_screen
+from fivenines_core.io.responses import json_response
 from fivenines_core.wire.api_incidents import Incident as IncidentView
 from fivenines_core.wire.api_reading import read
+from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.recorded_times import RecordedTimes
 from tests.cfa.incidents.empty_feed import EmptyFeed
 from tests.ports import free_port
 
@@ -80,6 +84,15 @@ def printed(renderable) -> str:
     return console.file.getvalue()
 
 
+async def _without_locations(_request: web.Request) -> web.Response:
+    """Stand in for the figures by location, which come from a collector."""
+    return json_response(ByLocation(at=0.0, start=0, range="1d"))
+
+
+async def _nothing_recorded(_request: web.Request) -> web.Response:
+    return json_response(RecordedTimes(recorded=()))
+
+
 @contextlib.asynccontextmanager
 async def readers_of(
     evaluator: Evaluator, folder: Path, stored: Iterable[Incident] = (), **console_settings
@@ -93,7 +106,10 @@ async def readers_of(
         )
         metrics = CfaMetrics(engine, Outbox(database, ()))
         api = Api(engine, database, metrics, CollectorRegistry())
-        async with TestServer(api.application()) as server:
+        application = api.application()
+        application.router.add_get("/v1/by-location", _without_locations)
+        application.router.add_get("/v1/recorded-times", _nothing_recorded)
+        async with TestServer(application) as server:
             url, ready = str(server.make_url("")), asyncio.Event()
             settings = ConsoleConfig(port=free_port(), cfa=url, **console_settings)
             console = asyncio.create_task(app.run(settings, ready))

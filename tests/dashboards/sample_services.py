@@ -19,7 +19,7 @@ def row(name: str, bad: int = 0, **changes: Any) -> dict[str, Any]:
     total = 30 * 86_400
     return {
         "name": name, "state": "ok", "since": None, "incidents": [], "source": "canaries", "objective": 0.999, "slow_ms": 200,
-        "good": total - bad, "bad": bad, "availability": 1 - bad / total, "budget_remaining": 1 - bad / total / 0.001,
+        "good": total - bad, "bad": bad, "availability": 1 - bad / total, "full_budget_remaining": 1 - bad / total / 0.001,
         "page_after_seconds": 45.0, "page_after_reason": "objective",
         "uptime_verdict": "met", "uptime_estimated": False, "watched_seconds": total, "planned_seconds": 0, "planned_downtime_seconds": 0,
         "has_uptime": True, "uptime": 1 - bad / total, "downtime_seconds": bad, "downtime_allowed_seconds": 2_592, "downtime_budget_remaining": 1 - bad / 2_592,
@@ -73,13 +73,13 @@ def bad_night(now: float = samples.NOW) -> dict[str, Any]:
             state="failing",
             since=now - 250,
             incidents=[down],
-            budget_gone_at=now + 26_400,
+            full_budget_gone_at=now + 26_400,
             owner="Payments team",
             runbook="https://wiki.example/shop",
             needs=["login"],
         ),
         row("carts", 400, state="degraded", since=now - 3_250, incidents=[slow]),
-        row("invoices", state="unknown", good=0, availability=None, budget_remaining=None, **NO_UPTIME),
+        row("invoices", state="unknown", good=0, availability=None, full_budget_remaining=None, **NO_UPTIME),
         *(
             row(name, 11 * (6 - n))
             for n, name in enumerate(("search", "login", "images", "mail", "api", "maps", "docs"))
@@ -136,4 +136,8 @@ def history(query: Any, now: float) -> dict[str, Any]:
         }
         spans = [{"start": now - ago - n, "end": now - ago if ago > 60 else None} for ago, n in outages.items()]
         found[name] = dict.fromkeys(series, [None] * count) if name == "invoices" else series | {"incidents": spans}
+        if "source" in query:
+            rates = [good and good / step for good in found[name]["good"]]
+            of_requests = {"requests_per_second": rates, "refused": [None] * count, "uptime": None}
+            found[name] |= {"source": query["source"], **of_requests}
     return {"start": start, "step": step, "services": found}

@@ -62,12 +62,9 @@ def store() -> dict[str, Any]:
 def history(query: Any, now: float) -> dict[str, Any]:
     """``GET /v1/history``, in which only the shop's clients see its outages."""
     found = sample_services.history(query, now)
-    if graph := found["services"].get("shop"):
+    if (graph := found["services"].get("shop")) and "source" not in query:
         healthy = [1.0] * len(graph["uptime"])
         graph["sources"] = {"checks": healthy, "servers": healthy, "clients": graph["uptime"]}
-        if "source" in query:
-            rates = [good and good / found["step"] for good in graph["good"]]
-            graph |= {"source": query["source"], "requests_per_second": rates, "uptime": None, "sources": {}}
     return found
 
 

@@ -56,7 +56,7 @@ def test_a_collector_that_does_not_answer_is_named() -> None:
 )
 def test_the_budget_is_never_rounded_up(left: float | None, words: str) -> None:
     """Nor is a small remainder shown as zero."""
-    assert words in overview.budget(Service(name="a", budget_remaining=left), NOW)
+    assert words in overview.budget(Service(name="a", full_budget_remaining=left), NOW)
 
 
 def test_a_graph_leaves_gaps_and_shades_incidents() -> None:

@@ -10,6 +10,7 @@ TWO_STEPS = Series(
     good=[300, 10],
     bad=[100, 90],
     requests_per_second=[1.7, 1.7],
+    refused=[None, None],
     counted_since=3_660,
     counted_until=3_960,
     incidents=[IncidentSpan(start=3_840, end=3_930)],

@@ -82,7 +82,7 @@ def test_checks_have_a_table_of_their_own() -> None:
 def test_a_starting_stack_and_a_paging_one_say_so() -> None:
     """Nothing is called healthy before every cell has responded, and a page is shown first."""
     assert "Measuring… 40 of 72 cells" in text_of(status(ready=False, cells_answered=40), [])
-    incident = {"id": "i-1", "severity": "page", "summary": "az1 fails reads and writes", "opened_at": 0.0, "scope": {"zone": "az1"}, "operations": ["read"],
+    incident = {"id": "i-1", "severity": "page", "title": "az1 fails reads and writes", "opened_at": 0.0, "scope": {"zone": "az1"}, "operations": ["read"],
                 "side": "both", "state": "open"}  # fmt: skip
     shown = text_of(status(), [incident])
     assert "✕ 1 incident\naz1 fails reads and writes" in shown
@@ -92,7 +92,7 @@ def test_a_starting_stack_and_a_paging_one_say_so() -> None:
 def test_an_incident_that_is_just_over_is_named_and_not_listed_as_open() -> None:
     """The matrix still shows its failures; the terminal says what the console says."""
     cell = status()["matrix"][0] | {"bad": 3, "verdict": "breach"}
-    over = {"id": "i-1", "severity": "page", "summary": "az1 fails", "opened_at": 0.0, "scope": {"zone": "az1"}, "state": "closed", "closed_at": 80.0}  # fmt: skip
+    over = {"id": "i-1", "severity": "page", "title": "az1 fails", "opened_at": 0.0, "scope": {"zone": "az1"}, "state": "closed", "closed_at": 80.0}  # fmt: skip
     shown = text_of(status(at=90.0, matrix=[cell]), [over])
     assert "✓ An incident was just resolved\naz1 fails;" in shown
     assert "i-1" not in shown
