@@ -13,7 +13,7 @@ from tests.dashboards.peers import program
 
 CACHE = Path.home() / ".cache" / "fivenines" / "deployed"
 SUITE = "trixie"
-# Debian's own Python is 3.13, on which the last release runs. The one that fivenines needs comes from conda-forge.
+# Debian's own Python is 3.13. The one that fivenines needs comes from conda-forge.
 PYTHON = "python=3.15"
 PACKAGES = "ca-certificates,dbus,make,netbase,python3,python3-venv,systemd,tzdata"
 # The authorities that this machine trusts, inside the folder. pip needs them behind a company's package cache.

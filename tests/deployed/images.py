@@ -5,8 +5,8 @@ With FIVENINES_REUSE_IMAGES=1, the images that were built last are used even if 
 
 import hashlib
 import os
-import re
 import shutil
+import subprocess
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -20,7 +20,7 @@ from tests.deployed.engine import Engine, builder, has_docker, own_limits
 
 ROOT = Path(__file__).parents[2]
 OFFICIAL_BASE = "python:3.15-slim"
-LAST_RELEASE = "177161be"
+LAST_RELEASE = "5a8cf96e"
 BUILD_SECONDS = 1800
 
 BUILD_FULL = "docker build --file deploy/Dockerfile --tag {tag} ."
@@ -66,6 +66,14 @@ def canary_image() -> str:
         return _image(machine, "canary", BUILD_CANARY)
 
 
+def unpack_last_release(folder: Path) -> None:
+    """Write the source of the last release into the folder."""
+    packed = subprocess.run(["git", "archive", LAST_RELEASE], cwd=ROOT, capture_output=True, check=False)
+    if packed.returncode:
+        pytest.skip(f"needs a clone that has commit {LAST_RELEASE}")
+    subprocess.run(["tar", "--extract"], input=packed.stdout, cwd=folder, check=True)
+
+
 def released_image() -> str:
     return _released("released", BUILD_FULL)
 
@@ -77,9 +85,7 @@ def released_canary_image() -> str:
 def _released(name: str, command: str) -> str:
     """An image of the last release, from that release's own Dockerfile."""
     with _empty_context() as machine:
-        if machine.call("git", "-C", ROOT, "cat-file", "-e", LAST_RELEASE).returncode != 0:
-            pytest.skip(f"needs a clone that has commit {LAST_RELEASE}")
-        machine.run(f"git -C '{ROOT}' archive {LAST_RELEASE} | tar --extract")
+        unpack_last_release(machine.folder)
         return _image(machine, name, command)
 
 
@@ -93,7 +99,6 @@ def _copy_inputs(context: Path) -> None:
     """Copy the Dockerfile and the files that it reads, so that no other change causes a build."""
     sources = ["deploy/Dockerfile", "deploy/Dockerfile.dockerignore"]
     dockerfile = (ROOT / "deploy/Dockerfile").read_text()
-    assert OFFICIAL_BASE in dockerfile, "the Dockerfile has a new base"
     for line in dockerfile.splitlines():
         if line.startswith("COPY ") and "--from" not in line:
             sources += line.split()[1:-1]
@@ -113,10 +118,9 @@ def _image(machine: Engine, name: str, command: str) -> str:
         assert _has(machine, latest), f"FIVENINES_REUSE_IMAGES is set, but {latest} has not been built"
         return latest
     dockerfile = machine.folder / "deploy/Dockerfile"
-    # The last release names an older Python, but also runs on this one.
-    text, bases = re.subn(r"python:3\.\d+-slim", base_image(), dockerfile.read_text())
-    assert bases == 1, "the Dockerfile has a new base"
-    dockerfile.write_text(text)
+    text = dockerfile.read_text()
+    assert OFFICIAL_BASE in text, "the Dockerfile has a new base"
+    dockerfile.write_text(text.replace(OFFICIAL_BASE, base_image()))
     tag = f"{repository}:{_digest(machine.folder)}"
     with locked("images"):  # one at a time, since they share layers
         if not _has(machine, tag):

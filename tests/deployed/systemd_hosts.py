@@ -74,7 +74,7 @@ class Host:
         self.run(INSTALL_UNITS)
 
     def install_last_release(self) -> None:
-        """Follow the last release's own manual for a checkout, with Debian's Python, which the upgrade must replace."""
+        """Follow the last release's own manual for a checkout."""
         with_make, _with_pip, install_units = blocks_in(old_file("docs/reference/systemd.md"), "Install")
         self.check_out("old")
         self.run("rm -r /opt/fivenines/.venv")

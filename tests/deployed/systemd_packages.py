@@ -14,7 +14,7 @@ from tests.end_to_end.machines import ROOT
 NEW_SHELL = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root"}
 LOCK = "requirements/run.txt"
 INSTALL_DEPENDENCIES = f"""
-python3 -m venv /srv/old
+python3.15 -m venv /srv/old
 /srv/old/bin/pip download --quiet --cert {HOST_AUTHORITIES} --dest /srv/wheels --requirement /srv/old.txt
 python3.15 -m venv /opt/fivenines/.venv
 PATH=/opt/fivenines/.venv/bin:$PATH

@@ -10,7 +10,7 @@ import pytest
 
 from tests.deployed.control_plane import Cluster, control_plane
 from tests.deployed.engine import Engine, wait_for
-from tests.deployed.images import LAST_RELEASE
+from tests.deployed.images import unpack_last_release
 from tests.deployed.kubernetes_guide import (
     INGRESS_NGINX,
     PUSHING,
@@ -88,26 +88,27 @@ def test_an_upgrade_replaces_a_deleted_token_or_certificate(cluster: Cluster, tm
     assert replaced_after("delete secret fivenines-certificate") == ZONES
 
 
-def test_the_manifests_apply_over_released_ones_and_leave_their_claims(cluster: Cluster) -> None:
+def test_the_manifests_apply_over_released_ones_and_leave_their_claims(
+    cluster: Cluster, tmp_path_factory: pytest.TempPathFactory
+) -> None:
     shell = cluster.shell
     *_, grow, delete_joined = commands("Plain manifests")
     *_, delete_separate = commands("Separate components")
     apply = """
         kubectl apply --filename deploy/kubernetes/namespace.yaml
         kubectl apply --filename deploy/kubernetes
-        if [ -d deploy/locations ]; then kubectl apply --kustomize deploy/locations/kubernetes; fi
+        kubectl apply --kustomize deploy/locations/kubernetes
     """
-    for release in ("bb358b5", LAST_RELEASE):
-        if shell.call("git", "-C", ROOT, "cat-file", "-e", release).returncode != 0:
-            pytest.skip(f"needs a clone that has commit {release}")
-        shell.run(f"mkdir {release}; cd {release}; git -C '{ROOT}' archive {release} deploy | tar --extract\n{apply}")
-        shell.run(apply)
-        wait_for("all claims", lambda: len(cluster.uids("pvc")) == 9)
-        claims = cluster.uids("pvc")
-        shell.run(delete_joined + delete_separate)
-        cluster.wait_for_pods(0)
-        assert cluster.uids("pvc") == claims
-        assert "fivenines" in cluster.by_name("namespaces")
+    released = tmp_path_factory.mktemp("released")
+    unpack_last_release(released)
+    shell.run(f"cd '{released}'\n{apply}")
+    shell.run(apply)
+    wait_for("all claims", lambda: len(cluster.uids("pvc")) == 9)
+    claims = cluster.uids("pvc")
+    shell.run(delete_joined + delete_separate)
+    cluster.wait_for_pods(0)
+    assert cluster.uids("pvc") == claims
+    assert "fivenines" in cluster.by_name("namespaces")
 
     cluster.set_status("pvc/state-centre-0", {"phase": "Bound"})
     shell.run(grow + apply)

@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 import uuid
 from collections.abc import Callable, Iterator
@@ -16,6 +17,8 @@ from typing import Any
 import boto3
 import pytest
 from botocore.config import Config as BotoConfig
+
+from tests.deployed.images import unpack_last_release
 
 FIVENINES = [str(Path(sys.executable).parent / "fivenines")]
 
@@ -164,3 +167,15 @@ def up() -> Iterator[Callable[[Path], RunningStack]]:
     yield begin
     for one in running:
         one.stop(signal.SIGTERM)
+
+
+@pytest.fixture(scope="session")
+def last_release() -> Iterator[Path]:
+    """The source of the last release, which every user may read. As PYTHONPATH, it takes the place of this checkout."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        folder.chmod(0o755)
+        unpack_last_release(folder)
+        locate = [sys.executable, "-P", "-c", "import fivenines; print(fivenines.__file__)"]
+        assert subprocess.check_output(locate, env={"PYTHONPATH": name}, text=True).startswith(name)
+        yield folder

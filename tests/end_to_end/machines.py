@@ -32,6 +32,12 @@ as_user() {
 }
 runuser() { $(as_user $2 $(id -g $2)) "${@:4}"; }
 systemd-run() { runuser -u ${2#--uid=} -- env $(cat ${4#EnvironmentFile=-} 2> /dev/null || true) "${@:5}"; }
+end_process() {  # by the file with its id, if there is one
+    [ -e "$1" ] || return 0
+    kill $(cat "$1")
+    while grep -qs '^State:.[^Z]' /proc/$(cat "$1")/status; do sleep 0.1; done
+    rm "$1"
+}
 systemctl() {  # runs the unit's own command line as the unit's user; tests/deployed has a real systemd
     units=${*:2}
     if [ "$1" = enable ]; then
@@ -46,7 +52,8 @@ systemctl() {  # runs the unit's own command line as the unit's user; tests/depl
         as="env -C $(value WorkingDirectory) $(value EnvironmentFile | sed s/^-// | xargs -r cat 2> /dev/null || true) $(as_user $user $(id -g $user))"
         install -d -o $user -m "$(value StateDirectoryMode)" "/var/lib/$(value StateDirectory)"
         case $1 in
-            enable | start) $as $(value ExecStart) > "$OWN/$unit.log" 2>&1 & echo $! > "$OWN/$unit.pid" ;;
+            stop | restart) end_process "$OWN/$unit.pid" ;;&
+            enable | start | restart) $as $(value ExecStart) > "$OWN/$unit.log" 2>&1 & echo $! > "$OWN/$unit.pid" ;;
             reload) MAINPID=$(cat "$OWN/$unit.pid") $as sh -c "$(value ExecReload)" ;;
         esac
     done
@@ -79,16 +86,17 @@ http.server.ThreadingHTTPServer(("", int(sys.argv[1])), Handler).serve_forever()
 
 
 class Machine:
-    """``pid`` holds its namespaces; ``folder`` has its logs."""
+    """``pid`` holds its namespaces; ``folder`` has its logs; ``source`` is the fivenines that its next commands run."""
 
     def __init__(self, folder: Path, pid: int) -> None:
         self.folder, self.name, self.pid = folder, folder.name, pid
         self.address = ""
+        self.source = ROOT
 
     def run(self, script: str) -> str:
         """Run a script there, and return its output. Each of its commands must succeed."""
         path = f"{sys.prefix}/bin:{os.environ['PATH']}"
-        environment = {"PATH": path, "PYTHONPATH": str(ROOT), "VENV": sys.prefix, "OWN": str(self.folder)}
+        environment = {"PATH": path, "PYTHONPATH": str(self.source), "VENV": sys.prefix, "OWN": str(self.folder)}
         enter = ["nsenter", f"--target={self.pid}", "--net", "--mount", "--uts"]
         command = [*enter, "bash", "-ec", f"cd $OWN{STAND_INS}{script}"]
         done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=180, check=False)
@@ -191,9 +199,9 @@ def blocks_in(text: str, heading: str, language: str = "sh") -> list[str]:
     return re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)
 
 
-def copy_deploy(folder: Path) -> Path:
+def copy_deploy(folder: Path, source: Path = ROOT) -> Path:
     """Copy deploy/ into a folder, with the examples' service and webhook on plain HTTP."""
-    copy = shutil.copytree(ROOT / "deploy", folder / "deploy", ignore=shutil.ignore_patterns("secrets"))
+    copy = shutil.copytree(source / "deploy", folder / "deploy", ignore=shutil.ignore_patterns("secrets"))
     for file in filter(Path.is_file, copy.rglob("*.yaml")):
         file.write_text(re.sub(r"https://(shop|hooks)\.example", r"http://\1.example", file.read_text()))
     return copy

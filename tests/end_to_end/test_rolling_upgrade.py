@@ -1,4 +1,4 @@
-"""The store goes from the previous release to this one and back, zone by zone, under open-loop traffic without retries."""
+"""The store goes from the last release to this one and back, zone by zone, under open-loop traffic without retries."""
 
 import asyncio
 import contextlib
@@ -6,7 +6,6 @@ import itertools
 import json
 import os
 import signal
-import subprocess
 import sys
 import time
 from pathlib import Path
@@ -21,7 +20,6 @@ from fivenines.practice.drills.store_client import DrillStoreClient, create_sess
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(part="kills")]
 NEW = Path(__file__).parents[2]
-PREVIOUS_RELEASE = "5a8cf96e"
 SETTINGS = {
     "http_port": 14000, "https_port": 14443, "transport_port": 13000, "admin_port": 13001, "metrics_port": 15100,
     "routers_per_zone": 1, "nodes_per_zone": 1, "signatures": "off", "tables": [{"name": "orders", "partitions": 3}],
@@ -118,20 +116,6 @@ class Deployment:
                 task.add_done_callback(self.open.pop)
 
 
-@pytest.fixture(scope="module")
-def old(tmp_path_factory):
-    """The source of the previous release."""
-    packed = subprocess.run(["git", "archive", PREVIOUS_RELEASE], cwd=NEW, capture_output=True, check=False)
-    if packed.returncode:
-        pytest.skip(f"needs a clone that has commit {PREVIOUS_RELEASE}")
-    tree = tmp_path_factory.mktemp("old")
-    subprocess.run(["tar", "-x"], input=packed.stdout, cwd=tree, check=True)
-    where = [sys.executable, "-c", "import cluster; print(cluster.__file__)"]
-    found = subprocess.check_output(where, cwd=tree.parent, env=os.environ | {"PYTHONPATH": str(tree)}, text=True)
-    assert found.startswith(str(tree)), "a zone would run the wrong version"
-    return tree
-
-
 @pytest.fixture
 async def store(tmp_path):
     """A deployment whose processes end with the test."""
@@ -144,19 +128,19 @@ async def store(tmp_path):
             await process.wait()
 
 
-async def test_upgrade_and_downgrade_work_under_traffic(store, old):
+async def test_upgrade_and_downgrade_work_under_traffic(store, last_release):
     """Both versions hand over without a failed request, none fails later than one lease after a leader dies, and no write is lost."""
-    await asyncio.gather(*(store.start(zone, old) for zone in store.zones))
+    await asyncio.gather(*(store.start(zone, last_release) for zone in store.zones))
     await asyncio.sleep(CONFIG.timing.lease_seconds)
     async with asyncio.TaskGroup() as tasks:
         traffic = tasks.create_task(store.traffic())
-        for zone, tree in [("az1", NEW), ("az2", NEW), ("az3", NEW), ("az3", old), ("az2", old)]:
+        for zone, tree in [("az1", NEW), ("az2", NEW), ("az3", NEW), ("az3", last_release), ("az2", last_release)]:
             await store.replace(zone, tree)
         assert store.failed == []
 
         killed_at = await store.stop("az1", signal.SIGKILL)
         await asyncio.sleep(CONFIG.timing.lease_seconds + 1)
-        await store.start("az1", old)
+        await store.start("az1", last_release)
         traffic.cancel()
     last = max((at - killed_at for at, *_ in store.failed), default=0.0)
     print(f"{store.sent} requests; {len(store.failed)} failed, the last {last:.2f} s after the kill")
@@ -170,10 +154,10 @@ async def test_upgrade_and_downgrade_work_under_traffic(store, old):
     assert not [zone for zone in store.zones if "refused the peer" in (store.folder / zone / "log").read_text()]
 
 
-@pytest.mark.parametrize("through", ["az1", "az2"], ids=["this release", "the previous release"])
-async def test_the_first_transaction_raises_the_format_in_zones_of_both_releases(store, old, through):
+@pytest.mark.parametrize("through", ["az1", "az2"], ids=["this release", "the last release"])
+async def test_the_first_transaction_raises_the_format_in_zones_of_both_releases(store, last_release, through):
     """A zone that is stopped at that time follows when it returns."""
-    trees = {"az1": NEW, "az2": old, "az3": old if through == "az1" else NEW}
+    trees = {"az1": NEW, "az2": last_release, "az3": last_release if through == "az1" else NEW}
     await asyncio.gather(*(store.start(zone, tree) for zone, tree in trees.items()))
 
     async def formats():

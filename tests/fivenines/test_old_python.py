@@ -17,5 +17,5 @@ def test_an_old_python_is_refused_with_the_remedy(monkeypatch):
 
 
 @pytest.mark.parametrize("name", ["__init__.py", "__main__.py"])
-def test_the_python_of_the_last_release_can_read_as_far_as_the_refusal(name):
+def test_an_old_python_can_read_as_far_as_the_refusal(name):
     ast.parse((ROOT / "fivenines" / name).read_text(), feature_version=(3, 11))
