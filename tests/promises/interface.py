@@ -1,79 +1,234 @@
-"""Lists the parts of the public interface that need no running server. The recorder and the tests both use it."""
+"""Describes the interface of the fivenines that this interpreter imports, in the form of `interface.yaml`.
+
+The recorder keeps what the manual shows of it, and the tests compare that with today's.
+"""
 
 import json
+import re
+from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import typer.main
 import yaml
-from typer.testing import CliRunner
+from prometheus_client.parser import text_string_to_metric_families
 
+import fivenines
+from cfa.api.openapi.description import describe
 from fivenines.cli import app
+from fivenines.config import Config, parse
+from fivenines.config.origin import Purpose
+from fivenines.practice.drills.scenario import Scenario
+from tests.promises.contracts_stack import WEEK, WEEK_END
+from tests.promises.groups_stack import SHOP
+from tests.promises.services_stack import ServicesStack
+from tests.promises.support import HERE
 
-OPENSLO = "{apiVersion: openslo/v1, kind: SLO, metadata: {name: all}, spec: {budgetingMethod: Occurrences, objectives: [{target: 0.999}]}}"
-"""The content of `objectives.yaml`, which recorded settings refer to."""
+type Section = dict[str, set[str]]
+"""The words of each place, such as the options of each command."""
+
+RECORD = HERE / "interface.yaml"
+ROOT = Path(fivenines.__file__).parents[1]
+PACKAGES = ("canary", "cfa", "cluster", "collector", "dashboards", "fivenines", "fivenines_core")
+OPENSLO = """
+apiVersion: openslo/v1
+kind: SLO
+metadata: {name: one, labels: {fivenines/table: TABLE}}
+spec: {indicator: {spec: {ratioMetric: {}}}, objectives: [{target: 0.999}]}
+"""
+JSON_COMMANDS = (
+    "status",
+    f"status {SHOP}",
+    f"incidents --state all --service {SHOP}",
+    f"customers --month {WEEK}",
+    "downtime list",
+    "silence list",
+    "config check",
+)
+JSON_REQUESTS = (
+    "console /status/summary.json",
+    "collector /v1/targets",
+    f"collector /v1/intervals?start={WEEK_END}&end={WEEK_END + 300}",
+)
 
 
-def run(*arguments: str) -> str:
-    """Run a command in this process and return its output."""
-    result = CliRunner().invoke(app, arguments)
-    assert result.exit_code == 0, result.output
-    return result.stdout
+def load_example(text: str, folder: Path) -> None:
+    """Load an example of the configuration. The folder is the current one, and gets the files that examples name."""
+    (folder / "slo").mkdir(exist_ok=True)
+    for table in ("orders", "defaults"):
+        (folder / f"slo/{table}.yaml").write_text(OPENSLO.replace("TABLE", table), encoding="utf-8")
+    parse(text, "fivenines.yaml", Purpose(needs=()))  # without its variables
 
 
-def _commands(group: Any, prefix: str = "fivenines") -> Iterator[tuple[str, Any]]:
-    for name, command in group.commands.items():
-        if hasattr(command, "commands"):
-            yield from _commands(command, f"{prefix} {name}")
-        else:
-            yield f"{prefix} {name}", command
+def read_record() -> dict[str, Any]:
+    """Return the record."""
+    return dict(yaml.load(RECORD.read_text(encoding="utf-8"), yaml.CSafeLoader))
 
 
-def _spellings(parameter: Any, position: int) -> list[str]:
-    """Return each name of an option, with VALUE unless it is a flag, or the position of an argument."""
-    repeated = " …" if getattr(parameter, "multiple", False) or parameter.nargs == -1 else ""
-    if parameter.param_type_name == "argument":
-        return [f"ARGUMENT-{position}{repeated}"]
-    value = "" if parameter.is_flag else " VALUE"
-    return [f"{name}{value}{repeated}" for name in (*parameter.opts, *parameter.secondary_opts)]
+def missing(recorded: dict[str, str], present: Section) -> dict[str, list[str]]:
+    """Return the places of a recorded section that are gone or lack words, with those words."""
+    lacking = {place: set(words.split()) - present.get(place, set()) for place, words in recorded.items()}
+    return {place: sorted(words) for place, words in lacking.items() if words or place not in present}
 
 
-def command_line() -> tuple[set[str], set[str]]:
-    """Return all commands, options and arguments, and the required ones."""
-    accepted, required = set[str](), set[str]()
+def _commands(command: Any, name: str = "fivenines") -> Iterator[tuple[str, Any]]:
+    yield name, command
+    for word, subcommand in getattr(command, "commands", {}).items():
+        yield from _commands(subcommand, f"{name} {word}")
+
+
+def commands() -> Section:
+    """Return each command's options, with `=` after those that take a value, and the positions of its arguments."""
+    section: Section = {}
     for name, command in _commands(typer.main.get_command(app)):
-        accepted.add(name)
-        arguments = [parameter for parameter in command.params if parameter.param_type_name == "argument"]
-        for parameter in command.params:
-            spellings = _spellings(parameter, arguments.index(parameter) + 1 if parameter in arguments else 0)
-            accepted |= {f"{name} {spelling}" for spelling in spellings}
-            if parameter.required:
-                required.add(f"{name} {spellings[0]}")
-    # Whatever may be repeated may also be given once.
-    return accepted | {entry.removesuffix(" …") for entry in accepted}, required
+        arguments = [each for each in command.params if each.param_type_name == "argument"]
+        section[name] = {f"ARGUMENT-{position}" for position, _ in enumerate(arguments, 1)}
+        for option in command.params:
+            if option not in arguments:
+                suffix = "" if option.is_flag else "="
+                section[name] |= {spelling + suffix for spelling in (*option.opts, *option.secondary_opts)}
+    return section
 
 
-def faults() -> set[str]:
-    """Return every kind of fault, with each target and field that it takes."""
-    kinds = json.loads(run("fault", "list", "--kinds", "--json"))
-    return {f"{kind['kind']} {key}".strip() for kind in kinds for key in ("", *kind["places"], *kind["fields"])}
+def required_counts() -> dict[str, int]:
+    """Return how many options and arguments each command requires."""
+    return {
+        name: sum(parameter.required for parameter in command.params)
+        for name, command in _commands(typer.main.get_command(app))
+    }
 
 
-def drills() -> set[str]:
-    """Return the names of the bundled drills."""
-    return {drill["name"] for drill in json.loads(run("drill", "list", "--json"))}
+class _SchemaWalk:
+    """Collects the keys of each object in a JSON Schema, with `key:value` for a choice and `key=value` for a default."""
+
+    def __init__(self, definitions: dict[str, Any]) -> None:
+        self._definitions = definitions
+        self.section: Section = defaultdict(set)
+
+    def add(self, place: str, schema: Any, parents: tuple[str, ...] = ()) -> None:
+        for form, references in self._forms(schema, parents):
+            if isinstance(form.get("additionalProperties"), dict):
+                self.add(f"{place}.*", form["additionalProperties"], references)
+            for key, child in form.get("properties", {}).items():
+                self.section[place] |= {key, *self._values(key, child)}
+                self.add(f"{place}.{key}", child, references)
+
+    def _values(self, key: str, schema: Any) -> Iterator[str]:
+        for form, _ in self._forms(schema, ()):
+            choices = [form["const"]] if "const" in form else form.get("enum", ())
+            yield from (f"{key}:{choice}" for choice in choices if re.fullmatch(r"[\w-]+", str(choice)))
+            default = form.get("default")
+            if isinstance(default, bool):
+                yield f"{key}={json.dumps(default)}"
+            elif isinstance(default, int | float):
+                yield f"{key}={default:.12g}"
+
+    def _forms(self, schema: Any, parents: tuple[str, ...]) -> Iterator[tuple[dict[str, Any], tuple[str, ...]]]:
+        """Yield a schema, its alternatives and those of its items, each with the references that led to it."""
+        if not isinstance(schema, dict):
+            return
+        yield schema, parents
+        name = schema.get("$ref", "").rpartition("/")[2]
+        if name and name not in parents:
+            yield from self._forms(self._definitions[name], (*parents, name))
+        for inner in (
+            *schema.get("anyOf", ()),
+            *schema.get("oneOf", ()),
+            *schema.get("allOf", ()),
+            schema.get("items"),
+        ):
+            yield from self._forms(inner, parents)
 
 
-def prometheus_rules(folder: Path) -> set[str]:
-    """Return the names of the generated Prometheus rules, with the labels and annotations of each alert."""
-    run("rules", "build", "--out", str(folder))
-    entries = set()
-    for path in folder.rglob("*.y*ml"):
-        for group in yaml.safe_load(path.read_text(encoding="utf-8")).get("groups", ()):
-            for rule in group["rules"]:
-                name = f"alert {rule['alert']}" if "alert" in rule else f"record {rule['record']}"
-                entries.add(name)
-                entries |= {f"{name} label {label}={value}" for label, value in rule.get("labels", {}).items()}
-                entries |= {f"{name} annotation {annotation}" for annotation in rule.get("annotations", ())}
-    return entries
+def _keys_of_file(name: str, schema: dict[str, Any]) -> Section:
+    walk = _SchemaWalk(schema["$defs"])
+    walk.add(name, schema)
+    return dict(walk.section)
+
+
+def _without_defaults(section: Section) -> Section:
+    return {place: {word for word in words if "=" not in word} for place, words in section.items()}
+
+
+def settings() -> Section:
+    """Return the keys of each section of the configuration."""
+    return _keys_of_file("file", Config.model_json_schema())
+
+
+def drills() -> Section:
+    """Return the keys of each section of a drill's file, and the names of the bundled drills."""
+    keys = _without_defaults(_keys_of_file("drill", Scenario.model_json_schema()))
+    return keys | {"bundled": {path.stem for path in ROOT.glob("fivenines/**/scenarios/*.yaml")}}
+
+
+def engine_api() -> Section:
+    """Return each route of the alarm engine with its parameters, and the fields of its body and its response."""
+    description = describe()
+    walk = _SchemaWalk(description["components"]["schemas"])
+    for path, methods in description["paths"].items():
+        for method, operation in methods.items():
+            route = f"{method.upper()} {path}"
+            walk.section[route] = {each["name"] for each in operation.get("parameters", ()) if each["in"] == "query"}
+            messages = [("body", operation.get("requestBody", {}))]
+            messages += [("response", each) for status, each in operation["responses"].items() if status < "300"]
+            for name, message in messages:
+                walk.add(f"{route} {name}", message.get("content", {}).get("application/json", {}).get("schema"))
+    return _without_defaults(walk.section)
+
+
+def names_in_source() -> set[str]:
+    """Return the strings of the source, for the names that would take a store or a rare event to show."""
+    paths = (path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
+    names = {name for path in paths for name in re.findall(r'"([\w/.-]+)"', path.read_text(encoding="utf-8"))}
+    return names | {f"{name}_total" for name in names}  # the client library adds this to a counter's name
+
+
+def _add_fields(section: Section, place: str, value: Any) -> None:
+    if isinstance(value, list):
+        for item in value:
+            _add_fields(section, place, item)
+    elif isinstance(value, dict):
+        for key, item in value.items():
+            section[place].add(key)
+            _add_fields(section, f"{place}.{key}", item)
+
+
+async def _json_fields(stack: ServicesStack) -> Section:
+    """Return the fields of the JSON that has no schema, once the webhook has had a message."""
+    section: Section = defaultdict(set)
+    for command in JSON_COMMANDS:
+        _add_fields(section, f"fivenines {command} --json", await stack.run(command))
+    for request in JSON_REQUESTS:
+        server, path = request.split()
+        _add_fields(section, request.partition("?")[0], await stack.get(path, server))
+    messages = [body for body in stack.site.received["webhook"] if "service" in body["commonLabels"]]
+    _add_fields(section, "webhook", messages)
+    return dict(section)
+
+
+async def _metrics(stack: ServicesStack) -> Section:
+    """Return each metric that the components export, with its labels."""
+    section: Section = defaultdict(set)
+    for server in stack.ports:
+        _, text = await stack.request(server, "GET", "/metrics")
+        for family in text_string_to_metric_families(text):
+            name = f"{family.name}_total" if family.type == "counter" else family.name
+            section[name] |= {label for sample in family.samples for label in sample.labels}
+    return dict(section)
+
+
+async def _paths(stack: ServicesStack, candidates: dict[str, str]) -> Section:
+    """Return those of each server's candidate paths that it knows. It refuses TRACE there with 405, and not with 404."""
+    section: Section = defaultdict(set)
+    for server, words in candidates.items():
+        for path in words.split():
+            status, _ = await stack.request(server, "TRACE", path)
+            if status == 405:
+                section[server].add(path)
+    return dict(section)
+
+
+async def of_running_stack(stack: ServicesStack, paths: dict[str, str]) -> dict[str, Section]:
+    """Return the sections that take a run of `fivenines up`. `paths` has the paths to try at each server."""
+    return {"json": await _json_fields(stack), "metrics": await _metrics(stack), "paths": await _paths(stack, paths)}

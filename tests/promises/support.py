@@ -2,9 +2,7 @@
 
 import asyncio
 import contextlib
-import copy
 import fcntl
-import json
 import os
 import tempfile
 import time
@@ -16,60 +14,12 @@ from aiohttp import web
 
 HERE = Path(__file__).parent
 FIXTURES = HERE / "fixtures"
-RECORDS: dict[str, dict[str, Any]] = {
-    path.stem: json.loads(path.read_text(encoding="utf-8")) for path in sorted(HERE.glob("*.json"))
-}
-"""The recorded interface of each release, by its commit."""
-BORROWED_FOLDERS = {
-    "86820ba9": {"services": "85ce5e7f", "outage": "85ce5e7f", "teams": "85ce5e7f"},
-    "2a55aea3": {"services": "85ce5e7f", "outage": "85ce5e7f", "teams": "85ce5e7f", "tenants": "86820ba9"},
-    "a50135cf": {
-        "services": "85ce5e7f",
-        "outage": "85ce5e7f",
-        "teams": "85ce5e7f",
-        "tenants": "86820ba9",
-        "contracts": "2a55aea3",
-    },
-    "177161be": {
-        "services": "85ce5e7f",
-        "outage": "85ce5e7f",
-        "teams": "85ce5e7f",
-        "tenants": "86820ba9",
-        "contracts": "2a55aea3",
-        "minutes": "a50135cf",
-    },
-}
-"""Releases whose interface was observed on earlier releases' folders, with the release that wrote each kind of folder.
-
-Each folder costs the tests a run of `fivenines up`. This way, one run checks the records of several releases.
-"""
 TIMEOUT_SECONDS = 120.0
-
-
-def releases_with(section: str) -> list[str]:
-    """Return the releases whose record has this section. Older records have fewer sections."""
-    return [release for release, record in RECORDS.items() if section in record]
 
 
 def releases_with_folder(kind: str) -> list[str]:
     """Return the releases that wrote a state folder of this kind, such as `teams`."""
-    return [release for release in RECORDS if (FIXTURES / f"{release}-{kind}.tar.xz").exists()]
-
-
-def record_for_folders_of(release: str) -> dict[str, Any]:
-    """Return the release's record, with the entries that later releases showed on its state folders."""
-    record = copy.deepcopy(RECORDS[release])
-    for borrower, lenders in BORROWED_FOLDERS.items():
-        borrowed_sections = [section for section in RECORDS[borrower] if lenders.get(_folder_of(section)) == release]
-        for section in borrowed_sections:
-            for source, entries in RECORDS[borrower][section].items():
-                record[section].setdefault(source, []).extend(entries)
-    return record
-
-
-def _folder_of(section: str) -> str:
-    """Return the kind of folder on which a section was observed. All but two such sections begin with its name."""
-    return "services" if section in ("alerts", "command fields") else section.partition(" ")[0]
+    return sorted(path.name.partition("-")[0] for path in FIXTURES.glob(f"*-{kind}.tar.xz"))
 
 
 def environment_at(at: float) -> dict[str, str]:

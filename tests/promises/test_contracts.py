@@ -13,8 +13,7 @@ import pytest
 from tests.promises.contracts_stack import FAILING, WEEK, read_contracts_facts, read_customers, reopen_contracts
 from tests.promises.fixtures.make_contracts_state import post
 from tests.promises.messages import Message, about_pages, action_of, incident_of
-from tests.promises.observation import Observations, observe_contracts
-from tests.promises.support import incident_fields, only_recorded_fields, poll, record_for_folders_of
+from tests.promises.support import incident_fields, only_recorded_fields, poll
 
 pytestmark = pytest.mark.slow
 
@@ -37,7 +36,6 @@ class Upgrade:
 
     before: dict[str, Any]
     after: dict[str, Any] = field(default_factory=dict)
-    missing: dict[str, Any] = field(default_factory=dict)
     after_sending_all: dict[str, Any] = field(default_factory=dict)
     after_actions: dict[str, Any] = field(default_factory=dict)
     """The customers after elm was sent a correction, and birch's outage was excluded."""
@@ -47,8 +45,6 @@ class Upgrade:
 
 async def run_upgrade(folder: Path) -> Upgrade:
     """Open the folder while the failure continues. Then end it, and act on the sent reports."""
-    record = record_for_folders_of(RELEASE)
-    observations = Observations([record])
     async with reopen_contracts(folder, RELEASE) as (stack, before):
         upgrade = Upgrade(before)
 
@@ -56,7 +52,7 @@ async def run_upgrade(folder: Path) -> Upgrade:
             upgrade.sent = about_pages(stack.site.messages, before)
             return [action_of(message) for message in upgrade.sent].count("resolve") >= 2
 
-        await asyncio.gather(observe_contracts(stack, observations, before["ids"]), asyncio.sleep(SETTLE_SECONDS))
+        await asyncio.sleep(SETTLE_SECONDS)
         upgrade.after = await read_contracts_facts(stack)
         stack.site.failing.clear()
         await post(stack, "/v1/customers/send", period=WEEK)
@@ -66,7 +62,6 @@ async def run_upgrade(folder: Path) -> Upgrade:
         await poll(both_are_told)  # a timeout is left to the tests, which can say what is missing
         upgrade.after_actions = await read_customers(stack)
     upgrade.log = (stack.folder / "state/logs/fivenines.log").read_text(encoding="utf-8")
-    upgrade.missing = {name: observations.missing(record, name) for name in record if name.startswith("contracts ")}
     return upgrade
 
 
@@ -78,10 +73,6 @@ def upgrade(tmp_path_factory: pytest.TempPathFactory) -> Upgrade:
 def weekly(facts: dict[str, Any], figure: str) -> dict[str, Any]:
     """Return a figure of the finished week for each line of each customer."""
     return {line["service"]: line[figure] for row in facts["customers"].values() for line in row["lines"]}
-
-
-def test_no_field_metric_or_label_is_missing(upgrade: Upgrade) -> None:
-    assert {section: entries for section, entries in upgrade.missing.items() if entries} == {}
 
 
 def test_the_data_is_intact_and_no_line_counts_twice(upgrade: Upgrade) -> None:

@@ -1,6 +1,7 @@
 """Today's code takes over a release's combined contracts, groups, discovered hosts and ticket about slow responses.
 
-`fixtures/make_groups_state.py` made the folder, and says what is in it. All tests share one run of `fivenines up`.
+`fixtures/make_groups_state.py` made the folder, and says what is in it. All tests share one run of `fivenines up`,
+which also shows the parts of `interface.yaml` that need one.
 """
 
 import asyncio
@@ -14,6 +15,7 @@ from tests.promises.contracts_stack import WEEK, read_customers
 from tests.promises.fixtures.make_contracts_state import post
 from tests.promises.fixtures.make_groups_state import DEAD_CDN
 from tests.promises.groups_stack import BLOG, DELETED, SHOP, read_groups_facts, reopen_groups
+from tests.promises.interface import Section, missing, of_running_stack, read_record
 from tests.promises.messages import Message, incident_of, webhook_alerts
 from tests.promises.past_uptime import assert_past_uptime
 from tests.promises.services_stack import ServicesStack
@@ -40,6 +42,7 @@ class Upgrade:
     mails: list[dict[str, str]] = field(default_factory=list)
     troubles: set[str] = field(default_factory=set)
     log: str = ""
+    interface: dict[str, Section] = field(default_factory=dict)
 
 
 async def about_services(stack: ServicesStack) -> list[Message]:
@@ -74,6 +77,7 @@ async def run_upgrade(folder: Path) -> Upgrade:
         await poll(both_are_told)
         incidents = (await stack.get("/v1/incidents?state=all"))["incidents"]
         upgrade.troubles = {incident["scope"].get("trouble") for incident in incidents}
+        upgrade.interface = await of_running_stack(stack, read_record()["paths"])
     assert isinstance(stack.site, TenantsSite)
     upgrade.mails = stack.site.mails
     upgrade.log = (stack.folder / "state/logs/fivenines.log").read_text(encoding="utf-8")
@@ -167,3 +171,8 @@ def test_the_ticket_is_not_sent_again_and_ends_under_its_old_keys(upgrade: Upgra
         (each["to"], incident_of(each)) for each in opened
     )
     assert webhook_alerts(upgrade.sent, "resolved") == webhook_alerts(opened, "firing")
+
+
+@pytest.mark.parametrize("section", ["json", "metrics", "paths"])
+def test_the_running_components_have_all_that_the_manual_showed(upgrade: Upgrade, section: str) -> None:
+    assert missing(read_record()[section], upgrade.interface[section]) == {}

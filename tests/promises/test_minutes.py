@@ -14,8 +14,7 @@ from tests.promises.contracts_stack import WEEK, read_customers
 from tests.promises.fixtures.make_contracts_state import post
 from tests.promises.messages import Message, about_pages, action_of, incident_of
 from tests.promises.minutes_stack import FAILING, FAILING_UPSTREAM, read_minutes_facts, reopen_minutes
-from tests.promises.observation import Observations, observe_minutes
-from tests.promises.support import incident_fields, only_recorded_fields, poll, record_for_folders_of
+from tests.promises.support import incident_fields, only_recorded_fields, poll
 from tests.promises.tenants_stack import TenantsSite
 
 pytestmark = pytest.mark.slow
@@ -55,7 +54,6 @@ class Upgrade:
     at_start: dict[str, Any] = field(default_factory=dict)
     """The open incident as soon as the alarm engine responded."""
     after: dict[str, Any] = field(default_factory=dict)
-    missing: dict[str, Any] = field(default_factory=dict)
     after_undo: dict[str, Any] = field(default_factory=dict)
     """The customers after the exclusion of birch's outage was taken back."""
     sent: list[Message] = field(default_factory=list)
@@ -66,8 +64,6 @@ class Upgrade:
 
 async def run_upgrade(folder: Path) -> Upgrade:
     """Open the folder while the failure continues. Then end it, send all reports, and take the exclusion back."""
-    record = record_for_folders_of(RELEASE)
-    observations = Observations([record])
     async with reopen_minutes(folder, RELEASE) as (stack, before):
         ids = before["ids"]
         upgrade = Upgrade(before, at_start=await stack.get(f"/v1/incidents/{ids['open']}"))
@@ -76,7 +72,7 @@ async def run_upgrade(folder: Path) -> Upgrade:
             upgrade.sent = about_pages(stack.site.messages, before)
             return [action_of(message) for message in upgrade.sent].count("resolve") >= 2
 
-        await asyncio.gather(observe_minutes(stack, observations, ids), asyncio.sleep(SETTLE_SECONDS))
+        await asyncio.sleep(SETTLE_SECONDS)
         upgrade.after = await read_minutes_facts(stack)
         stack.site.failing.clear()
         await stack.request("cfa", "POST", "/v1/customers/send", {"by": "ann", "period": WEEK})
@@ -88,7 +84,6 @@ async def run_upgrade(folder: Path) -> Upgrade:
     assert isinstance(stack.site, TenantsSite)
     upgrade.mails = stack.site.mails
     upgrade.log = (stack.folder / "state/logs/fivenines.log").read_text(encoding="utf-8")
-    upgrade.missing = {name: observations.missing(record, name) for name in record if name.startswith("minutes ")}
     return upgrade
 
 
@@ -114,10 +109,6 @@ def leads(incident: dict[str, Any]) -> list[tuple[str, list[str]]]:
     """Return the field and the values of each lead of an incident about one service."""
     (affected,) = incident["affected"]
     return [(lead["field"], lead["values"]) for lead in affected["traffic"]["leads"]["found"]]
-
-
-def test_no_field_is_missing(upgrade: Upgrade) -> None:
-    assert {section: entries for section, entries in upgrade.missing.items() if entries} == {}
 
 
 def test_the_saved_state_is_read_and_not_rebuilt(upgrade: Upgrade) -> None:

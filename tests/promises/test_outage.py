@@ -13,7 +13,6 @@ from typing import Any
 import pytest
 
 from tests.promises.messages import about_pages, action_of, incident_of, select, webhook_alerts
-from tests.promises.observation import Observations, observe_job_page, observe_outage
 from tests.promises.outage_stack import DOWN, outage_stack, ping, read_outage_facts, reopen_outage
 from tests.promises.past_uptime import assert_past_uptime
 from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
@@ -21,7 +20,6 @@ from tests.promises.support import (
     incident_fields,
     only_recorded_fields,
     poll,
-    record_for_folders_of,
     releases_with_folder,
 )
 
@@ -45,7 +43,6 @@ class Upgrade:
     location: dict[str, Any]
     sent_during: list[dict[str, Any]]
     sent_after: list[dict[str, Any]]
-    missing: dict[str, Any]
 
 
 async def recover(stack: ServicesStack, before: dict[str, Any]) -> None:
@@ -62,13 +59,10 @@ async def recover(stack: ServicesStack, before: dict[str, Any]) -> None:
 
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
-    """Open the folders while the outages continue, end them, and then let another job fail."""
-    record = record_for_folders_of(release)
-    observations = Observations([record])
+    """Open the folders while the outages continue, and then end them."""
     async with reopen_outage(folder, release) as (stack, before):
         settled_at = stack.now() + SETTLE_SECONDS
         await stack.wait_for_probes("wiki", stack.started_at)
-        await observe_outage(stack, observations, before["ids"])
         for service in DOWN:
             await stack.wait_for_probes(service, settled_at)
         during = await read_outage_facts(stack, before["counted_until"])
@@ -78,9 +72,7 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
         await recover(stack, before)
         after = await read_outage_facts(stack, before["counted_until"])
         sent_after = about_pages(stack.site.messages, before)
-        await observe_job_page(stack, observations)
-    missing = {section: observations.missing(record, section) for section in record if section.startswith("outage ")}
-    return Upgrade(folder, release, before, during, after, location, sent_during, sent_after, missing)
+    return Upgrade(folder, release, before, during, after, location, sent_during, sent_after)
 
 
 @pytest.fixture(scope="module", params=RELEASES)
@@ -169,10 +161,6 @@ def test_the_ping_url_of_a_job_still_works(upgrade: Upgrade) -> None:
     job = upgrade.after["jobs"]["nightly"]
     assert job["state"] == "healthy"
     assert job["last_success_at"] > upgrade.before["stopped_at"]
-
-
-def test_no_field_metric_or_label_is_missing(upgrade: Upgrade) -> None:
-    assert {section: entries for section, entries in upgrade.missing.items() if entries} == {}
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -1,4 +1,4 @@
-"""Today's `fivenines up` continues from a release's state folder, and keeps its JSON fields, metrics and alert labels.
+"""Today's `fivenines up` continues from a release's state folder.
 
 `fixtures/make_services_state.py` made the folder. The stack runs once for each release, with its clock set to just after
 that release stopped, so today's date does not matter.
@@ -11,54 +11,60 @@ from typing import Any
 
 import pytest
 
-from tests.promises.observation import Observations, observe_services
 from tests.promises.past_uptime import assert_past_uptime, is_estimated
 from tests.promises.services_stack import ledger_counts, read_facts, reopen_services
-from tests.promises.support import only_recorded_fields, record_for_folders_of, releases_with_folder
+from tests.promises.support import only_recorded_fields, releases_with_folder
 
 pytestmark = pytest.mark.slow
 
 SETTLE_SECONDS = 15.0
 """Long enough for an incident to page again, and for the check for unsent reports 10 s after the start."""
+VIEWS = (
+    "cfa /v1/status",
+    "cfa /v1/history?service=shop&range=1d",
+    "cfa /v1/by-location?service=shop&range=1d",
+    "cfa /v1/status-page?service=shop&service=music",
+    "cfa /v1/report?week=2026-W48",
+    "collector /v1/availability?{span}",
+    "collector /v1/failures?{span}",
+    "collector /v1/health_spans?{span}",
+    "collector /v1/unobserved?{span}",
+    "console /status/summary.json",
+)
+"""Requests that read the release's data in other ways than the facts do."""
 
 
 @dataclass
 class Upgrade:
-    """The facts before and after an upgrade, and what the upgraded stack showed when it was used afterwards."""
+    """The facts before and after an upgrade."""
 
     folder: Path
     release: str
-    record: dict[str, Any]
     before: dict[str, Any]
     after: dict[str, Any]
     webhooks: list[Any]
     sent_reports: list[Path]
-    observations: Observations
-    error: Exception | None = None
-
-    def missing(self, section: str) -> dict[str, list[str]]:
-        """Return the recorded entries that the stack did not show."""
-        if self.error:
-            raise self.error
-        return self.observations.missing(self.record, section)
+    statuses: dict[str, int]
+    """The status of each of VIEWS."""
+    findings: list[Any]
+    """What `ledger verify` found."""
 
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
-    """Open the state folder, read the facts, and then use the stack."""
-    record = record_for_folders_of(release)
+    """Open the state folder, and read the facts and the other views of its data."""
     async with reopen_services(folder, release) as (stack, before):
         incident = before["incident"]["id"]
         await stack.wait_for_probes("shop", stack.now() + SETTLE_SECONDS)
         after = await read_facts(stack, incident, before["counted_until"])
         sent = await asyncio.to_thread(lambda: list(folder.glob("sent/**/*.*")))
-        upgrade = Upgrade(
-            folder, release, record, before, after, list(stack.site.received["webhook"]), sent, Observations([record])
-        )
-        try:
-            await observe_services(stack, upgrade.observations, incident)
-        except AssertionError as error:  # fails only the tests that need the observations
-            upgrade.error = error
-    return upgrade
+        webhooks = list(stack.site.received["webhook"])
+        span = f"start={before['counted_until'] - 86400}&end={before['counted_until']}"
+        statuses = {}
+        for view in VIEWS:
+            server, path = view.format(span=span).split()
+            statuses[view], _ = await stack.request(server, "GET", path)
+        findings = (await stack.run("ledger verify"))["findings"]
+    return Upgrade(folder, release, before, after, webhooks, sent, statuses, findings)
 
 
 @pytest.fixture(scope="module", params=releases_with_folder("services"))
@@ -129,18 +135,9 @@ def test_earlier_downtime_is_kept_and_the_open_outage_adds_to_it(upgrade: Upgrad
     assert SETTLE_SECONDS - 2 <= live["shop"] - past["shop"] < 180
 
 
-def test_no_response_field_is_missing(upgrade: Upgrade) -> None:
-    assert upgrade.missing("services response fields") == {}
+def test_every_view_of_the_data_can_be_read(upgrade: Upgrade) -> None:
+    assert upgrade.statuses == dict.fromkeys(VIEWS, 200)
 
 
-def test_no_field_of_a_json_command_is_missing(upgrade: Upgrade) -> None:
-    assert upgrade.missing("command fields") == {}
-
-
-def test_no_metric_or_metric_label_is_missing(upgrade: Upgrade) -> None:
-    assert upgrade.missing("services metrics") == {}
-    assert upgrade.missing("services metric labels") == {}
-
-
-def test_no_alert_label_annotation_or_webhook_field_is_missing(upgrade: Upgrade) -> None:
-    assert upgrade.missing("alerts") == {}
+def test_the_ledger_is_sound(upgrade: Upgrade) -> None:
+    assert upgrade.findings == []

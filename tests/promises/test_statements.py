@@ -14,10 +14,9 @@ from tests.promises.contracts_stack import WEEK, read_customers
 from tests.promises.fixtures.make_statements_state import DEAD_PROXY, EXPIRED_CERTIFICATE, HOLIDAY
 from tests.promises.messages import Message, about_pages, action_of, incident_of
 from tests.promises.minutes_stack import read_outages
-from tests.promises.observation import Observations, observe_statements
 from tests.promises.services_stack import ServicesStack
 from tests.promises.statements_stack import SENT, WAITING, read_statements_facts, reopen_statements
-from tests.promises.support import incident_fields, only_recorded_fields, poll, record_for_folders_of
+from tests.promises.support import incident_fields, only_recorded_fields, poll
 from tests.promises.tenants_stack import TenantsSite
 
 pytestmark = pytest.mark.slow
@@ -42,7 +41,6 @@ class Upgrade:
 
     before: dict[str, Any]
     after: dict[str, Any] = field(default_factory=dict)
-    missing: dict[str, Any] = field(default_factory=dict)
     after_undo: dict[str, Any] = field(default_factory=dict)
     """The records, customers and outages after the idle mark and the downtime of `api` were undone."""
     sent_while_refusing: list[Message] = field(default_factory=list)
@@ -66,8 +64,6 @@ async def undo(stack: ServicesStack, *ids: str) -> dict[str, Any]:
 
 async def run_upgrade(folder: Path) -> Upgrade:
     """Open the folder while the refusals continue. Then end them, send the reports again, and undo two records."""
-    record = record_for_folders_of(RELEASE)
-    observations = Observations([record])
     async with reopen_statements(folder, RELEASE) as (stack, before):
         ids = before["ids"]
         upgrade = Upgrade(before)
@@ -79,7 +75,7 @@ async def run_upgrade(folder: Path) -> Upgrade:
             upgrade.sent = about_pages(stack.site.messages, before)
             return [action_of(message) for message in upgrade.sent].count("resolve") >= 2
 
-        await asyncio.gather(observe_statements(stack, observations, ids), asyncio.sleep(SETTLE_SECONDS))
+        await asyncio.sleep(SETTLE_SECONDS)
         await poll(nothing_waits)  # a timeout is left to the tests, which can say what is missing
         upgrade.after = await read_statements_facts(stack)
         upgrade.sent_while_refusing = about_pages(stack.site.messages, before)
@@ -93,7 +89,6 @@ async def run_upgrade(folder: Path) -> Upgrade:
     assert isinstance(stack.site, TenantsSite)
     upgrade.mails = stack.site.mails
     upgrade.log = (stack.folder / "state/logs/fivenines.log").read_text(encoding="utf-8")
-    upgrade.missing = {name: observations.missing(record, name) for name in record if name.startswith("statements ")}
     return upgrade
 
 
@@ -125,11 +120,6 @@ def has_gap(facts: dict[str, Any], name: str, silence: range) -> bool:
     """Return whether a service or a tenant has a gap in the middle of a silence."""
     middle = (silence.start + silence.stop) / 2
     return any(start < middle < end for start, end in facts["outages"][name]["gaps"])
-
-
-def test_no_field_is_missing(upgrade: Upgrade) -> None:
-    assert upgrade.missing
-    assert {section: entries for section, entries in upgrade.missing.items() if entries} == {}
 
 
 def test_the_saved_state_is_read_and_not_rebuilt(upgrade: Upgrade) -> None:

@@ -13,13 +13,11 @@ from typing import Any
 import pytest
 
 from tests.promises.messages import Message, about_pages, action_of, incident_of, select, webhook_alerts
-from tests.promises.observation import Observations, observe_teams
 from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
 from tests.promises.support import (
     incident_fields,
     only_recorded_fields,
     poll,
-    record_for_folders_of,
     releases_with_folder,
 )
 from tests.promises.teams_stack import DOWN, read_table, read_teams_facts, reopen_teams, sign_in, teams_stack
@@ -59,7 +57,6 @@ class Upgrade:
     """What people got from the console, by what they tried."""
     music: dict[str, Any] = field(default_factory=dict)
     troubles: set[str] = field(default_factory=set)
-    missing: dict[str, Any] = field(default_factory=dict)
 
     def incident(self, facts: dict[str, Any], name: str) -> dict[str, Any]:
         """Return the incident that the release opened for a service or table, as these facts have it."""
@@ -121,8 +118,6 @@ async def recover(stack: ServicesStack, before: dict[str, Any]) -> None:
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
     """Open the folder while the outages continue, use the console, and then end the outages."""
-    record = record_for_folders_of(release)
-    observations = Observations([record])
     async with reopen_teams(folder, release) as (stack, before):
         upgrade = Upgrade(folder, before)
         settled_at = stack.now() + SETTLE_SECONDS
@@ -131,7 +126,6 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
         await wait_for_receivers(stack, before, "trigger", before["ids"]["books"], {"library", "managers"})
         upgrade.during = await read_teams_facts(stack, before["counted_until"])
         (upgrade.music,) = (await stack.get("/v1/services?service=music"))["services"]
-        await observe_teams(stack, observations, before)
         upgrade.sent_during = sent(stack, before)
         stack.site.messages.clear()
         upgrade.console = await use_console(stack, before)
@@ -140,8 +134,6 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
         upgrade.sent_after = sent(stack, before)
         incidents = (await stack.get("/v1/incidents?state=all"))["incidents"]
         upgrade.troubles = {incident["scope"].get("trouble") for incident in incidents}
-    sections = [section for section in record if section.startswith("teams ")]
-    upgrade.missing = {section: observations.missing(record, section) for section in sections}
     return upgrade
 
 
@@ -250,10 +242,6 @@ def test_the_counts_of_requests_continue(upgrade: Upgrade) -> None:
     ):
         assert new["good"] == old["good"] > 0
         assert new["bad"] > old["bad"]
-
-
-def test_no_field_metric_or_label_is_missing(upgrade: Upgrade) -> None:
-    assert {section: entries for section, entries in upgrade.missing.items() if entries} == {}
 
 
 @pytest.mark.parametrize("release", RELEASES)

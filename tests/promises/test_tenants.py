@@ -17,14 +17,12 @@ import pytest
 
 from cfa.uptime.record import RecordedOutage
 from tests.promises.messages import Message, action_of, incident_of, webhook_alerts
-from tests.promises.observation import Observations, observe_tenants
 from tests.promises.past_uptime import MOVED
 from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
 from tests.promises.support import (
     incident_fields,
     only_recorded_fields,
     poll,
-    record_for_folders_of,
     releases_with_folder,
 )
 from tests.promises.tenants_stack import (
@@ -78,7 +76,6 @@ class Upgrade(Run):
     during: dict[str, Any] = field(default_factory=dict)
     sent_during: list[Message] = field(default_factory=list)
     mails_during: list[dict[str, str]] = field(default_factory=list)
-    missing: dict[str, Any] = field(default_factory=dict)
 
 
 async def sent(stack: ServicesStack) -> list[Message]:
@@ -123,11 +120,9 @@ async def recover(stack: ServicesStack, run: Run) -> None:
 
 async def run_upgrade(folder: Path, release: str) -> Upgrade:
     """Open the folder while the failures continue, and then end them."""
-    record = record_for_folders_of(release)
-    observations = Observations([record])
     async with reopen_tenants(folder, release) as (stack, before):
         upgrade = Upgrade(stack.folder, before)
-        await asyncio.gather(observe_tenants(stack, observations, before["ids"]), asyncio.sleep(SETTLE_SECONDS))
+        await asyncio.sleep(SETTLE_SECONDS)
 
         async def facts_with_new_failures() -> dict[str, Any] | None:
             facts = await read_tenants_facts(stack, before["counted_until"])
@@ -140,8 +135,6 @@ async def run_upgrade(folder: Path, release: str) -> Upgrade:
         upgrade.sent_during = await sent(stack)
         upgrade.mails_during = subscribers_mails(stack)
         await recover(stack, upgrade)
-    sections = [section for section in record if section.startswith("tenants ")]
-    upgrade.missing = {section: observations.missing(record, section) for section in sections}
     return upgrade
 
 
@@ -229,10 +222,6 @@ def test_the_failing_tenants_go_on_being_charged(upgrade: Upgrade) -> None:
     assert during["api/acme"]["downtime_seconds"] > before["api/acme"]["downtime_seconds"]
     # Failures this mild get no slots, and the release's record stands in for all others until its interval ends.
     assert during["search/elm"]["downtime_seconds"] >= before["search/elm"]["downtime_seconds"]
-
-
-def test_no_field_metric_or_label_is_missing(upgrade: Upgrade) -> None:
-    assert {section: entries for section, entries in upgrade.missing.items() if entries} == {}
 
 
 def test_the_saved_state_is_read_and_not_rebuilt(run: Run) -> None:
