@@ -115,7 +115,7 @@ def _installed_dynalite() -> Path:
     program = folder / "node_modules" / "dynalite" / "cli.js"
     if not program.exists():
         if not (shutil.which("node") and shutil.which("npm")):
-            raise Missing("dynalite needs node (20 or newer) and npm, which are not installed here")
+            raise Missing("dynalite needs Node.js 26 and npm, which are not installed here")
         folder.mkdir(exist_ok=True)
         _install(["npm", "install", "--no-audit", "--no-fund", "--prefix", str(folder), f"dynalite@{DYNALITE}"])
     return program

@@ -57,6 +57,7 @@ def from_npm() -> Path:
         shutil.copy(lock, folder)
         shutil.copy(LOCKS / "package.json", folder)
         command = [program("npm"), "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--no-update-notifier"]
+        command.append("--engine-strict")
         subprocess.run(command, cwd=folder, check=True)
 
     return _install_once(f"node-{_hash_of(lock)}", install) / "node_modules"

@@ -1,4 +1,4 @@
-"""Draws boards with Grafana's own components in headless Chromium. Needs npm, Chromium and Prometheus.
+"""Draws boards with Grafana's own components in headless Chromium. Needs Node.js 26, Chromium and Prometheus.
 
 python -m tools.boards.draw                                     # records an outage and writes docs/pictures/board.png
 python -m tools.boards.draw --prometheus URL --out FOLDER       # all boards, from that Prometheus
