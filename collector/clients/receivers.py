@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING
 
 from aiohttp import web
 from prometheus_client import CollectorRegistry
@@ -13,9 +12,8 @@ from collector.ingest.submission import LastPoint
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 from fivenines_core.wire.series import ScrapeState
-
-if TYPE_CHECKING:
-    from collector.clients.metric_receivers import MetricReceivers
+lazy from collector.clients.batch_submitter import BatchSubmitter
+lazy from collector.clients.metric_receivers import MetricReceivers
 
 
 class ClientReceivers:
@@ -50,17 +48,15 @@ class ClientReceivers:
     def _load_metric_receivers(self, known: Iterable[LastPoint] = ()) -> MetricReceivers:
         if self._metric_receivers is None:
             try:
-                from collector.clients.batch_submitter import BatchSubmitter  # noqa: PLC0415
-                from collector.clients.metric_receivers import MetricReceivers  # noqa: PLC0415
-            except OSError as error:  # out of files: senders retry after a 503, but not after a 500
+                self._metric_receivers = MetricReceivers(
+                    self.context,
+                    BatchSubmitter(self._writer, "metrics", clock=self.context.clock),
+                    started_at=self._started_at,
+                    body_seconds=self._config.request_seconds,
+                    known=known,
+                )
+            except OSError as error:  # the import is out of files: senders retry after a 503, but not after a 500
                 raise StorageUnavailableError(f"nothing was stored, send it again: {error}") from error
-            self._metric_receivers = MetricReceivers(
-                self.context,
-                BatchSubmitter(self._writer, "metrics", clock=self.context.clock),
-                started_at=self._started_at,
-                body_seconds=self._config.request_seconds,
-                known=known,
-            )
         return self._metric_receivers
 
     def states(self) -> list[ScrapeState]:
