@@ -5,7 +5,7 @@ The imports are lazy, so that a canary without DynamoDB tables loads none of tha
 
 from canary.config.tables import Table
 lazy from canary.dynamodb.store import signer_of
-lazy from canary.dynamodb.zone_tables import ZoneTables
+lazy from canary.dynamodb.zone_tables import ZoneTables as ZoneTables  # noqa: PLC0414 -- for others' annotations
 
 
 def zone_tables_class() -> type[ZoneTables]:

@@ -31,7 +31,7 @@ def with_standing_leads(state: EvaluatorState, service: str, report: StandingRep
     if report.description is None:
         return report
     by_source = state.lead_faults.run("leads", _of_last_minutes, state.tallies, service, at)
-    return replace(report, description=_with_best(report.description, by_source))
+    return report._replace(description=_with_best(report.description, by_source))
 
 
 def _with_best(description: FailingTraffic, by_source: Sequence[Leads]) -> FailingTraffic:

@@ -10,7 +10,7 @@ lazy from cfa.delivery.committing.commit import Committer
 lazy from cfa.dynamodb.bulk.runner import CounterPipeline
 lazy from cfa.dynamodb.bulk.source import CountersSource
 lazy from cfa.dynamodb.probes.alert import ProbeAlert as ProbeAlert
-lazy from cfa.dynamodb.probes.table_probes import TableProbeDetector
+lazy from cfa.dynamodb.probes.table_probes import TableProbeDetector as TableProbeDetector
 lazy from cfa.feeds.collector_client import CollectorClient
 lazy from cfa.state.database import EngineDatabase
 lazy from cfa.statistics.objective import Objective

@@ -319,7 +319,7 @@ class UptimeCalculator:
         # A log's silences between those times are left out too.
         first_to_last = (awaited[0][0], awaited[-1][1])
         with_their_silences = subtract([first_to_last], union([*loaded, *with_counts]))
-        return replace(times, watched=subtract(times.watched, with_their_silences))
+        return times._replace(watched=subtract(times.watched, with_their_silences))
 
     def _excuses_of(self, names: list[str]) -> list[Excuse]:
         """Return a service's own excuses, and the times in which work took down a service that it needs."""

@@ -3,7 +3,9 @@
 An alert that began with the failures of the centre's own probes during a cut-off is a *false alert*.
 """
 
-from copy import replace
+from dataclasses import replace
+
+import msgspec
 
 from cfa.alerts.model.alert import Alert, AlertState
 from cfa.alerts.model.faults import FaultLog
@@ -21,7 +23,7 @@ def earlier_outage(alert: Alert) -> Alert:
     start and end in ``earlier``. If the new alert proves false, the old alert is rebuilt from those times.
     """
     *earlier, (started_at, ended_at) = alert.earlier
-    return replace(
+    return msgspec.structs.replace(
         alert,
         state=AlertState.HEALTHY,
         is_failing=False,

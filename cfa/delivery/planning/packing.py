@@ -80,7 +80,7 @@ def _with_followers_paged(steps: Steps, shown: Incident, now: float) -> Steps:
     for service, step in steps.items():
         is_in_page = step.kind is not None or service in shown.services
         if step.told and step.told.stage == "named" and is_in_page:
-            steps[service] = replace(step, told=replace(step.told, stage="page", at=now))
+            steps[service] = step._replace(told=replace(step.told, stage="page", at=now))
     return steps
 
 

@@ -90,7 +90,7 @@ def _with_unknown_times[AnyFigure: (Figure, CombinedFigure)](
         line = with_unread(line, unread, contract, could_change=is_decisive(all_down))
     if gaps.likely:
         down = as_down(gaps.longest)
-        counted = replace(gaps, likely=overlapping(gaps.likely, down), longest=down)
+        counted = gaps._replace(likely=overlapping(gaps.likely, down), longest=down)
         line = with_named_gaps(line, counted, figure.watched, are_decisive=is_decisive(down))
     return line
 
