@@ -27,7 +27,7 @@ SETTINGS = {
 }  # fmt: skip
 CONFIG = ClusterConfig(**SETTINGS)
 RATE = 300
-TRANSACTION = {"TransactItems": [{"Put": {"TableName": "orders", "Item": {"pk": {"S": "t"}, "sk": {"S": "t"}}}}]}
+PROTECTION = {"TableName": "orders", "DeletionProtectionEnabled": True}
 
 
 class Deployment:
@@ -155,7 +155,7 @@ async def test_upgrade_and_downgrade_work_under_traffic(store, last_release):
 
 
 @pytest.mark.parametrize("through", ["az1", "az2"], ids=["this release", "the last release"])
-async def test_the_first_transaction_raises_the_format_in_zones_of_both_releases(store, last_release, through):
+async def test_a_change_of_a_table_raises_the_format_in_zones_of_both_releases(store, last_release, through):
     """A zone that is stopped at that time follows when it returns."""
     trees = {"az1": NEW, "az2": last_release, "az3": last_release if through == "az1" else NEW}
     await asyncio.gather(*(store.start(zone, tree) for zone, tree in trees.items()))
@@ -166,10 +166,9 @@ async def test_the_first_transaction_raises_the_format_in_zones_of_both_releases
     assert await formats() == {OLDEST}
     await store.stop("az3")
     async with asyncio.timeout(30):
-        while (await store.ask(through, "TransactWriteItems", TRANSACTION)).status != 200:
+        while (await store.ask(through, "UpdateTable", PROTECTION)).status != 200:
             await asyncio.sleep(0.2)
     await store.start("az3", trees["az3"])
-    item = TRANSACTION["TransactItems"][0]["Put"]["Item"]
-    answer = await store.ask("az3", "GetItem", {"TableName": "orders", "Key": item, "ConsistentRead": True})
-    assert answer.body == {"Item": item}
+    described = await store.ask("az3", "DescribeTable", {"TableName": "orders"})
+    assert described.body["Table"]["DeletionProtectionEnabled"]
     assert await formats() == {NEWEST}

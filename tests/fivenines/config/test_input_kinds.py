@@ -21,7 +21,7 @@ from fivenines_core.model.settings import Holds, marks_of
 from tests.fivenines.config.errors import problem
 
 # Each entry of these lists may hold commas and blanks, or the list has a grammar of its own.
-LISTS_OF_TEXT = {"checks", "steps", "status", "all", "any", "none", "include", "openslo", "scopes", "asked"}
+LISTS_OF_TEXT = {"checks", "steps", "status", "all", "any", "none", "include", "openslo", "scopes"}
 LISTS_OF_TEXT |= {"total", "bad", "excluded", "good"}  # a comma in their text means "and", so it must not split them
 LISTS_OF_TEXT |= {"files"}  # the collector's form of `log`, which has been split by then
 LISTS_OF_TEXT |= {"holidays"}  # "Dec 25, 2027" is one date
