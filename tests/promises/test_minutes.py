@@ -4,12 +4,18 @@
 """
 
 import asyncio
+import base64
+import zlib
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pytest
+from numpy.typing import NDArray
 
+from fivenines_core.wire.packed_integers import unpack
 from tests.promises.contracts_stack import WEEK, read_customers
 from tests.promises.fixtures.make_contracts_state import post
 from tests.promises.messages import Message, about_pages, action_of, incident_of
@@ -105,6 +111,17 @@ def outages(facts: dict[str, Any]) -> dict[str, list[tuple[str, float]]]:
     }
 
 
+def unpack_as_the_release_did(packed: bytes) -> NDArray[np.signedinteger]:
+    """Return a column of the release's response, which has deflated 64-bit integers."""
+    return np.frombuffer(zlib.decompress(packed), "<i8")
+
+
+def with_integers(totals: dict[str, Any], unpacker: Callable[[bytes], NDArray[np.signedinteger]]) -> dict[str, Any]:
+    """Return a response of `/v1/totals` with its columns unpacked."""
+    columns = {name: unpacker(base64.b64decode(text)).tolist() for name, text in totals["columns"].items()}
+    return totals | {"columns": columns}
+
+
 def leads(incident: dict[str, Any]) -> list[tuple[str, list[str]]]:
     """Return the field and the values of each lead of an incident about one service."""
     (affected,) = incident["affected"]
@@ -118,8 +135,9 @@ def test_the_saved_state_is_read_and_not_rebuilt(upgrade: Upgrade) -> None:
 
 
 def test_the_data_is_intact_and_no_line_counts_twice(upgrade: Upgrade) -> None:
-    for fact in ("actions", "slots"):
-        assert only_recorded_fields(upgrade.after[fact], upgrade.before[fact]) == upgrade.before[fact], fact
+    assert only_recorded_fields(upgrade.after["actions"], upgrade.before["actions"]) == upgrade.before["actions"]
+    slots_before = with_integers(upgrade.before["slots"], unpack_as_the_release_did)
+    assert only_recorded_fields(with_integers(upgrade.after["slots"], unpack), slots_before) == slots_before
     assert upgrade.after["counts"] == upgrade.before["counts"]
 
 
