@@ -45,6 +45,7 @@ from cfa.engine.retention import Retention
 from cfa.features import Features, with_generated_pages
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import Feed
+from cfa.migrations.database.steps import migrate
 from cfa.services.earlier_downtime import keep_earlier_downtime
 from cfa.services.live import LiveUptime
 from cfa.services.parts_over_budget import OverBudgetReader
@@ -212,6 +213,7 @@ async def build(
     config: CfaConfig, database: EngineDatabase, ports: Ports, pair: PairMember | None = None
 ) -> AsyncIterator[AlarmEngine]:
     """Build the alarm engine from stored state. ``pair`` is given if the engine is part of an active/standby pair."""
+    await database.run(database.migrate, partial(migrate, config=config))
     config = await with_generated_pages(config, database)
     terms = await _record_terms(config, database, ports.clock())
     async with AsyncExitStack() as stack:

@@ -170,9 +170,6 @@ def _read_job_runs(database: sqlite3.Connection, jobs: dict[str, _StoredJob]) ->
     more pings is the newer one, and is used.
     """
     runs = {name: job.tally for name, job in jobs.items()}
-    # The database of an older release has no such table.
-    if not database.execute("SELECT 1 FROM sqlite_master WHERE name = 'jobs'").fetchone():
-        return runs
     for name, body in database.execute("SELECT service, body FROM jobs"):
         try:
             job = msgspec.json.decode(body, type=_StoredJob)

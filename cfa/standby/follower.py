@@ -113,7 +113,9 @@ class ReplicationClient:
         if rows or full_copy:
             last_applied = _last_number(rows) if rows else changes.newest
             position = ReplicaPosition(source=changes.store, seq=last_applied, epoch=changes.epoch)
-            await self._database.run(self._database.apply_changes, rows, position, full_copy=full_copy)
+            await self._database.run(
+                self._database.apply_changes, rows, position, full_copy=full_copy, version=changes.version
+            )
 
     async def _fetch_more(self, earlier: Changes, *, after: int) -> Changes:
         """Fetch another batch from the database that ``earlier`` came from. Raises ValueError if that is gone."""

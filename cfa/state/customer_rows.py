@@ -62,8 +62,6 @@ class CustomerRows:
 
 
 def read_terms(database: sqlite3.Connection) -> list[Terms]:
-    """Return all terms from any connection. The database of an older release has none."""
-    if not database.execute("SELECT 1 FROM sqlite_master WHERE name = 'terms'").fetchone():
-        return []
+    """Return all terms from any connection."""
     decoder = msgspec.json.Decoder(Terms)
     return [decoder.decode(body) for (body,) in database.execute("SELECT body FROM terms ORDER BY number")]

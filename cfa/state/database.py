@@ -30,14 +30,14 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification, PendingNotification
 from cfa.state.action_rows import SCHEMA as _ACTIONS
 from cfa.state.action_rows import ActionRows
-from cfa.state.columns import column_names
 from cfa.state.customer_rows import SCHEMA as _CUSTOMERS
 from cfa.state.customer_rows import CustomerRows
 from cfa.state.feature_rows import SCHEMA as _FEATURES
 from cfa.state.feature_rows import FeatureRows
 from cfa.state.file import NotStoredError, StateFile
 from cfa.state.older_notifications import decode_notification
-from cfa.state.outage_rows import create_outages, read_failing_times, read_outages, save_failing_times, save_outages
+from cfa.state.outage_rows import SCHEMA as _OUTAGES
+from cfa.state.outage_rows import read_failing_times, read_outages, save_failing_times, save_outages
 from cfa.state.outbox_rows import OutboxRows
 from cfa.state.people_rows import SCHEMA as _PEOPLE
 from cfa.state.people_rows import PeopleRows
@@ -79,12 +79,6 @@ CREATE TABLE IF NOT EXISTS snapshots (
     judgement BLOB NOT NULL, notices BLOB NOT NULL, answered BLOB NOT NULL);
 CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS NULL;
 CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
-CREATE TABLE IF NOT EXISTS failing_times (id TEXT PRIMARY KEY, ended_at REAL NOT NULL, body BLOB NOT NULL) WITHOUT ROWID;
-PRAGMA user_version = 10;
-"""
-# These are created after ``_create_schema`` has added the column ``origin``, which an older file lacks.
-_LATER_INDEXES = """
-CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;
 CREATE INDEX IF NOT EXISTS incidents_over ON incidents (COALESCE(closed_at, 9e18));
 """
 
@@ -148,7 +142,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         path.parent.mkdir(parents=True, exist_ok=True)
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-state")
         self._submitting = RLock()  # reentrant, because a simulation runs each call on the loop's own thread
-        self._file = StateFile(path, _create_schema)
+        self._file = StateFile(path, create_schema)
         self._db = self._file.db
         self._polled: dict[Callable[..., Any], _PolledResult] = {}
 
@@ -243,6 +237,10 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def migrate(self, steps: Callable[[sqlite3.Connection], None]) -> None:
+        """Give the connection to the ``steps`` that bring the rows to today's version."""
+        steps(self._db)
 
     def apply(self, commit: Commit, now: float) -> int:
         """Write a commit and return the number of new notifications."""
@@ -410,12 +408,9 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
             self._db.execute("DELETE FROM meta WHERE key = 'missed'")
 
 
-def _create_schema(database: sqlite3.Connection) -> None:
-    database.executescript(_SCHEMA)
-    if "origin" not in column_names(database, "outbox"):
-        database.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
-    database.executescript(_LATER_INDEXES + _ACTIONS + _FEATURES + _PEOPLE + _SUBSCRIPTIONS + _CUSTOMERS)
-    create_outages(database)
+def create_schema(database: sqlite3.Connection) -> None:
+    """Add the tables that a database lacks."""
+    database.executescript(_SCHEMA + _OUTAGES + _ACTIONS + _FEATURES + _PEOPLE + _SUBSCRIPTIONS + _CUSTOMERS)
 
 
 def _decompress(data: bytes) -> bytes:

@@ -13,6 +13,7 @@ import msgspec
 
 from cfa.state.columns import column_names, key_columns
 from cfa.state.transaction import transaction
+from cfa.state.version import VERSION, set_version, version_of
 
 MAX_ROWS = 500
 MAX_BYTES = 4 * 1024 * 1024
@@ -44,6 +45,8 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     pruned: int = 0
     """Deletions up to this change have been dropped from the log. A standby further behind needs a full copy."""
     rows: list[Row] = []
+    version: int = 10
+    """The version of the sender's rows. A peer of release 0.7.0 does not send it, and has this one."""
 
 
 class ReplicaPosition(msgspec.Struct, frozen=True, kw_only=True):
@@ -122,7 +125,15 @@ class ReplicaRows:
         pruned = self._prune(newest)
         local = self._read_local()
         epoch = int(local.get("epoch", 0))
-        return Changes(store=str(local["store"]), epoch=epoch, active=active, newest=newest, pruned=pruned, rows=rows)
+        return Changes(
+            store=str(local["store"]),
+            epoch=epoch,
+            active=active,
+            newest=newest,
+            pruned=pruned,
+            rows=rows,
+            version=version_of(self._db),
+        )
 
     def _prune(self, newest: int) -> int:
         """Drop old log entries of deleted rows, and return the sequence number up to which they are dropped.
@@ -149,9 +160,15 @@ class ReplicaRows:
             source=str(local.get("source", "")), seq=int(local.get("seq", 0)), epoch=int(local.get("epoch", 0))
         )
 
-    def apply_changes(self, rows: list[Row], position: ReplicaPosition, *, full_copy: bool) -> None:
-        """Apply replicated changes atomically. With ``full_copy`` they replace all existing rows."""
+    def apply_changes(
+        self, rows: list[Row], position: ReplicaPosition, *, full_copy: bool, version: int = VERSION
+    ) -> None:
+        """Apply replicated changes atomically. With ``full_copy`` they replace all existing rows.
+
+        The copy takes the ``version`` of the peer's rows, and is migrated only when this engine takes over.
+        """
         with transaction(self._db):
+            set_version(self._db, version)
             if full_copy:
                 for name in self._keys:
                     self._db.execute(f"DELETE FROM {name}")  # noqa: S608
@@ -170,7 +187,7 @@ class ReplicaRows:
         if row is None:
             self._db.execute(f"DELETE FROM {name} WHERE {self._keys[name]} = ?", (key,))  # noqa: S608
             return
-        # The peer may run another release, so columns that this file lacks are dropped.
+        # During an upgrade the peer runs a neighbouring release, so columns that this file lacks are dropped.
         known = column_names(self._db, name)
         columns = [column for column in row if column in known]
         marks = ", ".join("?" * len(columns))

@@ -9,12 +9,14 @@ import math
 import sqlite3
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import Self
 from urllib.parse import urlsplit
 
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
+from cfa.migrations.database.copying import migrated_file
 from cfa.reports.generating.collectors import fetch_counters, open_collectors
 from cfa.reports.generating.fetching import fetch_incidents, fetch_record
 from cfa.reports.generating.stored_incidents import read_incidents
@@ -62,7 +64,7 @@ class HistorySource:
         return []
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Records:
     """The places of an installation's counts and incidents. Every failure to read them is an ``OSError``.
 
@@ -101,6 +103,12 @@ class Records:
             counts=collector if is_ledger_local and database_path(collector.data_dir).exists() else None,
             incidents=engine_file if engine_file.exists() else listener_url(cfa.host, cfa.port),
         )
+
+    @cached_property
+    def _engine_file(self) -> Path:
+        """The file that ``incidents`` names, with its rows in today's shapes."""
+        assert isinstance(self.incidents, Path)
+        return migrated_file(self.incidents, self.config)
 
     @contextlib.asynccontextmanager
     async def open_ledger(self, span: tuple[int, int] | None = None) -> AsyncIterator[LedgerSource]:
@@ -146,7 +154,7 @@ class Records:
         if isinstance(self.incidents, Path):
             return await asyncio.to_thread(
                 read_incidents,
-                self.incidents,
+                self._engine_file,
                 self.config.inventory,
                 start,
                 end,
@@ -165,7 +173,7 @@ class Records:
                     headers = AlarmEngineClient.from_config(self.config).headers
                     return await fetch_record(running.instance.engine_url, since, headers)
             return await asyncio.to_thread(
-                read_record, self.incidents, self.config.region, self.config.inventory, since, now
+                read_record, self._engine_file, self.config.region, self.config.inventory, since, now
             )
         return await fetch_record(self.incidents, since, AlarmEngineClient.from_config(self.config).headers)
 

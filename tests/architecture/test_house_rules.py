@@ -183,10 +183,14 @@ def test_two_folders_never_import_each_other() -> None:
 
 @pytest.mark.slow
 def test_two_folders_never_import_each_other_through_their_subfolders() -> None:
-    """Each import counts for the two folders at which its paths diverge."""
+    """Each import counts for the two folders at which its paths diverge.
+
+    The parts of ``migrations`` count by themselves: its steps lie above the code whose data they rewrite, and its
+    readers below the code that calls them.
+    """
     siblings: dict[tuple[str, str], list[str]] = {}
     for (here, there), lines in folder_imports().items():
-        paths = here.split("/"), there.split("/")
+        paths = tuple(each.replace("migrations/", "migrations.").split("/") for each in (here, there))
         depth = next((n for n, (a, b) in enumerate(zip(*paths, strict=False), 1) if a != b), None)
         if depth:
             siblings.setdefault(tuple("/".join(path[:depth]) for path in paths), []).extend(lines)

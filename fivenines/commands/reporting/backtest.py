@@ -52,6 +52,7 @@ from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.io.http_client import http_session
 from fivenines_core.io.text_file import read_text_file
 lazy from cfa.feeds.collector_client import CollectorClient
+lazy from cfa.migrations.database.copying import migrated_file
 lazy from collector.history.retention import open_history
 lazy from collector.ledger.file import database_path
 lazy from fivenines.commands.reporting.backtest_sources import (
@@ -141,7 +142,7 @@ def _recorded_incidents(settings: Config, since: float, until: float, *, offline
     if not path.exists():
         typer.echo(f"fivenines backtest: {path} does not exist, so no missed page can be found", err=True)
         return []
-    return read_incidents(path, since, renames)
+    return read_incidents(migrated_file(path, settings.cfa), since, renames)
 
 
 async def _replay(

@@ -1,0 +1,1 @@
+"""Convert the snapshots of earlier releases. Begin with ``conversion``."""
