@@ -139,7 +139,7 @@ class IntervalCosts:
         """Return for each row whether the source shows that its failed requests belong to that very interval."""
         requests = source.requests
         # This gathers the starts of the ledger's intervals whose failures cannot be placed exactly. The first are those
-        # whose slots were made up from an older release's record.
+        # whose slots were made up for a recorded outage.
         doubtful = [np.array(sorted(requests.real_fractions))]
         if self._counting.interval != "period":  # a late count was spread over several intervals
             doubtful.append(requests.slots.starts[requests.slots.is_late])

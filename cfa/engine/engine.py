@@ -47,6 +47,7 @@ from cfa.incidents.actions import (
     apply_to_stored_incident,
 )
 from cfa.incidents.incident import Incident
+from cfa.migrations.readers.traffic_outages import recorded_traffic
 from cfa.state.database import EngineDatabase
 from cfa.state.file import NotStoredError
 from cfa.statistics.matrix import Cell
@@ -186,6 +187,8 @@ class Engine:
         evaluator.recorder.load(recent_outages)
         recent_times = await database.run(database.failing_times, self.progress.received_at - MEMORY_SECONDS)
         evaluator.recorder.load_failing_times(recent_times)
+        of_traffic = await database.run(database.traffic_outages, self.progress.received_at - MEMORY_SECONDS)
+        evaluator.recorder.recorded_traffic = recorded_traffic(of_traffic, evaluator.config.inventory.renames)
         if self.progress.replay.is_from_backup:
             evaluator.jobs.record_restore()
         if self._merged_feed is not None:

@@ -231,6 +231,7 @@ class EvaluatorState:
             watched=recorder.watched,
             outages=recorder.outages,
             failing_times=recorder.failing_times,
+            recorded_traffic=recorder.recorded_traffic,
             windows=windows,
             job_runs=runs,
             parts_counted_until=self.traffic.parts_counted_until() if self.traffic else {},

@@ -43,7 +43,7 @@ def follow_failing_times(
     since = min(failure.traced_to for failure in report.failures)
     recent_times = [time for time in recorder.failing_times.get(service, {}).values() if time.ended_at > since]
     outages = [*state.alerts.open_outages_of(service), *recorder.outages.get(service, {}).values()]
-    outages_of_checks = [each for each in outages if each.source == "checks" and each.ended_at > since]
+    outages_of_checks = [each for each in outages if each.ended_at > since]
 
     times: dict[str, FailingTime] = {}  # the open and the new ones, by id
     open_time_of_part = {}

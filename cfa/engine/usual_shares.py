@@ -95,9 +95,6 @@ def outage_times(recorder: UptimeRecorder, service: str) -> Iterator[PastFailure
         if not failing.parts and not failing.lone_client and failing.share >= MIN_OUTAGE_SHARE:
             yield PastFailure(failing.source, WHOLE, (failing.started_at, failing.ended_at))
     for outage in recorder.outages.get(service, {}).values():
-        # ``outage.parts`` has the stretches of each part, and ``outage.stretches`` those of the whole service.
-        by_part = outage.parts if outage.is_limited_to_parts else outage.parts | {WHOLE: outage.stretches}
-        for part_or_whole, stretches in by_part.items():
-            serious = [stretch for stretch in stretches if stretch.share >= MIN_OUTAGE_SHARE]
-            if serious and not outage.is_blip:
-                yield PastFailure(outage.source, part_or_whole, (serious[0].start, serious[-1].end))
+        serious = [stretch for stretch in outage.stretches if stretch.share >= MIN_OUTAGE_SHARE]
+        if serious and not outage.is_blip:
+            yield PastFailure("checks", WHOLE, (serious[0].start, serious[-1].end))

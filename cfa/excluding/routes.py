@@ -159,7 +159,7 @@ class ExclusionsApi:
             OutageTime(self._renames.of(WholeService(each.service)), each.started_at, each.ended_at)
             for each in recorded
         ]
-        names_parts = any(each.is_limited_to_parts for each in outages) or any(each.parts for each in failing)
+        names_parts = any(each.parts for each in failing)
         return _Target(
             name, times, may_spare_parts=names_parts or is_about_parts(incident), is_open=incident.state == "open"
         )

@@ -21,6 +21,7 @@ from cfa.engine.engine import Engine
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.maintenance import MaintenanceLog
+from cfa.migrations.readers.traffic_outages import recorded_traffic
 from cfa.services.ledgers import CombinedLedgers
 from cfa.services.reading import read_intervals, read_surroundings
 from cfa.state.database import EngineDatabase
@@ -98,14 +99,23 @@ class LiveUptime:
         """Return a copy of the record from ``since`` on, for a report. Older outages are read from the database."""
         await self._read_journal()
         needed_from = since - REACH_SECONDS  # an excluded incident ends a run, which may have begun that much earlier
-        is_in_memory = needed_from >= self._engine.now() - MEMORY_SECONDS
-        stored = () if is_in_memory else await self._database.run(self._database.outages, needed_from)
-        stored_times = () if is_in_memory else await self._database.run(self._database.failing_times, needed_from)
         terms = await self._database.run(self._database.terms)
-        record = self._record(since, self._engine.now()).with_outages(stored).with_failing_times(stored_times)
+        if needed_from >= self._engine.now() - MEMORY_SECONDS:
+            record = self._record(since, self._engine.now())
+        else:
+            record = await self._record_with_stored(since, needed_from)
         # The engine goes on changing its outages and watched times, so the report gets copies.
         outages = {service: dict(by_id) for service, by_id in record.outages.items()}
         return msgspec.structs.replace(record, outages=outages, watched=deepcopy(record.watched), terms=terms)
+
+    async def _record_with_stored(self, since: float, needed_from: float) -> UptimeRecord:
+        """Return the record from ``since`` on, with the stored failures that ended after ``needed_from``."""
+        outages = await self._database.run(self._database.outages, needed_from)
+        times = await self._database.run(self._database.failing_times, needed_from)
+        of_traffic = await self._database.run(self._database.traffic_outages, needed_from)
+        record = self._record(since, self._engine.now()).with_outages(outages).with_failing_times(times)
+        renames = self._engine.config.inventory.renames
+        return msgspec.structs.replace(record, recorded_traffic=recorded_traffic(of_traffic, renames))
 
     def _record(self, since: float, at: float) -> UptimeRecord:
         """Return the engine's record from ``since`` on, with the windows and incidents that do not count."""

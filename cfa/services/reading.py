@@ -12,12 +12,13 @@ from pathlib import Path
 import msgspec
 
 from cfa.incidents.maintenance import MaintenanceLog
+from cfa.migrations.readers.traffic_outages import recorded_traffic
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
 from cfa.services.request_reading import add_requests
 from cfa.state.action_rows import read_actions
 from cfa.state.customer_rows import read_terms
-from cfa.state.outage_rows import read_failing_times, read_outages
+from cfa.state.outage_rows import read_failing_times, read_outages, read_traffic_outages
 from cfa.statistics.run_tally import RunTally
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
@@ -194,6 +195,7 @@ def read_record(path: Path, region: str, inventory: Inventory, since: float, now
             stored = msgspec.msgpack.decode(zlib.decompress(row[0]), type=_StoredSnapshot) if row else _StoredSnapshot()
             outages = read_outages(database, since - REACH_SECONDS)
             failing_times = read_failing_times(database, since - REACH_SECONDS)
+            of_traffic = read_traffic_outages(database, since - REACH_SECONDS)
             runs = _read_job_runs(database, stored.jobs.jobs)
             maintenance.extend(read_actions(database))
             terms = read_terms(database)
@@ -205,6 +207,7 @@ def read_record(path: Path, region: str, inventory: Inventory, since: float, now
     record = UptimeRecord(
         since=since,
         watched=stored.checks.watched,
+        recorded_traffic=recorded_traffic(of_traffic, inventory.renames),
         windows=windows,
         job_runs=runs,
         excluded=maintenance.exclusions,

@@ -90,7 +90,7 @@ def _are_servers_read(target: ScrapeState) -> list[bool]:
 
 def _failing_sources(calculator: UptimeCalculator, service: str) -> set[str]:
     """Return the sources with an outage on record that goes on."""
-    of_checks = {outage.source for outage in calculator.record.outages.get(service, {}).values() if outage.is_ongoing}
+    of_checks = {"checks" for outage in calculator.record.outages.get(service, {}).values() if outage.is_ongoing}
     return of_checks | {
         time.source for time in calculator.record.failing_times.get(service, {}).values() if time.is_ongoing
     }

@@ -37,7 +37,13 @@ from cfa.state.feature_rows import FeatureRows
 from cfa.state.file import NotStoredError, StateFile
 from cfa.state.older_notifications import decode_notification
 from cfa.state.outage_rows import SCHEMA as _OUTAGES
-from cfa.state.outage_rows import read_failing_times, read_outages, save_failing_times, save_outages
+from cfa.state.outage_rows import (
+    read_failing_times,
+    read_outages,
+    read_traffic_outages,
+    save_failing_times,
+    save_outages,
+)
 from cfa.state.outbox_rows import OutboxRows
 from cfa.state.people_rows import SCHEMA as _PEOPLE
 from cfa.state.people_rows import PeopleRows
@@ -379,6 +385,10 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         """Return the services' outages that ended after ``since``."""
         return read_outages(self._db, since)
 
+    def traffic_outages(self, since: float) -> list[tuple[str, bytes]]:
+        """Return the rows of the outages of traffic that ended after ``since``."""
+        return read_traffic_outages(self._db, since)
+
     def failing_times(self, since: float) -> list[FailingTime]:
         """Return the times of failing requests that ended after ``since``."""
         return read_failing_times(self._db, since)
@@ -391,6 +401,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
             self._db.execute("DELETE FROM outbox WHERE created_at < ?", cutoff)
             self._db.execute("DELETE FROM outages WHERE ended_at < ?", cutoff)
             self._db.execute("DELETE FROM failing_times WHERE ended_at < ?", cutoff)
+            self._db.execute("DELETE FROM traffic_outages WHERE ended_at < ?", cutoff)
             self._delete_actions_before(*cutoff)
             self._db.execute("DELETE FROM tables_placed WHERE at < ?", cutoff)
             self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)

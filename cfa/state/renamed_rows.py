@@ -35,6 +35,7 @@ def rename_stored_services(path: Path, renames: Renames) -> None:
         with contextlib.closing(sqlite3.connect(path)) as database, database:
             for former, current in renames.current.items():
                 database.execute("UPDATE OR IGNORE jobs SET service = ? WHERE service = ?", (current, former))
+                database.execute("UPDATE traffic_outages SET service = ? WHERE service = ?", (current, former))
                 for table in _TABLES:
                     _rename_in_bodies(database, table, former, renames)
     except (sqlite3.Error, msgspec.DecodeError) as error:

@@ -25,8 +25,8 @@ from cfa.uptime.excuses import Excuse, excused_incident, excused_times
 from cfa.uptime.ledger.estimate import CHECKS, CLIENTS, RESOURCE_PROBES, TRAFFIC_SOURCES, LedgerShares, SourceCounts
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.masks import Mask
-from cfa.uptime.older_releases import failing_times_of
 from cfa.uptime.record import FailingTime, RecordedOutage, WatchedTime
+from cfa.uptime.recorded_traffic import TrafficByService
 from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
 from cfa.uptime.traffic_calculator import TrafficCalculator, read_back_by
@@ -73,6 +73,7 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
     outages: dict[str, dict[str, RecordedOutage]] = {}
     failing_times: dict[str, dict[str, FailingTime]] = {}
     """By service and id, like the outages."""
+    recorded_traffic: TrafficByService = {}
     windows: Sequence[Excuse] = ()
     job_runs: dict[str, RunTally] = {}
     parts_counted_until: dict[str, float] = {}
@@ -136,11 +137,11 @@ class UptimeCalculator:
         """The services whose servers or clients the engine has watched."""
         self._running = clip(record.watched.running, record.since, ceil(at))
         """The times at which the engine was running."""
-        # The record may have begun at an upgrade, which stopped the old engine in the middle of an interval. After a
-        # stop at 10:02, the counts for 10:00 to 10:05 say nothing about the remaining three minutes.
-        upgraded_at = record.watched.estimated_until
-        interval_end = interval_of(upgraded_at) + INTERVAL_SECONDS
-        remaining_minutes = (upgraded_at, interval_end)
+        # The record may have begun after a stop in the middle of an interval. After a stop at 10:02, the counts for
+        # 10:00 to 10:05 say nothing about the remaining three minutes.
+        stopped_at = record.watched.estimated_until
+        interval_end = interval_of(stopped_at) + INTERVAL_SECONDS
+        remaining_minutes = (stopped_at, interval_end)
         self._never_estimated = union([*self._running, remaining_minutes])
         """The times for which the ledger's counts of checks are not used."""
 
@@ -163,7 +164,7 @@ class UptimeCalculator:
 
     def services_with_failures(self) -> set[str]:
         """Return all services that may have any downtime."""
-        services = {self.inventory.renames.name(name) for name in self.record.outages}
+        services = {self.inventory.renames.name(name) for name in (*self.record.outages, *self.record.recorded_traffic)}
         services |= {self.inventory.renames.name(each.about.service) for each in self.record.recorded_times}
         for name, sources in self.shares.services.items():
             if any(counts.failures.size or counts.requests.has_failures for counts in sources.values()):
@@ -178,9 +179,6 @@ class UptimeCalculator:
     def _outages(self, service: str) -> list[RecordedOutage]:
         names = self.inventory.renames.all_names(service)
         return [outage for name in names for outage in self.record.outages.get(name, {}).values()]
-
-    def _outages_of_checks(self, service: str) -> list[RecordedOutage]:
-        return [outage for outage in self._outages(service) if outage.source == "checks"]
 
     def recorded_times(self, about: ServiceOrPart, kind: RecordedKind) -> list[RecordedTime]:
         """Return the times that operators have recorded for exactly this service or part."""
@@ -215,7 +213,7 @@ class UptimeCalculator:
         evidence = UptimeEvidence(
             service=service,
             sources=sources,
-            outages=self._outages_of_checks(service) if "checks" in sources else [],
+            outages=self._outages(service) if "checks" in sources else [],
             excuses=self._excuses_of(names),
             checked_time=self._recorded_time(names) if "checks" in sources else [],
             estimated=self._estimated_shares(service) if "checks" in sources else NO_SHARES,
@@ -238,9 +236,7 @@ class UptimeCalculator:
         """Return a service's requests by all sources, whether they count for its uptime or not."""
         readable = self._traffic_times(service, ALL_SOURCES).readable
         readable = clip(readable, -inf, min(ceil(self.at), self.shares.read_at))
-        # Only older releases recorded outages of traffic.
-        older = [outage for outage in self._outages(service) if outage.source != "checks"]
-        basis = (self.shares, self.shares.revision, readable, len(older))
+        basis = (self.shares, self.shares.revision, readable)
         if service not in self._kept or self._kept[service].basis != basis:
             settings = self.inventory.services.get(service)
             traffic = TrafficCalculator(
@@ -248,7 +244,7 @@ class UptimeCalculator:
                 self.shares.services.get(service, {}),
                 readable=readable,
                 labels=settings.part_labels if settings else {},
-                older=older,
+                recorded=self.record.recorded_traffic.get(service, {}),
                 watched=self.record.watched,
             )
             self._kept[service] = _KeptRequests(basis, traffic)
@@ -257,8 +253,7 @@ class UptimeCalculator:
     def failing_times(self, service: str) -> list[FailingTime]:
         """Return when the engine saw a service's requests fail."""
         names = self.inventory.renames.all_names(service)
-        times = [time for name in names for time in self.record.failing_times.get(name, {}).values()]
-        return [*failing_times_of(self._outages(service)), *times]
+        return [time for name in names for time in self.record.failing_times.get(name, {}).values()]
 
     def sources_of(self, service: str) -> Sequence[EvidenceSource]:
         """Return the sources that count for a service's uptime."""
@@ -339,10 +334,12 @@ class UptimeCalculator:
     def down_spans(self, services: Iterable[str], start: float, end: float) -> list[Span]:
         """Return the times in a period in which any of these services was down by any source, planned or not."""
         down = []
-        for service in services:
-            for outage in self._outages(self.inventory.renames.name(service)):
-                down += [stretch.span for stretch in outage.stretches if stretch.share >= DOWN_SHARE]
-            for time in self.failing_times(self.inventory.renames.name(service)):
+        for service in map(self.inventory.renames.name, services):
+            stretches = [stretch for outage in self._outages(service) for stretch in outage.stretches]
+            for recorded in self.record.recorded_traffic.get(service, {}).values():
+                stretches += recorded.stretches(part=None)
+            down += [stretch.span for stretch in stretches if stretch.share >= DOWN_SHARE]
+            for time in self.failing_times(service):
                 if time.share >= DOWN_SHARE:
                     down.append((time.started_at, time.ended_at))
         return clip(union(down), start, end)
@@ -358,7 +355,7 @@ class UptimeCalculator:
         """
         by_service = {}
         for service in self._scraped | {name for name, own in self.inventory.services.items() if own.part_labels}:
-            outages = self._outages_of_checks(service)
+            outages = self._outages(service)
             evidence = UptimeEvidence(service=service, outages=outages, failing_times=self.failing_times(service))
             masks = evidence.masks_of(self._excuses_of(self.inventory.renames.all_names(service)))
             by_service[service] = [mask for mask in masks if mask.names_parts or mask.names_hosts]
@@ -378,7 +375,7 @@ class UptimeCalculator:
         """
         explained = []  # the seconds of downtime that each recorded stretch has within the interval
         for outage in self._outages(service):
-            if outage.source != "checks" or outage.started_at >= counted.end:
+            if outage.started_at >= counted.end:
                 continue
             for stretch in outage.stretches:
                 if stretch.start <= counted.end and counted.start < stretch.end:

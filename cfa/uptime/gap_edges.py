@@ -80,7 +80,7 @@ def with_edges(gap: Span, traffic: Traffic, with_lines: Sequence[Span], left_out
 
 # The ``requests`` of the next functions begin with the edge interval, and lead away from the gap. If that interval has
 # none, the silence goes on at a time that is usually idle. Lines that reach right up to the gap show nothing, since
-# older releases have recorded a log's past only by whole intervals.
+# their time may be known only by whole intervals.
 
 
 def _start_of(border: float, requests: Array, with_lines: Sequence[Span]) -> tuple[float, float]:

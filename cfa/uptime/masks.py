@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from cfa.uptime.excuses import Excuse
-from cfa.uptime.record import FailingTime, RecordedOutage
+from cfa.uptime.record import EVERY_CLIENT, FailingTime, RecordedOutage
 from fivenines_core.model.spans import Span, union
 from fivenines_core.wire.traffic import SOURCE_BY_NAME
 
@@ -58,15 +58,11 @@ def times_masked_for_all(masks: Iterable[Mask]) -> list[Span]:
     return union((mask.start, mask.end) for mask in masks if not (mask.scope or mask.part))
 
 
-UNNAMED_CLIENT = ""
-"""Releases up to 0.4.0 did not record which client had failed alone, so all clients are masked in its time."""
-
-
 def lone_client_masks(failing_times: Iterable[FailingTime]) -> Iterator[Mask]:
     """Yield the masks of the clients that failed alone. Their failures are not even listed as excused downtime."""
     for time in failing_times:
         if time.lone_client is not None:
             scope = {"vantage": SOURCE_BY_NAME[time.source].value}
-            if time.lone_client != UNNAMED_CLIENT:
+            if time.lone_client != EVERY_CLIENT:
                 scope["host"] = glob.escape(time.lone_client)
             yield Mask(time.started_at, time.ended_at, tuple(scope.items()))

@@ -131,11 +131,13 @@ class PartCalculator:
                 if place.host is not None:
                     self._hosts[number, place.part][place] = requests
 
-        self._down_without_counts = {part for older in self._traffic.older.values() for part in older.parts_in(period)}
+        self._down_without_counts = {
+            part for number in TRAFFIC_SOURCES for part in self._traffic.recorded_parts(number, period)
+        }
         """The parts whose requests give them downtime in the period, although they may have no counts in it.
 
-        Either an older release has recorded their outage and its counts have expired, or they sent no request in the
-        period, and it lies within one of their runs of failures.
+        Either their outage is on record and its counts have expired, or they sent no request in the period, and it
+        lies within one of their runs of failures.
         """
         self._down_without_counts.update(counts.parts_in_a_silence(service, period))
 
@@ -186,7 +188,7 @@ class PartCalculator:
         """Yield a part's requests at each source that has counted some, or that has downtime for every part."""
         counted = self._counts.requests_of(self._settings.name, part)
         for number, source in TRAFFIC_SOURCES.items():
-            requests = self._traffic.older[number].of_part(part, counted.get(number, UNCOUNTED), self._readable)
+            requests = self._traffic.with_recorded(counted.get(number, UNCOUNTED), number, part, self._readable)
             shared = self._of_everybody.get(number, NOTHING_SHARED)
             if source not in self._sources:
                 # This source's own failures do not count. It still shows which of a balancer's requests were lost.

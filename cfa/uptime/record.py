@@ -3,12 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import replace
 from math import inf
-from typing import NamedTuple
 
 import msgspec
 
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
-from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, ScopeMapping, ServiceName, Timestamp
 from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.recorded_times import RecordedTime
@@ -18,26 +16,12 @@ RETENTION_SECONDS = 400 * 86400.0
 """Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
 MEMORY_SECONDS = 91 * 86_400.0
 """Outages stay in memory for as many days as the status page shows. Reports read older ones from the database."""
-
-
-class FailedRequests(NamedTuple):
-    """So many of an outage's failed ``requests`` are in the ledger's intervals from ``start`` to ``end``."""
-
-    start: Timestamp
-    end: Timestamp
-    requests: float
-
-    @property
-    def is_everything(self) -> bool:
-        """True if it is known to hold all failures of its service or part in its time.
-
-        That is so if it spans several intervals, because intervals were joined only if they had no other failures.
-        """
-        return round(self.end - self.start) > INTERVAL_SECONDS
+EVERY_CLIENT = ""
+"""The ``lone_client`` of a failing time that does not say which client it was. All are masked in its time."""
 
 
 class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
-    """The downtime of one failure: an outage, a blip that was too short to page, or a lasting low rate of failures.
+    """The downtime of one failure of checks: an outage, a blip too short to page, or a lasting low rate of failures.
 
     ``scope`` names the check, address, zone or part to which it was limited, and ``summary`` says how the service failed.
     ``hosts`` are the canary hosts that saw an outage; they tell whether a loss of the network explains it.
@@ -55,29 +39,11 @@ class RecordedOutage(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     is_ongoing: bool = False
     by_operator: RecordedTime | None = None
     """Set if an operator has entered the outage by hand. It is then not stored, but rebuilt from that action."""
-    source: EvidenceSource = "checks"
-    """Who saw it. Only releases up to 0.4.0 recorded outages of traffic, and only those have the fields below."""
-    parts: dict[str, tuple[Stretch, ...]] = {}
-    """The tenants or routes that it names, each with its own downtime from its first to its last failing count."""
-    is_limited_to_parts: bool = False
-    """True as long as nothing shows that it has hit the parts that it does not name."""
-    failed: tuple[FailedRequests, ...] = ()
-    failed_by_part: dict[str, tuple[FailedRequests, ...]] = {}
-    """The requests behind ``stretches`` and ``parts``. No other record of its source has them.
-
-    Checks have none. Neither have releases up to 0.3.0, which kept one record for all failures of a source.
-    """
-    knows_parts: bool = True
-    """False if its source, such as a balancer, counts all tenants or routes together."""
 
     @property
     def seconds(self) -> float:
         """Its downtime."""
         return sum(stretch.seconds for stretch in self.stretches)
-
-    def overlaps(self, other: RecordedOutage) -> bool:
-        """Return whether both went on at some moment."""
-        return self.started_at < other.ended_at and other.started_at < self.ended_at
 
     @property
     def ended_at(self) -> float:
@@ -130,7 +96,7 @@ class WatchedTime(msgspec.Struct):
     traffic: dict[str, list[Span]] = {}
     """The spans in which each service's servers or clients could be read. They do not depend on ``running``."""
     estimated_until: Timestamp = NEVER
-    """The time of the last result before this record began, for example at an upgrade.
+    """The time of the last result before this record began, for example after a loss of the database.
 
     :mod:`cfa.uptime.calculator` estimates the uptime before then from the collector's counts of probes.
     """

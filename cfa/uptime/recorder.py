@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, FailingTime, RecordedOutage, WatchedTime
+from cfa.uptime.recorded_traffic import TrafficByService
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
 from fivenines_core.model.late_counts import GAP_SECONDS
 from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
@@ -46,6 +47,7 @@ class UptimeRecorder:
         self.outages: dict[str, dict[str, RecordedOutage]] = {}
         self._unsaved: list[RecordedOutage] = []
         self.failing_times: dict[str, dict[str, FailingTime]] = {}
+        self.recorded_traffic: TrafficByService = {}
         self.open_times: dict[str, list[OpenTime]] = {}
         self.parts_over_budget: dict[str, set[str]] = {}
         """By failing service, the parts that are over their error budget (:mod:`cfa.services.parts_over_budget`)."""
@@ -115,7 +117,7 @@ class UptimeRecorder:
             until = min(progress.until, at)  # the clock of a Prometheus may be ahead
         elif target in by_target:
             until = by_target[target].until
-        else:  # the target is new, or has not been read since an upgrade
+        else:  # no progress of this target is on record yet
             counted_until = max((end for _, end in self.watched.traffic.get(service, ())), default=at)
             until = self._read_until(service, progress.source) or counted_until
         by_target[target] = replace(progress, until=until)
@@ -200,15 +202,9 @@ class UptimeRecorder:
     # --- Outages ---
 
     def load(self, outages: Iterable[RecordedOutage]) -> None:
-        """Add stored outages.
-
-        An open outage of traffic is from release 0.4.0 or earlier. It is closed with the downtime that it has so far.
-        """
+        """Add stored outages."""
         for outage in outages:
-            if outage.is_ongoing and outage.source != "checks":
-                self.record_outage(replace(outage, is_ongoing=False))
-            else:
-                self._keep(outage)
+            self._keep(outage)
 
     def _keep(self, outage: RecordedOutage) -> None:
         self.outages.setdefault(outage.service, {})[outage.id] = outage
@@ -226,8 +222,7 @@ class UptimeRecorder:
         If 12:00 to 12:05 is on record and ``late`` lasts from 12:00 to 12:08, then 12:05 to 12:08 is added, under the
         incident of the known outage.
         """
-        ended = [outage for outage in self.outages.get(late.service, {}).values() if outage.source == "checks"]
-        known = (*open_outages, *ended)
+        known = (*open_outages, *self.outages.get(late.service, {}).values())
         overlapping = [each for each in known if each.started_at <= late.ended_at and late.started_at <= each.ended_at]
         # An outage belongs to one incident, so the first match is taken. Open outages come first.
         incident = overlapping[0].incident if overlapping else None
@@ -240,14 +235,23 @@ class UptimeRecorder:
                 piece_id = f"{late.id} {missing[0].start}"
                 self.record_outage(replace(late, id=piece_id, stretches=missing, incident=incident))
 
-    def outages_in(self, service: str, incident: str, since: float) -> list[RecordedOutage]:
-        """Return a service's outages in an incident that count for its uptime, without those that ended before ``since``."""
-        names = self._inventory.renames.all_names(service)
-        outages = [outage for name in names for outage in self.outages.get(name, {}).values()]
-        own = [outage for outage in outages if outage.incident == incident and outage.ended_at >= floor(since)]
+    def downtime_in(self, incident: str, service: str, part: str | None, since: float) -> list[Stretch]:
+        """Return the downtime on record of a service or part in an incident, by the sources that count for its uptime.
+
+        Outages that ended before ``since`` are left out. One of the checks counts for every part.
+        """
         settings = self._inventory.services.get(service)
         sources = settings.uptime_from if settings else ALL_SOURCES
-        return [outage for outage in own if outage.source in sources]
+        stretches: list[Stretch] = []
+        if "checks" in sources:
+            names = self._inventory.renames.all_names(service)
+            for outage in (each for name in names for each in self.outages.get(name, {}).values()):
+                if outage.incident == incident and outage.ended_at >= floor(since):
+                    stretches += self.watched.while_checked(service, outage.stretches)
+        for source, recorded in self.recorded_traffic.get(service, {}).items():
+            if source in sources:
+                stretches += recorded.stretches(part, incident, floor(since))
+        return stretches
 
     def take_unsaved(self) -> tuple[RecordedOutage, ...]:
         """Return the outages that have changed since the last call."""

@@ -178,7 +178,9 @@ class Rows:
         return row.as_recorded(episode.by_operator) if episode.by_operator else row
 
     def _seen_by(self, episode: Episode) -> tuple[EvidenceSource, ...]:
-        sources = {outage.source for outage in episode.of_checks} | {time.source for time in episode.of_requests}
+        sources: set[EvidenceSource] = {time.source for time in episode.of_requests}
+        if episode.of_checks:
+            sources.add("checks")
         if not sources:  # the engine has recorded nothing of it, so only the counts show who saw it
             charged = zip(self._evidence.requests, self._stages.everything.by_source, strict=True)
             sources = {requests.source for requests, result in charged if result.downtime.within(episode.spans)}

@@ -1,12 +1,12 @@
 """Gather what the record and the ledger have on one service's real requests (pure)."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from math import inf
 
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES, SourceCounts
 from cfa.uptime.masks import Mask
-from cfa.uptime.older_releases import RecordedTraffic
-from cfa.uptime.record import RecordedOutage, WatchedTime
+from cfa.uptime.record import WatchedTime
+from cfa.uptime.recorded_traffic import RecordedTraffic
 from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.requests.everybody import lost_downtime
@@ -29,7 +29,7 @@ class TrafficCalculator:
 
     ``names`` are the service's present and former names, and ``counted`` holds the ledger's counts by source number.
     ``labels`` gives the label or field by which each source divides its requests into parts, such as ``tenant``.
-    ``older`` are the outages of traffic that releases up to 0.4.0 recorded. They are converted into requests here.
+    The ``recorded`` outages of a source take the place of its counts in their times.
     """
 
     def __init__(
@@ -39,20 +39,18 @@ class TrafficCalculator:
         *,
         readable: Sequence[Span],
         labels: Mapping[TrafficSource, str],
-        older: Sequence[RecordedOutage],
+        recorded: Mapping[TrafficSource, RecordedTraffic],
         watched: WatchedTime,
     ) -> None:
         self.readable = readable
         self._labels = labels
         self._counted = {number: counts for number, counts in counted.items() if number in TRAFFIC_SOURCES}
-        self.older: dict[int, RecordedTraffic] = {}
-        counted_from = min((counts.watched[0][0] for counts in self._counted.values() if counts.watched), default=inf)
+        self._recorded = recorded
+        self._read_back = {source: read_back_by([source], names, watched.read_back) for source in recorded}
+        self._kept_from = min((each.watched[0][0] for each in self._counted.values() if each.watched), default=inf)
         for number, source in TRAFFIC_SOURCES.items():
-            outages = [outage for outage in older if outage.source == source]
-            read_back = read_back_by([source], names, watched.read_back)
-            self.older[number] = RecordedTraffic(outages, read_back, counted_from)
             # A source whose counts have expired still needs an entry, so that its recorded outages count.
-            if outages and source not in map(TRAFFIC_SOURCES.get, self._counted):
+            if source in recorded and source not in map(TRAFFIC_SOURCES.get, self._counted):
                 self._counted[number] = SourceCounts()
 
         self.sources = {
@@ -60,12 +58,24 @@ class TrafficCalculator:
                 source=TRAFFIC_SOURCES[number],
                 number=number,
                 service_names=names,
-                requests=self.older[number].of_service(counts.requests, readable),
+                requests=self.with_recorded(counts.requests, number, None, readable),
                 readable=readable,
                 places=self._places(number),
             )
             for number, counts in sorted(self._counted.items())
         }
+
+    def with_recorded(self, counted: Requests, number: int, part: str | None, readable: Sequence[Span]) -> Requests:
+        """Return what a source has ``counted`` of a part or of the whole service, with its recorded outages."""
+        source = TRAFFIC_SOURCES[number]
+        if source not in self._recorded:
+            return counted
+        return self._recorded[source].applied_to(counted, part, readable, self._read_back[source], self._kept_from)
+
+    def recorded_parts(self, number: int, period: Span) -> Iterable[str]:
+        """Return the parts to which a source's recorded outages give downtime in a period."""
+        recorded = self._recorded.get(TRAFFIC_SOURCES[number])
+        return recorded.parts_in(period) if recorded else ()
 
     def knows_parts(self, number: int) -> bool:
         """Return whether a source tells tenants or routes apart."""
@@ -97,13 +107,13 @@ class TrafficCalculator:
         label = self._labels.get(TRAFFIC_SOURCES[number])
         others = [other for other in sorted(self._counted) if self._labels.get(TRAFFIC_SOURCES[other]) != label]
         places = {place: requests for place, requests in self._counted[number].places.items() if place.host is not None}
-        # Each part is taken from the first source that knows it. A part that is known only from an older release's
-        # outages, since its counts have expired, starts without requests. ``of_part`` then adds those outages.
+        # Each part is taken from the first source that knows it. A part that is known only from recorded outages,
+        # since its counts have expired, starts without requests. ``with_recorded`` then adds those outages.
         for source in (number, *others):
             counts = self._counted[source]
             first_counted_at = counts.watched[0][0] if counts.watched else inf
-            expired = {PartAtHost(part): Requests() for part in self.older[source].parts_in((-inf, first_counted_at))}
+            expired = {PartAtHost(part): Requests() for part in self.recorded_parts(source, (-inf, first_counted_at))}
             for place, requests in (expired | counts.places).items():
                 if place.host is None and place not in places:
-                    places[place] = self.older[source].of_part(place.part, requests, self.readable)
+                    places[place] = self.with_recorded(requests, source, place.part, self.readable)
         return places

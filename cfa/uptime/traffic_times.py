@@ -39,8 +39,8 @@ def traffic_times(record: WatchedTime, names: Sequence[str], intervals_with_coun
     recorded = union(span for name in names for span in record.traffic.get(name, ()))
     # The last time at which it was known to have a log, or minus infinity if it never had one.
     logged_until = max(record.logged_until.get(name, -inf) for name in names)
-    # An interval with counts of which the record knows nothing is watched as a whole: they came late, or under an older
-    # release. Except in a log, a single second is the trace of a pushed count that did not say what time it covers.
+    # An interval with counts of which the record knows nothing is watched as a whole: they came late, or before the
+    # record began. Except in a log, a single second is the trace of a pushed count that did not say its time.
     exact = ((start, end) for start, end in recorded if end - start > 1 or start < logged_until)
     unrecorded = subtract(intervals_with_counts, union(whole_intervals(*span) for span in exact))
     counted = union([*recorded, *unrecorded])

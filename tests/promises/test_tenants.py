@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from cfa.uptime.record import RecordedOutage
+from cfa.migrations.readers.traffic_outages import OldOutage
 from tests.promises.messages import Message, action_of, incident_of, webhook_alerts
 from tests.promises.past_uptime import MOVED
 from tests.promises.services_stack import ServicesStack, ledger_counts, restore_backup, unpack
@@ -142,7 +142,7 @@ def recorded_seconds(folder: Path, service: str, part: str) -> float:
     """Return a part's downtime in the engine's database, which has one outage for each source."""
     with closing(sqlite3.connect(folder / "state/cfa/cfa.sqlite")) as database:
         rows = database.execute("SELECT body FROM outages").fetchall()
-    outages = [msgspec.json.decode(body, type=RecordedOutage) for (body,) in rows]
+    outages = [msgspec.json.decode(body, type=OldOutage) for (body,) in rows]
     by_source = [sum(stretch.seconds for stretch in each.parts[part]) for each in outages if each.service == service]
     return round(max(by_source), 3)
 

@@ -84,11 +84,8 @@ def _downtime_seconds(
     """Return what the incident has cost the service, or a part. An outage of the checks counts for every part."""
     stretches = recorder.watched.while_checked(alert.service, _open_stretches(alert, monitor, now))
     since = NEVER if alert.grown_at else alert.first_began_at  # the chronic failure before it counts too
-    for outage in recorder.outages_in(alert.service, alert.incident_id or "", since):
-        if outage.source == "checks":
-            stretches += recorder.watched.while_checked(alert.service, outage.stretches)
-        else:  # the incident was open at the upgrade from 0.4.0 or earlier, which recorded outages of traffic
-            stretches += outage.stretches if part_or_whole == WHOLE else outage.parts.get(part_or_whole, ())
+    part = None if part_or_whole == WHOLE else part_or_whole
+    stretches += recorder.downtime_in(alert.incident_id or "", alert.service, part, since)
     recorded = [piece for _, piece in worst_of(stretches)]  # where stretches overlap, only the worst counts
     # In each five minutes the worst source counts, so requests add only what they have beyond the record. If the checks
     # show 60 s and the requests 80 s, the requests add 20 s.

@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from cfa.config import CfaConfig
 from cfa.migrations.database.outages import add_outages_of_incidents
 from cfa.migrations.database.outbox import add_origin_column
+from cfa.migrations.database.traffic_outages import move_traffic_outages
 from cfa.state.transaction import transaction
 from cfa.state.version import VERSION, set_version, version_of
 
@@ -26,6 +27,7 @@ def _steps(config: CfaConfig) -> dict[int, Sequence[Change]]:  # noqa: ARG001
         11: (
             add_origin_column,
             add_outages_of_incidents,
+            move_traffic_outages,  # after that, which must not find the table emptied
         ),
     }
 

@@ -81,7 +81,7 @@ class Requests:
     real_fractions: Mapping[float, float] = field(default_factory=dict)
     """By the start of an interval whose slots were made up, the fraction of their requests that really happened.
 
-    :mod:`cfa.uptime.older_releases` makes up slots for the outages that older releases have recorded.
+    Slots are made up for the outages in :mod:`cfa.uptime.recorded_traffic`.
     """
 
     @classmethod

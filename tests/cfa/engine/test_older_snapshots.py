@@ -12,14 +12,15 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import Notification
+from cfa.migrations.readers.traffic_outages import OldOutage
 from cfa.state.older_notifications import decode_notification
 from cfa.statistics.count_policy import VANISHED_SECONDS
-from cfa.uptime.record import RecordedOutage
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.detectors.rules.archive_samples import archive_entry
 from tests.cfa.detectors.traffic.busy_service import BALANCER, BusyService
 from tests.cfa.engine.stored_snapshots import SNAPSHOTS
+from tests.cfa.migrations.old_outages import migrated
 from tests.cfa.on_call import messages, older_message, with_kinds
 from tests.cfa.service_world import feed
 from tests.cfa.world import FAULTS, START, World
@@ -193,14 +194,14 @@ def test_a_return_an_acknowledgement_and_a_mute_are_restored_for_each_alert():
 def test_an_open_outage_of_traffic_keeps_its_page_and_its_cost():
     """Until version 15 the detector recorded it. The tenant birch, with 30 % of the requests, has been down for 200 s."""
     stored = msgspec.msgpack.decode(zlib.decompress((SNAPSHOTS / "failing_tenant.15").read_bytes()))
-    outages = msgspec.convert(stored["outages"], list[RecordedOutage])
+    _, times, of_traffic = migrated(msgspec.convert(stored["outages"], list[OldOutage]))
     story = BusyService(settings=BALANCER)
     story.background = 0.0
     story.evaluator = Evaluator.restore(story.config.cfa, stored["snapshot"])
-    story.evaluator.recorder.load(outages)
+    story.evaluator.recorder.load_failing_times(times)
+    story.evaluator.recorder.recorded_traffic = of_traffic
     story.upgrade(stored["second"], msgspec.convert(stored["sent"], list[Notification]))
-    closed = story.evaluator.recorder.take_unsaved()
-    assert [(each.seconds, each.is_ongoing) for each in closed] == [(each.seconds, False) for each in outages]
+    assert [time.is_ongoing for time in times] == [False] * len(stored["outages"])
     assert story.downtime() == pytest.approx(60, abs=2)
 
     story.serve(100, birch=1.0)

@@ -12,6 +12,7 @@ from fivenines_core.wire.series import PUSHED_DOUBT_SECONDS, PUSHED_ROLE, FeedEn
 from fivenines_core.wire.totals import sum_rows
 from tests.cfa import world
 from tests.cfa.detectors.traffic.story import ALL_THREE, TrafficStory, failing
+from tests.cfa.migrations.old_outages import with_migrated
 from tests.cfa.services.board_support import board_of
 from tests.cfa.status_story import CountedStory
 from tests.cfa.uptime.uptime_support import END, START, WATCHED, clients, inventory_of, outage, servers
@@ -25,7 +26,7 @@ async def calculator_of(rows=(), outages=(), **settings) -> UptimeCalculator:
         async def totals(self, kind, start, end, parts="all"):
             return sum_rows(kind, [each for each in rows if start <= each.start < end])
 
-    calculator = UptimeCalculator(inventory_of(**settings), UptimeRecord(watched=WATCHED).with_outages(outages), END)
+    calculator = UptimeCalculator(inventory_of(**settings), with_migrated(UptimeRecord(watched=WATCHED), outages), END)
     await read_shares(calculator, Ledger(), START, END)
     return calculator
 

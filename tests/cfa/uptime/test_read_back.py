@@ -5,8 +5,9 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
+from cfa.migrations.readers.made_up_slots import FailedRequests
 from cfa.services import live
-from cfa.uptime.record import FailedRequests, WatchedTime
+from cfa.uptime.record import WatchedTime
 from fivenines_core.wire.categories import Outcome, Source
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.series import FeedEntry, PartReadings, TrafficTimes

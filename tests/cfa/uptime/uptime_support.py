@@ -1,5 +1,6 @@
 """Counts and recorded outages of the service shop, within two hours."""
 
+from cfa.migrations.readers.traffic_outages import OldOutage
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
@@ -11,6 +12,7 @@ from fivenines_core.wire.categories import Level, OperationClass, Outcome, Sourc
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import sum_rows
+from tests.cfa.migrations.old_outages import with_migrated
 
 START, END = 1_800_000_000, 1_800_007_200
 
@@ -34,10 +36,13 @@ def clients(interval, good, bad, table="shop/acme"):
     return row(interval, good, bad, source=Source.CUSTOMER, resource=table, check=None)
 
 
-def outage(source, start, end, share=1.0, **fields):
+def outage(source, start, end, share=1.0, summary=None, **fields):
+    """Return an outage of checks, or one of traffic as releases up to 0.4.0 recorded it."""
     stretches = (Stretch(START + start, START + end, share),)
-    fields = {"id": f"{source} {start}", "incident": "i-1", "summary": f"{share:.0%} failed"} | fields
-    return RecordedOutage(service="shop", source=source, started_at=START + start, stretches=stretches, **fields)
+    fields = {"id": f"{source} {start}", "incident": "i-1", "stretches": stretches} | fields
+    if source != "checks":
+        return OldOutage(service="shop", source=source, started_at=START + start, **fields)
+    return RecordedOutage(service="shop", started_at=START + start, summary=summary or f"{share:.0%} failed", **fields)
 
 
 def blip(start, end):
@@ -54,7 +59,7 @@ async def timeline_of(rows=(), outages=(), *, watched=WATCHED, windows=(), exclu
         async def totals(self, kind, start, end, parts="all"):
             return sum_rows(kind, [each for each in rows if start <= each.start < end])
 
-    record = UptimeRecord(watched=watched, windows=windows).with_outages(outages)
+    record = with_migrated(UptimeRecord(watched=watched, windows=windows), outages)
     calculator = UptimeCalculator(inventory_of(**settings), record, END, exclusions)
     await read_shares(calculator, Ledger(), START, END)
     return calculator.timeline("shop")
@@ -68,7 +73,9 @@ async def parts_of(rows, outages=(), *, watched=WATCHED, windows=(), **settings)
             return sum_rows(kind, inside if parts == "large" else of_parts)
 
     inventory = inventory_of(**{"part_labels": {"servers": "tenant", "clients": "tenant"}} | settings)
-    calculator = UptimeCalculator(inventory, UptimeRecord(watched=watched, windows=windows).with_outages(outages), END)
+    calculator = UptimeCalculator(
+        inventory, with_migrated(UptimeRecord(watched=watched, windows=windows), outages), END
+    )
     await read_shares(calculator, Ledger(), START, END)
     return PartCalculator(
         calculator, await read_part_counts(Ledger(), calculator, ["shop"], START, END), "shop", (START, END)

@@ -13,6 +13,7 @@ from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.events import build_events
 from cfa.reports.rendering.layout import build_headlines, verdicts
 from cfa.uptime.calculator import UptimeRecord
+from tests.cfa.migrations.old_outages import with_migrated
 from tests.cfa.reports.as_read import render
 from tests.cfa.reports.from_rows import build_report
 from tests.cfa.reports.silent_week import words_of
@@ -21,7 +22,7 @@ from tests.cfa.uptime.uptime_support import END, START, WATCHED, clients, invent
 
 def report_of(rows, outages=()):
     terms = ReportTerms(region="local", objective=0.9999, resources={}, inventory=inventory_of())
-    record = UptimeRecord(watched=WATCHED).with_outages(outages)
+    record = with_migrated(UptimeRecord(watched=WATCHED), outages)
     return build_report(terms, Period.week_of(START, "UTC"), rows, now=END, record=record)
 
 

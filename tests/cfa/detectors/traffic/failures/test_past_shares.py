@@ -8,7 +8,8 @@ import pytest
 from cfa.detectors.traffic.failures.past_shares import PastCounts
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.engine.usual_shares import outage_times
-from cfa.uptime.record import FailingTime, RecordedOutage
+from cfa.migrations.readers.traffic_outages import OldOutage
+from cfa.uptime.record import FailingTime
 from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Stretch
@@ -16,6 +17,7 @@ from fivenines_core.wire.categories import Level, OperationClass, Outcome, Sourc
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals
 from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
+from tests.cfa.migrations.old_outages import migrated
 
 
 def totals(failed):
@@ -34,15 +36,15 @@ def usual(half_hours, *outages, times=()):
     for number, failed in reversed(list(enumerate(half_hours))):
         counts.add(1800 * number, totals(failed))
     recorder = UptimeRecorder(Inventory())
-    recorder.load(outages)
-    recorder.load_failing_times(times)
+    _, of_outages, _ = migrated(outages)
+    recorder.load_failing_times([*of_outages, *times])
     return counts.usual_shares("api", list(outage_times(recorder, "api")))["servers"]
 
 
 def outage(half_hours, *parts, share=1.0, **fields):
     stretches = (Stretch(0, 1800 * half_hours, share),)
     fields |= {"parts": dict.fromkeys(parts, stretches), "is_limited_to_parts": bool(parts)}
-    return RecordedOutage(id="o", service="api", started_at=0, stretches=stretches, source="servers", **fields)
+    return OldOutage(id="o", service="api", started_at=0, stretches=stretches, source="servers", **fields)
 
 
 def test_the_whole_leaves_out_the_failures_of_a_broken_part():
@@ -55,11 +57,8 @@ def test_only_the_last_48_half_hours_count():
 
 
 @pytest.mark.parametrize("parts", [(), ("acme",)])
-@pytest.mark.parametrize("is_ongoing", [False, True])
-def test_an_outage_is_not_usual(parts, is_ongoing):
-    shares = usual(
-        [{"acme": 1000, "elm": 0}] * 5 + [{"acme": 0, "elm": 0}] * 2, outage(5, *parts, is_ongoing=is_ongoing)
-    )
+def test_an_outage_is_not_usual(parts):
+    shares = usual([{"acme": 1000, "elm": 0}] * 5 + [{"acme": 0, "elm": 0}] * 2, outage(5, *parts))
     assert (shares.of("acme"), shares.of(WHOLE)) == (0, 0)
 
 
@@ -71,7 +70,7 @@ def test_the_failing_time_of_an_incident_is_not_usual(parts):
 
 
 def test_errors_that_an_older_release_still_records_as_an_outage_are_usual():
-    assert usual([{"acme": 20}] * 5, outage(5, share=0.02, is_ongoing=True)).of(WHOLE) == pytest.approx(0.02, rel=0.01)
+    assert usual([{"acme": 20}] * 5, outage(5, share=0.02)).of(WHOLE) == pytest.approx(0.02, rel=0.01)
 
 
 def test_a_part_that_has_always_failed_keeps_its_outages():
