@@ -80,7 +80,7 @@ def verify_(
 
     Example: fivenines ledger verify --data-dir .fivenines/collector --json
     """
-    settings = _load_settings(config)
+    settings = load_effective_config(config)
     collector = settings.collector
     with exit_on(OSError, ValueError, prefix="fivenines ledger verify"):
         history_storages = [_open_history_storage(settings, address) for address in history or ()]
@@ -123,7 +123,7 @@ def repair(
     Example: fivenines ledger repair
     """
     with exit_on(OSError, prefix="fivenines ledger repair"), spinner("repairing the ledger"):
-        result = repair_offline(data_dir or _load_settings(config).collector.data_dir)
+        result = repair_offline(data_dir or load_effective_config(config).collector.data_dir)
     if as_json:
         kept_as, losses = (str(result.kept_as), result.losses) if result else (None, [])
         print_json({"repaired": result is not None, "damaged_file": kept_as, "may_be_lost": losses})
@@ -158,7 +158,7 @@ def exclude(
 
     Example: fivenines ledger exclude --service shop --start "yesterday 14:00" --end 14:30 --reason "upgrade"
     """
-    settings = _load_settings(config)
+    settings = load_effective_config(config)
     if list_:
         _list_exclusions(settings, as_json)
         return
@@ -271,10 +271,6 @@ def _availability_line(row: dict[str, Any]) -> str:
         f"{row['vantage']} {row['level']}s: {ratio} ({row['good']:,} good, {row['bad']:,} bad{omitted}; "
         f"{row['seen']} of {row['intervals']} intervals seen: {versions or 'none'})"
     )
-
-
-def _load_settings(path: Path | None) -> Config:
-    return load_effective_config(path)
 
 
 def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
