@@ -19,7 +19,7 @@ from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.delivery.sending.time_to_page import summary
 from cfa.reports.generating.fingerprint import AROUND_SECONDS, fingerprint_of
-from cfa.reports.generating.job_process import ReportFailed, run_in_child
+from cfa.reports.generating.job_process import Output, ReportFailed, run_in_child
 from cfa.reports.generating.order import Order, with_engine_state
 from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.period import Period
@@ -169,9 +169,10 @@ class ReportsApi:
             fingerprint = await fingerprint_of(order, until, *arguments)
             try:
                 # Somebody is waiting. At low priority, a busy machine would take three times as long.
-                body, read_until = await run_in_child(job, order, *arguments, niceness=0)
+                output: Output = await run_in_child(job, order, *arguments, niceness=0)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
+            body, read_until = output
             # There is no fingerprint if the report could change unnoticed. It is then not kept.
             kept = _Kept(until=until, fingerprint=fingerprint, body=body) if fingerprint else None
             if kept and read_until > until:
