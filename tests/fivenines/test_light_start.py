@@ -88,7 +88,7 @@ def test_a_running_up_is_found_by_its_file_and_only_while_it_runs(tmp_path, monk
     assert find_running(None) is None
     with lock_state_dir(config.state_dir, "http://console"):
         save(config.state_dir, config, resolve_monitoring(config, config.state_dir.resolve()))
-        assert find_running(None).url == "http://127.0.0.1:4711"
+        assert find_running(None).instance.engine_url == "http://127.0.0.1:4711"
         assert find_running(Path("other.yaml")) is None
         Path("fivenines.yaml").unlink()  # as when a ConfigMap's link is swapped
         Path("fivenines.yaml").write_text(f"{text}half: [edited")

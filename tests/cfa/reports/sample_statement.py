@@ -7,6 +7,7 @@ from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines.config import parse
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.exclusion import IncidentExclusion
+from tests.cfa.migrations.old_outages import with_migrated
 from tests.cfa.reports import sample_tenants as sample
 from tests.cfa.reports.sample_tenants import DAY, MONTH
 from tests.cfa.sample_company import Ledger
@@ -47,6 +48,6 @@ async def report_of(
     watched = WatchedTime(spans, {"api": spans, "shop": spans}, {"api": spans})
     # The sample has requests on only a few days, and the others would be gaps.
     idle = [quiet_weeks.recorded("api", MONTH.start, MONTH.end, "idle")]
-    record = UptimeRecord(watched=watched, recorded_times=idle, **recorded).with_outages(outages)
+    record = with_migrated(UptimeRecord(watched=watched, recorded_times=idle, **recorded), outages)
     incidents = [sample.SHARED, sample.OF_CHECKS]
     return await compute_report(config, MONTH, Ledger(rows, readings), incidents, now, record=record, audience=audience)

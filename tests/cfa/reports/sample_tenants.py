@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from cfa.migrations.readers.traffic_outages import OldOutage
 from cfa.reports.generating.compute import compute_report, incidents_needed_from
 from cfa.reports.model.audience import Audience
 from cfa.reports.model.incidents import ReportedIncident
@@ -16,6 +17,7 @@ from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry
 from fivenines_core.wire.series import Series
+from tests.cfa.migrations.old_outages import with_migrated
 from tests.cfa.sample_company import Ledger
 from tests.cfa.sample_report import outage
 from tests.cfa.sample_requests import reading
@@ -58,13 +60,6 @@ def _down(start: int, seconds: int, share: float = 1.0) -> tuple[Stretch]:
     return (Stretch(start, start + seconds, share),)
 
 
-def _recorded(stretches: tuple[Stretch], **fields) -> RecordedOutage:
-    start = stretches[0].start
-    return RecordedOutage(
-        id=str(start), service="api", started_at=start, stretches=stretches, summary="marker-response", **fields
-    )
-
-
 def _row(tenant: str, start: int, good: int, bad: int = 0) -> IntervalRow:
     series = Series(
         source=Source.SERVER, host="a", zone="marker-zone", operation=OperationClass.CHECK, resource=f"api/{tenant}"
@@ -77,14 +72,24 @@ SHARED = _incident(
 )
 OF_CHECKS = _incident(CHECKS_FAIL, 240, _update(TO_ALL, "api", "/status"))
 OUTAGES = (
-    _recorded(
-        _down(ZEBRA_FAILS, 7351, 0.5),
+    OldOutage(
+        id=str(ZEBRA_FAILS),
+        service="api",
+        started_at=ZEBRA_FAILS,
+        stretches=_down(ZEBRA_FAILS, 7351, 0.5),
         source="servers",
         incident=SHARED.id,
         parts={"zebra": _down(ZEBRA_FAILS, 7351), "acme": _down(ACME_FAILS, 600)},
         is_limited_to_parts=True,
     ),
-    _recorded(_down(CHECKS_FAIL, 240), incident=OF_CHECKS.id),
+    RecordedOutage(
+        id=str(CHECKS_FAIL),
+        service="api",
+        started_at=CHECKS_FAIL,
+        stretches=_down(CHECKS_FAIL, 240),
+        summary="marker-response",
+        incident=OF_CHECKS.id,
+    ),
 )
 FAILURES_IN_WORK = [reading("api/zebra", at, 10, failed=10) for at in range(WORK_ON_ZEBRA, WORK_ON_ZEBRA + 2710, 10)]
 WINDOWS = (
@@ -115,9 +120,8 @@ async def tenants_report(
     always = [(YEAR.start, now)]
     watched = WatchedTime(always, {"api": always, "shop": always}, {"api": always})
     watched.unscraped = {"api": {"servers": list(unscraped)}}
-    record = UptimeRecord(since=incidents_needed_from(period, now), watched=watched, windows=WINDOWS).with_outages(
-        OUTAGES
-    )
+    record = UptimeRecord(since=incidents_needed_from(period, now), watched=watched, windows=WINDOWS)
+    record = with_migrated(record, OUTAGES)
     ledger = Ledger(rows, FAILURES_IN_WORK if rows else ())
     audience = Audience(services=names, public=public)
     return await compute_report(CONFIG, period, ledger, [SHARED, OF_CHECKS], now, record=record, audience=audience)

@@ -12,8 +12,14 @@ from fivenines_core.wire.api_customers import CustomerList
 from tests.dashboards.sample_customers import START, customer_list
 
 
+async def nothing_recorded(_request):
+    return web.json_response({"recorded": []})
+
+
 async def plan_of(listed, capsys):
-    async with TestServer(web.Application()) as engine:  # it has no recorded times
+    application = web.Application()
+    application.router.add_get("/v1/recorded-times", nothing_recorded)
+    async with TestServer(application) as engine:
         client = AlarmEngineClient(str(engine.make_url("")), timeout_seconds=60)
         await asyncio.to_thread(_print_plan, msgspec.convert(listed, CustomerList), client)
     return " ".join(capsys.readouterr().out.split())
