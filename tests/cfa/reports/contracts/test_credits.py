@@ -6,12 +6,14 @@ from fractions import Fraction
 import pytest
 
 from cfa.customers.releasing import needs_review
+from cfa.migrations.readers.traffic_outages import OldOutage
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.model.period import Period
 from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.contracts import CreditTier, Customer, Sla
 from fivenines_core.model.spans import Stretch
+from tests.cfa.migrations.old_outages import with_migrated
 from tests.cfa.reports.sample_tenants import CONFIG
 from tests.cfa.sample_company import Ledger
 
@@ -32,14 +34,14 @@ async def rows_of(month, *down, line="shop", since=None, watched_from=None, now=
     outages = []
     for start, end in down:
         stretches = (Stretch(start, end),)
-        seen = (
-            {"service": "shop"}
-            if line == "shop"
-            else {"service": "api", "source": "servers", "parts": {"acme": stretches}}
-        )
-        outages.append(RecordedOutage(id=str(start), started_at=start, stretches=stretches, **seen))
+        fields = {"id": str(start), "started_at": start, "stretches": stretches}
+        if line == "shop":
+            outages.append(RecordedOutage(service="shop", **fields))
+        else:
+            outages.append(OldOutage(service="api", source="servers", parts={"acme": stretches}, **fields))
     record = UptimeRecord(watched=WatchedTime(watched, {"shop": watched, "api": watched}, {"api": watched}))
-    figures = CustomerFigures(CONFIG.model_copy(update={"customers": (customer,)}), record.with_outages(outages), now)
+    record = with_migrated(record, outages)
+    figures = CustomerFigures(CONFIG.model_copy(update={"customers": (customer,)}), record, now)
     return await figures.rows(Ledger([]), month)
 
 
