@@ -219,15 +219,6 @@ class ServiceAlerts:
             self.monitors.known[alert.service].close(alert, reason, at)
         return self.regroup(at)
 
-    def adopt(self, incident: Incident, alerts: list[Alert]) -> Incident:
-        """Take over an open incident and its alerts from an older snapshot, and return the incident."""
-        adopted = []
-        for alert in alerts:
-            monitor = self.monitors.of(alert.service)
-            self.monitors.active[alert.service] = monitor
-            adopted.append(monitor.adopt(alert))
-        return self.groups.adopt(incident, adopted)
-
     # --- Snapshots ---
 
     def state(self) -> _StoredAlerts:

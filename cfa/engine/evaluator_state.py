@@ -187,10 +187,6 @@ class EvaluatorState:
         names -= {name for name, traffic in followed.items() if traffic.has_read_ledger}
         return sorted(filter(inventory.has_traffic_alert, names))
 
-    def paged_before_upgrade(self, resource: str) -> Incident | None:
-        """Return the incident that an older release has open for a part such as ``api/acme``, if there is one."""
-        return self.counters.paged_before_upgrade(resource) if self.counters else None
-
     def require_store_probes(self) -> TableProbeDetector:
         """Return ``store_probes``, which is created if need be."""
         if self.store_probes is None:

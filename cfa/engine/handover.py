@@ -9,7 +9,6 @@ from math import inf
 from typing import NamedTuple
 
 from cfa.alerts.model.alert import Alert
-from cfa.alerts.older_releases import without_paged_failures
 from cfa.alerts.traffic.joint import JointRule
 from cfa.detectors.traffic.model.report import KnownOfService, TrafficReport
 from cfa.engine.adding_leads import with_leads, with_standing_leads
@@ -111,9 +110,7 @@ def _tick_service(state: EvaluatorState, traffic: TrafficDetector, service: str,
     else:
         report = with_leads(state, service, report, at)
         found.reports[service] = report
-        # A failure for which an older release still has an incident open must not page a second time.
-        unpaged_report = without_paged_failures(service, report, state.paged_before_upgrade)
-        alerts.traffic.follow_failures(service, unpaged_report, at)
+        alerts.traffic.follow_failures(service, report, at)
         state.faults.run(
             f"service {service}", _start_meters, state, traffic, service, alerts.monitors.of(service).joint
         )
@@ -125,11 +122,8 @@ def _tick_service(state: EvaluatorState, traffic: TrafficDetector, service: str,
             state.faults.run(f"service {service}", _start_meters, state, traffic, service, rule)
     alerts.traffic.follow_silent(service, traffic.stop_for_ticket(service), at)
     state.faults.run(f"service {service}", _record_stops, state, traffic, service, at)
-    # Standing errors spend the error budget without paging, and get a ticket. If a ticket that an older release opened
-    # for this service is still open, it has reported them already, so the new one is postponed.
-    if state.counters and state.counters.inherited.has_ticket_for(service):
-        alerts.monitors.of(service).standing.postpone(at)
-    elif standing := traffic.standing_errors(service, at):
+    # Standing errors spend the error budget without paging, and get a ticket.
+    if standing := traffic.standing_errors(service, at):
         alerts.traffic.follow_standing_errors(service, with_standing_leads(state, service, standing, at), at)
     traffic.tidy_up(service, at)
 

@@ -28,9 +28,7 @@ from fivenines_core.model.placement import Placement
 from fivenines_core.wire.marked_values import stored_fields
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 
-VERSION = 18
-OLDER_VERSIONS = (5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17)
-"""Older snapshot versions that :mod:`cfa.engine.older_snapshots` converts. This module knows only the current one."""
+VERSION = 19
 
 
 class _Progress(TypedDict):
@@ -111,17 +109,9 @@ def load(evaluator: EvaluatorState, data: bytes) -> None:
     try:
         state = msgspec.msgpack.decode(data)
         version = state.get("version") if isinstance(state, dict) else None
-        if version == VERSION:
-            _load_for_configuration(evaluator, state)
-        elif version in OLDER_VERSIONS:
-            from cfa.engine import older_snapshots  # noqa: PLC0415 -- needed only once, at an upgrade
-
-            state = older_snapshots.upgrade(state, evaluator.config.inventory)
-            _load_for_configuration(evaluator, state)
-            older_snapshots.finish_upgrade(evaluator, state)
-        else:
-            older = " or ".join(str(each) for each in OLDER_VERSIONS)
-            raise ValueError(f"a snapshot of version {VERSION} is needed, or of {older}")
+        if version != VERSION:
+            raise ValueError(f"a snapshot of version {VERSION} is needed")
+        _load_for_configuration(evaluator, state)
     except (msgspec.DecodeError, KeyError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
 

@@ -30,7 +30,7 @@ HAND_OVER_SECONDS = 10.0
 RETRY_SECONDS = 2.0
 POLL_SECONDS = 0.1
 MIN_OUTAGE_SHARE = 0.03
-"""A recorded outage below this share counts as ordinary time. Older releases recorded even the usual errors."""
+"""A recorded outage below this share counts as ordinary time."""
 
 
 class UsualShareReader:

@@ -209,7 +209,7 @@ def _detection_seconds(sums: Counts) -> NDArray[np.float64]:
 
 def _window(counts: Counts, allowed: float) -> Window:
     """Return counts with the figures derived from them. ``allowed`` is the failure ratio that the objective allows."""
-    # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
+    # Retracted results are subtracted from the counts, which must never be shown as negative.
     good = max(0, int(counts[GOOD]))
     bad = max(0, int(counts[BAD]))
     # The bounds of a confidence interval for the failure ratio.

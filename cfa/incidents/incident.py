@@ -15,8 +15,7 @@ from typing import Any, Self
 import msgspec
 
 from cfa.incidents.alert_status import FIRST_FAILURE, WHOLE_INCIDENT, AlertStatus, OutageId, Phase
-from cfa.incidents.older_releases import infer_source
-from cfa.incidents.source import DetectorKind
+from cfa.incidents.source import DetectorKind, infer_source
 from fivenines_core.model.faults import healthy_seconds
 from fivenines_core.model.public_updates import current_updates
 from fivenines_core.model.resources import are_only_checks
@@ -61,7 +60,7 @@ class Incident(IncidentRecord):
 
     def __post_init__(self) -> None:
         IncidentRecord.__post_init__(self)  # ``super()`` does not work in a dataclass with slots
-        # Older releases stored no source. It is inferred here, because incidents are loaded from several places.
+        # The API leaves out the source, and ``backtest`` makes incidents from its responses.
         if self.source is DetectorKind.NOT_RECORDED:
             object.__setattr__(self, "source", infer_source(self))
 

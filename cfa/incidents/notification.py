@@ -205,8 +205,6 @@ class Notification:
     """The number in the key of the incident's latest page in the pager after this message, or 0 before its first."""
     ended: tuple[PagerEntry, ...] = ()
     """The entries with labels that this message ends."""
-    is_from_older_release: bool = False
-    """True if ``events``, ``told`` and ``held`` were inferred when it was loaded, because it was stored without them."""
     failing_again: tuple[str, ...] = ()
     """Its recovered services that have failed again in another incident. They are added for sending."""
     link: str = field(default="", repr=False)

@@ -40,7 +40,7 @@ MANY_ALERTS = 100
 
 
 class StoredTriage(TypedDict):
-    """The form of :class:`Triage` in a snapshot. The incidents are under ``dossiers``, as in older releases."""
+    """The form of :class:`Triage` in a snapshot. The incidents are under ``dossiers``."""
 
     applied: int
     mutes: list[Mute]
@@ -288,8 +288,7 @@ class Triage:
         self.applied = state["applied"]
         self.mutes = {mute.id: mute for mute in msgspec.convert(state["mutes"], list[Mute])}
         self.incidents.clear()
-        for stored in state["dossiers"]:
-            triaged = TriagedIncident.load(stored)
+        for triaged in msgspec.convert(state["dossiers"], list[TriagedIncident]):
             self.incidents[triaged.incident.id] = triaged
         self.needs.forget_index()
 

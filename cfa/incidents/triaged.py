@@ -6,13 +6,11 @@ version. It keeps its alerts and its own timeline entries beside it.
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, Self
 
 import msgspec
 
 from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus, last_acknowledged
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
-from cfa.incidents.older_releases import amendments_by_time, status_of_whole_incident
 from cfa.incidents.timeline import as_held_back, with_entry
 from cfa.incidents.worsening import without_worsening
 from fivenines_core.wire.incident import AffectedService, EventName, TimelineEntry
@@ -32,18 +30,6 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
     """The timeline entries added by triage."""
     amended: list[TimelineEntry] = []
     """Entries that are shown in place of the detector's entries with the same ``id``."""
-
-    @classmethod
-    def load(cls, stored: dict[str, Any]) -> Self:
-        """Restore the triage state from a decoded snapshot."""
-        triaged = msgspec.convert(stored, cls)
-        triaged.amended += amendments_by_time(stored, triaged.incident.timeline)
-        # Older releases stored no alerts, but one status for the whole incident. The alerts are derived from that.
-        is_from_older_release = not triaged.alerts
-        if is_from_older_release:
-            incident_with_status = replace(triaged.incident, **status_of_whole_incident(stored))
-            triaged.alerts = list(alerts_of(incident_with_status))
-        return triaged
 
     # --- Alerts ---
 

@@ -48,7 +48,7 @@ def follow_failures(
     alert: AlertStatus, failures: Sequence[TotalFailure], returns: Returns | None, at: float
 ) -> AlertStatus:
     """Return a firing alert, brought up to date with the checks that are down everywhere now."""
-    # The alert has only just been announced, or comes from a release that did not keep track. Nothing is news then.
+    # The alert has only just been announced. Nothing is news then.
     if alert.known_failures is None:
         return replace(alert, known_failures=tuple(KnownDownCheck(failure.check) for failure in failures))
 

@@ -9,11 +9,11 @@ from dataclasses import replace
 
 from cfa.incidents.incident import Incident, outages_in
 from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.messages.current_facts import without_older_facts
 from cfa.messages.deleted_routes import deletion_remarks
 from cfa.messages.description import Description, Situation, latest_start, response_facts, went_down_at
 from cfa.messages.leads import lead_facts
 from cfa.messages.message import Fact, ServiceRow
-from cfa.messages.older_facts import without_older_facts
 from cfa.messages.stops import is_plain_stop, stop_lead, stop_recovery, stop_step
 from cfa.messages.traffic import (
     first_step,
@@ -24,7 +24,8 @@ from cfa.messages.traffic import (
     traffic_remarks,
     who_sees_it,
 )
-from cfa.phrases.failures import example_of, failure_and_request
+from cfa.migrations.readers.incidents import affected_from_totals
+from cfa.phrases.failures import example_of
 from cfa.phrases.names import some_of
 from fivenines_core.model.formatting import duration, failed_percent, join_names
 from fivenines_core.model.grouping import group_by
@@ -33,19 +34,18 @@ from fivenines_core.model.reasons import phrase_of, step_of
 from fivenines_core.model.requests import short_request
 from fivenines_core.model.stops import is_mere_stop
 from fivenines_core.wire.incident import AffectedService
+from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import TRAFFIC_STOPPED
 
 MAX_ROWS = 10
 APART_SECONDS = 10.0
 """If services began to fail further apart than this, each row has its own time."""
-PARTIAL_REASONS = ("partial_failure", "chronic_failures", "burn_rate")
-"""The reasons of alerts that fire because some probes fail. The service may be down all the same."""
 
 
 def describe_checks(situation: Situation) -> Description:
     """Describe one failing service, several that fail together, or a location that cannot reach them."""
     incident = situation.incident
-    affected_services = incident.affected or _affected_of_older(incident)
+    affected_services = incident.affected or affected_from_totals(incident)
     affected_services = tuple(map(without_older_facts, affected_services))
     failing = [each for each in affected_services if each.state != "recovered"] or affected_services
     first = failing[0]
@@ -83,25 +83,6 @@ def describe_checks(situation: Situation) -> Description:
     return replace(description, recovery="good requests are back" if other_wordings else recovery)
 
 
-def _affected_of_older(incident: Incident) -> tuple[AffectedService, ...]:
-    """Return the affected services of an incident from an older release, which kept only their totals."""
-    reason = incident.main_reason
-    example = example_of(reason, incident.examples)
-    names = incident.services or incident.blast_radius.resources or ((incident.scope.service or "a service"),)
-    return tuple(
-        AffectedService(
-            service=name,
-            state="failing",
-            scope=incident.scope,
-            checks=incident.blast_radius.checks,
-            summary=failure_and_request(reason, incident.examples),
-            reason=reason,
-            status=example.status if example else None,
-        )
-        for name in names
-    )
-
-
 def _most_relevant_first(incident: Incident, failing: Sequence[AffectedService]) -> tuple[str, ...]:
     """Return the names of the failing services. A message gives the owner and the runbook of the first."""
     if incident.cause:  # it is listed first, and the message says to start with it
@@ -120,7 +101,7 @@ def _named_and_problem(situation: Situation, failing: Sequence[AffectedService])
     place = f" in {incident.scope.zone}" if incident.scope.zone else ""
     place += f" at {incident.scope.address}" if incident.scope.address else ""
     if len(failing) == 1:
-        return f"{names}{place}", f"{'intermittent ' if _is_partial(incident, first) else ''}{first.summary}"
+        return f"{names}{place}", f"{'intermittent ' if _is_partial(first) else ''}{first.summary}"
     if is_mere_stop(*failing):
         are_alike = all(each.summary == first.summary for each in failing)
         return names, first.summary if are_alike else "good requests are missing"
@@ -137,13 +118,9 @@ def _named_and_problem(situation: Situation, failing: Sequence[AffectedService])
     return None, f"{names} fail{place or ' at the same time'}"
 
 
-def _is_partial(incident: Incident, affected: AffectedService) -> bool:
-    """Return whether only some of a service's probes fail. Older releases recorded only why the incident opened."""
-    if affected.only_traffic:
-        return False
-    if affected.down_since is None:  # an older record
-        return incident.reason in PARTIAL_REASONS
-    return not affected.down_since  # it is zero if the service is not down
+def _is_partial(affected: AffectedService) -> bool:
+    """Return whether only some of a service's probes fail."""
+    return not affected.only_traffic and affected.down_since == NEVER
 
 
 def _shared_address(inventory: Inventory, affected_services: Sequence[AffectedService]) -> str | None:
@@ -181,7 +158,7 @@ def _since_when(situation: Situation, failing: Sequence[AffectedService]) -> str
         if all(is_plain_stop(each.traffic) for each in failing if each.traffic):
             return f"Next to no requests have been counted {since}."
         return f"Good requests have been missing {since}."
-    partial = [each for each in failing if _is_partial(incident, each)]
+    partial = [each for each in failing if _is_partial(each)]
     if len(partial) == len(failing):
         return _how_many_probes_fail(situation, failing, origin)
     is_partly_up = partial or any(

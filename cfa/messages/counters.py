@@ -2,7 +2,7 @@
 
 Failures are described here if they are those of database tables: of a ``dynamodb:`` service, or of ``STORE``, the name
 for the tables that belong to no service. Any other service's failing traffic goes into its own alert
-(``has_traffic_alert``), and gets here only in an incident of release 0.2.0 or earlier.
+(``has_traffic_alert``).
 Slow responses are described here for every service.
 
 The title names the incident's scope, in which ``table`` may also hold a part:

@@ -1,8 +1,8 @@
 """Say which good requests have gone missing, what arrives instead, and where to look first (pure).
 
 A stop's ``stop_kind`` says in which way they went missing: the servers are down (``crash``), the counts of some writers
-no longer arrive (``lost_writer``), requests arrive but get a 4xx (``refusal``), or they do not arrive (``stop``). A
-stop that release 0.5.0 stored has neither a kind nor a ``missing_share``. Here, a server counts as a writer too.
+no longer arrive (``lost_writer``), requests arrive but get a 4xx (``refusal``), or they do not arrive (``stop``).
+Here, a server counts as a writer too.
 """
 
 from cfa.phrases.names import MAX_NAME_CHARS, some_of
@@ -118,7 +118,7 @@ def stop_step(stop: FailingTraffic, *, may_log_be_broken: bool) -> str:
     if still_counting(stop):
         return "check that their log or counters are still being written"
     from_outside = "try it from outside; check DNS, the CDN, the certificate and the load balancer"
-    if may_log_be_broken and stop.stop_kind:  # a stop that an older release stored has no kind
+    if may_log_be_broken:
         return f"check that the log is still written, and its disk not full; then {from_outside}"
     return from_outside
 

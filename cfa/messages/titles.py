@@ -47,7 +47,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
 def describe(situation: Situation) -> Description:
     """Return the description of an incident.
 
-    One that its kind's module cannot describe, perhaps stored by another release, goes by its summary. An error here
+    One that its kind's module cannot describe goes by its summary. An error here
     would hold up its page, and take down every list that holds it.
     """
     write = next((write for matches, write in _KINDS if matches(situation.incident)), describe_store)

@@ -191,7 +191,7 @@ def _probed_lines(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int
         scope = {key: value for key, value in scope_of(node).items() if key != "service"}
         # ``sums`` is indexed by [window, scope, side, kind of count]. The two sides, reads and writes, are added up.
         by_window_and_side = evaluator.statistics.windows.sums[:, scope_number, :, GOOD_AND_BAD]
-        # The snapshot of an earlier release may hold negative counts.
+        # Retracted results are subtracted from the counts, which must never be shown as negative.
         counts = np.maximum(by_window_and_side.sum(axis=1), 0)
         yield ServiceComponent(scope=Scope(scope), source="canary", windows=windows_view(counts))
 

@@ -22,7 +22,6 @@ from cfa.state.outage_rows import read_failing_times, read_outages, read_traffic
 from cfa.statistics.run_tally import RunTally
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.excuses import excluded_windows
-from cfa.uptime.older_releases import LAST_VERSION_WITHOUT_LOG_FILES, note_log_files
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from cfa.uptime.requests.everybody import possible_total_outages
 from cfa.uptime.requests.runs import DAYS, MINUTES, REACH_SECONDS, SURROUNDING_SECONDS
@@ -159,7 +158,6 @@ class _StoredJobs(msgspec.Struct):
 
 
 class _StoredSnapshot(msgspec.Struct):
-    version: int = 0
     checks: _StoredChecks = msgspec.field(default_factory=_StoredChecks)
     jobs: _StoredJobs = msgspec.field(default_factory=_StoredJobs)
 
@@ -201,8 +199,6 @@ def read_record(path: Path, region: str, inventory: Inventory, since: float, now
             terms = read_terms(database)
     except (sqlite3.Error, msgspec.DecodeError, zlib.error) as error:
         raise OSError(f"cannot read the outages in {path}: {error}") from error
-    if stored.version <= LAST_VERSION_WITHOUT_LOG_FILES:
-        note_log_files(stored.checks.watched, inventory)
     windows = excluded_windows(maintenance.windows(since - REACH_SECONDS, now), region)
     record = UptimeRecord(
         since=since,

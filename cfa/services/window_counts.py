@@ -64,7 +64,7 @@ def _sum_by_service(counts: Counts, owners: Counts, size: int) -> Counts:
     sums = np.zeros((len(counts), size, 2), np.int64)
     for window, kind in np.ndindex(len(counts), 2):  # ``add.at`` is many times faster in a single dimension
         np.add.at(sums[window, :, kind], owners, counts[window, :, kind])
-    # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
+    # Retracted results are subtracted from the counts, which must never be shown as negative.
     return np.maximum(sums, 0)
 
 

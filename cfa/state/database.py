@@ -35,7 +35,6 @@ from cfa.state.customer_rows import CustomerRows
 from cfa.state.feature_rows import SCHEMA as _FEATURES
 from cfa.state.feature_rows import FeatureRows
 from cfa.state.file import NotStoredError, StateFile
-from cfa.state.older_notifications import decode_notification
 from cfa.state.outage_rows import SCHEMA as _OUTAGES
 from cfa.state.outage_rows import (
     read_failing_times,
@@ -44,7 +43,7 @@ from cfa.state.outage_rows import (
     save_failing_times,
     save_outages,
 )
-from cfa.state.outbox_rows import OutboxRows
+from cfa.state.outbox_rows import OutboxRows, decode_notification
 from cfa.state.people_rows import SCHEMA as _PEOPLE
 from cfa.state.people_rows import PeopleRows
 from cfa.state.replica_rows import ReplicaRows
@@ -305,7 +304,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         )
 
     def _save_snapshot(self, snapshot: Snapshot) -> None:
-        # The column ``notices`` is no longer used, but must not be NULL. It gets an empty blob.
+        # The column ``notices`` is not used, but must not be NULL. It gets an empty blob.
         self._db.execute(
             "INSERT INTO snapshots (cursor, received_at, judgement, notices, answered) VALUES (?, ?, ?, x'', ?)",
             (

@@ -14,7 +14,7 @@ from collections.abc import Collection, Mapping
 
 import msgspec
 
-from cfa.detectors.jobs.state import JobState, read_job_state
+from cfa.detectors.jobs.state import JobState
 from cfa.incidents.counter_inputs import PossibleCause, TableInputs
 from cfa.incidents.incident import Incident
 from cfa.incidents.notification import DrillDelivery
@@ -43,7 +43,7 @@ class FeatureRows:
         for service, body in self._db.execute("SELECT service, body FROM jobs").fetchall():
             with contextlib.suppress(msgspec.DecodeError, sqlite3.OperationalError):  # damaged, or a full disk
                 if service in services:
-                    states[service] = read_job_state(msgspec.json.decode(body))
+                    states[service] = msgspec.json.decode(body, type=JobState)
                 else:
                     self._db.execute("DELETE FROM jobs WHERE service = ?", (service,))
         return states

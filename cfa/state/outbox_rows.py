@@ -20,12 +20,12 @@ import msgspec
 
 from cfa.incidents.incident import CENTRE_CUT_OFF
 from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, NotificationKind, PendingNotification
-from cfa.state.older_notifications import decode_notification
 from cfa.state.transaction import transaction
 from fivenines_core.model.faults import start_before_page
 from fivenines_core.wire.incident import TimelineEntry
 from fivenines_core.wire.incident_id import FIRE_DRILL_ID_RANGE
 
+decode_notification = msgspec.json.Decoder(Notification).decode
 _IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
 _IS_OPEN_PAGE = "notify = 'trigger' AND incident IN (SELECT id FROM incidents WHERE closed_at IS NULL)"
 _PENDING_COLUMNS = "number, created_at, attempts, next_at, body, last_error"

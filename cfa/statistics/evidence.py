@@ -307,7 +307,7 @@ class SequentialTest:
         self.size, self.hosts = len(self._p0), state["hosts"]
         self._pk = np.array([alternatives(p0) for p0 in self._p0]).reshape(-1, len(GRID))
         self._updates_per_second, self._rated_at = state["rate"]
-        self.failing = {tuple(series): at for series, at in state.get("failing", [])}
+        self.failing = {tuple(series): at for series, at in state["failing"]}
         self._compute_likelihood_ratios()
 
 

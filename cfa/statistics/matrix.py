@@ -19,8 +19,6 @@ from fivenines_core.wire.counts import BUCKETS, NO_LATENCY
 from fivenines_core.wire.latency_limit import latency_bounds
 
 SECONDS = 60
-OLD_SLOTS = 64
-"""The number of seconds in the dense array that snapshots up to version 11 hold."""
 # The columns of a cell's counts. The latency buckets begin at LATENCY.
 GOOD, BAD, EXCLUDED, UNOBSERVED, LATENCY = range(5)
 ROW_WIDTH = 1 + LATENCY + BUCKETS
@@ -176,23 +174,9 @@ class StatusMatrix:
         """Restore the state returned by :meth:`state`."""
         self.cells = [(z, e, o, c) for z, e, o, c in state["cells"]]
         self._index = {cell: i for i, cell in enumerate(self.cells)}
-        self._zone_activity = {zone: (last, since) for zone, (last, since) in state.get("heard", {}).items()}
+        self._zone_activity = {zone: (last, since) for zone, (last, since) in state["heard"].items()}
         self.last_at, self._second = state["last_at"], state["second"]
-        if "slots" in state:
-            stored = _rows_of_old_slots(unpack(state["slots"]), self._second or 0)
-        else:
-            stored = {second: unpack(rows) for second, rows in state["rows"]}
-        self._rows_by_second = {second: array("q", rows.ravel().tolist()) for second, rows in stored.items()}
-
-
-def _rows_of_old_slots(slots: NDArray[np.int32], now: int) -> dict[int, NDArray[Any]]:
-    """Return the rows by second of a dense array that is indexed by second, cell and column."""
-    rows = {}
-    for second in range(now - SECONDS + 1, now + 1):
-        counts = slots[second % OLD_SLOTS]
-        if (cells := np.flatnonzero(counts.any(axis=1))).size:
-            rows[second] = np.column_stack([cells, counts[cells]])
-    return rows
+        self._rows_by_second = {second: array("q", unpack(rows).ravel().tolist()) for second, rows in state["rows"]}
 
 
 def quantile(buckets: Sequence[int] | NDArray[Any], q: float, bounds: tuple[float, ...]) -> float | None:

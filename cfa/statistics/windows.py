@@ -337,13 +337,12 @@ class RollingWindows:
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         self._current_buckets = state["now"]
-        stored = state.get("blocks") or [[ring] for ring in state["rings"]]  # in one piece up to version 11
         self._packed_blocks = {}
         self.sums = unpack(state["sums"])
         self.capacity = self.sums.shape[1]
         self._clear_rings()
         self._columns_for(ALL, self.sums.any(axis=0))  # nearly all at once, so that the rings are not copied often
-        for i, blocks in enumerate(stored):
+        for i, blocks in enumerate(state["blocks"]):
             start = 0
             for block in map(unpack, blocks):
                 columns = self._columns_for(ALL, block.any(axis=0))

@@ -47,5 +47,5 @@ def current_updates(timeline: Iterable[TimelineEntry]) -> list[TimelineEntry]:
 
 
 def pages_of(update: TimelineEntry) -> tuple[str, ...]:
-    """Return the pages that show an update. Older releases had only the main page."""
+    """Return the pages that show an update. One that names none is on the main page."""
     return (MAIN_PAGE,) if update.pages is None else update.pages

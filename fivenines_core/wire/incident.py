@@ -146,7 +146,7 @@ class RecoveryEvidence:
 
     @property
     def ended_at(self) -> float | None:
-        """When the problem ended, or None if it may go on. Releases up to 0.5.0 stored a reported end as one success."""
+        """When the problem ended, or None if it may go on."""
         return self.last_failure_at if self.is_reported_end or self.successes else None
 
 
@@ -158,7 +158,7 @@ class TimelineEntry:
     covered, if it left out others that fired.
 
     A ``published`` entry has the ``services`` and parts that it was addressed to, and the status ``pages`` that showed
-    any of them at that time. ``pages`` is None in all other entries, and in the updates of older releases.
+    any of them at that time. ``pages`` is None in all other entries.
 
     A ``retracted`` entry ``retracts`` the update with that number, or else the newest one that was still standing.
 

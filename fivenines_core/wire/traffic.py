@@ -102,7 +102,7 @@ class FailingTraffic:
     stopped_per_minute: float | None = None
     """If requests do not fail, but have stopped arriving, their usual number per minute. The failed shares are then 0."""
     stop_kind: StopKind | None = None
-    """How the requests have gone missing. Incidents of releases up to 0.5.0 lack it, and are all of the kind ``stop``."""
+    """How the requests have gone missing."""
     missing_share: float | None = None
     """The share of the usual good requests that is missing: in a stop, or after the errors of an outage have ceased."""
     refusal: FailedShare | None = None

@@ -3,20 +3,23 @@
 from collections import Counter
 from collections.abc import Iterable
 
+import msgspec
+
 from cfa.delivery.planning.planner import Planner
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.notification import Notification
-from cfa.state.older_notifications import complete_older
+from cfa.migrations.database.notifications import upgrade_notification
 
 
 def older_message(incident: Incident, destination: str) -> Notification:
-    """Return an incident's page or ticket as release 7a433890 or an earlier one stored it."""
+    """Return an incident's page or ticket as release 7a433890 or an earlier one stored it, once it is migrated."""
     kind, at = ("trigger", incident.paged_at) if incident.paged_at else ("ticket", incident.opened_at)
-    return complete_older(
-        Notification(
-            incident=incident, notify=kind, n=1, destination=destination, at=at, reason=incident.reason, labels={}
-        )
-    )
+    stored = {"notify": kind, "n": 1, "destination": destination, "at": at, "reason": incident.reason, "labels": {}}
+    stored["incident"] = msgspec.json.decode(msgspec.json.encode(incident))
+    planner = Planner((destination,), "local")
+    planner.recall(incident, (), {}, at)
+    upgrade_notification(stored, planner.tracked, planner.routes)
+    return msgspec.convert(stored, Notification)
 
 
 class OnCall:

@@ -27,11 +27,7 @@ class Group(msgspec.Struct):
     incident: Incident
     ended: list[Alert] = []
     follows: str = ""
-    """The id of another incident that this incident waits for before it closes. It is empty except after an upgrade.
-
-    An older release could have several open incidents for one service, which now has a single alert. That alert goes to
-    one of the incidents, and ``IncidentGroups.adopt`` makes the others follow that incident.
-    """
+    """The id of another incident that holds the alert of this one's service. Only a migration sets it."""
 
     def add(self, alerts: list[Alert], members: Members) -> list[Alert]:
         """Assign alerts to the incident, add them to ``members``, and return all open alerts of the incident.

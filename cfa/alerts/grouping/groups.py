@@ -13,20 +13,18 @@ only if it lasts (:mod:`fivenines_core.wire.flapping`).
 """
 
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 
 from cfa.alerts.grouping.assigning import Assigner
 from cfa.alerts.grouping.common_cause import HealthyAt
 from cfa.alerts.grouping.describe import IncidentWriter
 from cfa.alerts.grouping.ending import record_end
-from cfa.alerts.grouping.group import Group, by_incident
+from cfa.alerts.grouping.group import by_incident
 from cfa.alerts.grouping.registry import GroupRegistry
 from cfa.alerts.grouping.updating import update_or_close
 from cfa.alerts.model.alert import Alert, AlertState
 from cfa.alerts.model.summary import record_fault_of_checks
 from cfa.config.policy import KEEP_CLOSED_SECONDS
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.flapping import RETURN_SECONDS
@@ -107,23 +105,3 @@ class IncidentGroups:
         if incident_id not in self.registry.state.open:
             return []
         return [self.registry.close(self.registry.state.open[incident_id], at, reason)]
-
-    def adopt(self, incident: Incident, alerts: list[Alert]) -> Incident:
-        """Take over an open incident from an older snapshot without announcing anything, and return it."""
-        adopted = replace(
-            incident,
-            source=DetectorKind.CHECKS,
-            services=tuple(alert.service for alert in alerts),
-            affected=tuple(self._writer.entry_with_figures(alert) for alert in alerts),
-        )
-        group = Group(adopted)
-        self.registry.state.open[incident.id] = group
-        for alert in alerts:
-            # An older release could have several incidents for one service. If another of them has taken the service's
-            # alert, this incident stays open for as long as that one does.
-            if alert.incident_id in self.registry.state.open:
-                group.follows = alert.incident_id
-        unassigned = [alert for alert in alerts if alert.incident_id is None]
-        # This sets each alert's ``incident_id``. No map of members needs updating, since ``evaluate`` builds its own.
-        group.add(unassigned, {})
-        return adopted

@@ -28,7 +28,7 @@ class GroupRegistry:
 
     def __init__(self, triage: Triage, writer: IncidentWriter) -> None:
         self._triage = triage
-        self._writer = writer
+        self.writer = writer
         self.state = GroupsState()
 
     def open(
@@ -81,7 +81,7 @@ class GroupRegistry:
         """Return what an incident says about these open and ended alerts."""
         everything = [*alerts, *ended]
         try:
-            return self._writer.details(alerts, ended)
+            return self.writer.details(alerts, ended)
         except Exception as error:  # noqa: BLE001 -- it is reported, and the page goes out with fewer details
             self._triage.faults.handle(f"service {everything[0].service}", error)
             return plain_details(everything)

@@ -20,7 +20,7 @@ from fivenines_core.wire.incident import AffectedService
 def update_or_close(registry: GroupRegistry, group: Group, alerts: list[Alert], at: float) -> list[IncidentEvent]:
     """Compare an open incident with its open alerts, and return the event that brings it up to date, if any."""
     if not alerts:
-        # After an upgrade, ``follows`` may name another incident that holds this one's alert. Both close together.
+        # ``follows`` may name another incident that holds this one's alert. Both close together.
         if group.follows in registry.state.open:
             return []
         return [registry.close(group, at, _end_reason(registry, group))]

@@ -3,11 +3,13 @@
 from typing import Literal
 
 from cfa.alerts.model.alert import Alert, AlertState
-from cfa.messages.checks import PARTIAL_REASONS
 from fivenines_core.wire.incident import (
     AffectedService,
 )
 from fivenines_core.wire.marks import NEVER
+
+PARTIAL_REASONS = ("partial_failure", "chronic_failures", "burn_rate")
+"""The reasons of alerts that fire because some probes fail. The service may be down all the same."""
 
 
 def affected_service(alert: Alert) -> AffectedService:

@@ -449,15 +449,3 @@ class ServiceMonitor:
             self._chronic.reset()
         else:
             del self._location.alerts[alert.location]
-
-    def adopt(self, alert: Alert) -> Alert:
-        """Take over an alert from an older snapshot, and return it, or the open one that it was merged into."""
-        if alert.kind == "location":
-            kept = self._location.alerts.setdefault(alert.location, alert)
-        else:
-            rule = self._outage if alert.kind == "outage" else self._chronic
-            kept = rule.alert or alert
-            rule.alert = kept
-        kept.targets += [key for key in alert.targets if key not in kept.targets]
-        self.votes.suspects |= self.votes.targets(alert.targets)
-        return kept

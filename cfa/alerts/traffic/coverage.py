@@ -40,7 +40,7 @@ class _Covered(msgspec.Struct):
     """How bad people know it to be."""
     is_failing: bool = True
     told_at: Timestamp | None = None
-    """The time of the page or news that covers it. Releases up to 0.4.0 did not keep it."""
+    """The time of the page or news that covers it."""
 
 
 class Coverage(msgspec.Struct):

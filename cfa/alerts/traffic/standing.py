@@ -75,10 +75,6 @@ class StandingRule(msgspec.Struct, omit_defaults=True):
         alert.end(Signal.RECOVERED, now, RECOVERED if report.has_successes else NO_RECENT_RESULTS)
         return [alert]
 
-    def postpone(self, now: float) -> None:
-        """Open no ticket for the errors of the last day, because an older release's ticket has reported them."""
-        self.told_at = now
-
     def forget(self, now: float) -> None:
         """Forget a ticket that was resolved by hand. The day's errors remain, so it comes back with its next update."""
         self.alert = None

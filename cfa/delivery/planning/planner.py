@@ -14,7 +14,6 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import replace
 
-from cfa.delivery.planning import older_releases
 from cfa.delivery.planning.comparison import Routing, Steps, compare, services_still_open
 from cfa.delivery.planning.facts import MERGE_SECONDS, gather_facts
 from cfa.delivery.planning.heading import choose_heading
@@ -188,8 +187,6 @@ class Planner:
 
     def _match_record_to_alerts(self, record: Record, tracked: TrackedIncident) -> None:
         """Keep a record under the names that the alerts have now, so that a renamed service is not paged again."""
-        # An older release may have recorded one entry for the whole incident, instead of one for each service.
-        older_releases.divide_by_service(record, tracked)
         are_all_names_current = record.told.keys() <= tracked.alerts.keys()
         if are_all_names_current:
             return
@@ -248,11 +245,7 @@ class Planner:
     ) -> None:
         # The destination may have had another name, and has then used numbers under both.
         highest_counts = counts | tracked.records.get(destination, Record()).counts
-        record = Record.after(last, highest_counts, now)
-        if last.is_from_older_release:
-            self._match_record_to_alerts(record, tracked)
-            older_releases.assume_up_to_date(record, tracked, destination)
-        tracked.records[destination] = record
+        tracked.records[destination] = Record.after(last, highest_counts, now)
 
     def _repeat_silent_steps(self, context: PlanningContext) -> None:
         """Record again the steps that need no message.

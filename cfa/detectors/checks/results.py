@@ -39,7 +39,7 @@ class CheckResults(msgspec.Struct, array_like=True):
     failure_seconds: float = 0.0
     """While it fails, how long its latest failed probe took."""
     addresses: tuple[str, ...] | None = None
-    """Its configured addresses, kept to notice a change. None if an older release stored the results without them."""
+    """Its configured addresses, kept to notice a change. None until they are known."""
     moved_at: Timestamp = NEVER
     """When the configured addresses were last changed."""
 

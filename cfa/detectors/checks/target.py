@@ -65,7 +65,7 @@ class Target(msgspec.Struct, array_like=True):
 
     @property
     def down_since(self) -> float:
-        """The start of its latest outage. A snapshot of an older release has no ``went_down_at``."""
+        """The start of its latest outage."""
         return self.went_down_at or self.down_from
 
     @property

@@ -13,7 +13,7 @@ import msgspec
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS, KEEP_CLOSED_SECONDS
 from cfa.detectors.fleet.assessment import FleetAssessment, Problem
-from cfa.detectors.fleet.location import CanaryHost, Location
+from cfa.detectors.fleet.location import Location
 from cfa.detectors.fleet.ticket import ticket_details
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, FleetReason
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -211,12 +211,6 @@ class FleetDetector:
         """Return for how long a problem has been found at every evaluation."""
         tracked = self._state.problems.get(problem.key)
         return at - tracked.problem.since if tracked else 0.0
-
-    def adopt(self, zones: Mapping[str, str], last_seen_at: Mapping[str, float]) -> None:
-        """Take over each host's location and latest entry from an older snapshot."""
-        for host, at in sorted(last_seen_at.items(), key=lambda item: item[1]):
-            if zones[host] in self._config.inventory.locations:
-                self.locations[zones[host]] = Location(at, seen_at=at, resumed_at=at, hosts={host: CanaryHost(at)})
 
     def state(self) -> FleetState:
         """Return the state to store in a snapshot."""

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from cfa.detectors.jobs.runs import FAILED, UNFINISHED, JobFailure
-from cfa.detectors.jobs.state import Job, JobState, read_job_state
+from cfa.detectors.jobs.state import Job, JobState
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import (
     AlarmSignal,
@@ -253,7 +253,7 @@ class JobDetector:
         """Restore a decoded :meth:`state`."""
         stored = msgspec.convert(state, _StoredJobDetector)
         self.jobs, self.open, self.closed, self.listening_at = {}, stored.open, stored.closed, stored.listening_at
-        self.load_newer({name: read_job_state(job) for name, job in stored.jobs.items()})
+        self.load_newer(msgspec.convert(stored.jobs, dict[str, JobState]))
 
     def load_newer(self, states: Mapping[str, JobState]) -> None:
         """Restore the states of configured jobs that include more pings than the current ones."""

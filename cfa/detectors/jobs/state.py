@@ -7,7 +7,7 @@ has started is never excused.
 A *beat* is one ping that the schedule expects. *Downtime* here is time in which fivenines was off, not the job.
 """
 
-from typing import Any, Literal
+from typing import Literal
 
 import msgspec
 
@@ -19,7 +19,6 @@ from cfa.detectors.jobs.runs import (
     NEVER_PINGED,
     TOO_MANY_RUNS,
     JobFailure,
-    JobRun,
     RunsById,
 )
 from cfa.statistics.run_tally import HALF_DAY_SECONDS, RunTally
@@ -75,19 +74,6 @@ class JobState(msgspec.Struct, kw_only=True):
     listened_periods: float = 0.0
     healthy: list[Span] = []
     tally: RunTally = msgspec.field(default_factory=RunTally)
-
-
-def read_job_state(stored: dict[str, Any]) -> JobState:
-    """Return a decoded state. Snapshots up to version 12, and their releases' database rows, hold a single run."""
-    state = msgspec.convert(stored, JobState)
-    if "runs" not in stored:
-        state.last_end_at = state.last_success_at
-        state.is_reported = state.counted_from == state.last_success_at
-        if started_at := stored.get("started_at"):
-            state.runs.open[stored["run_id"] or NO_ID] = JobRun(started_at=started_at, output=stored["output"])
-        elif output := stored.get("output"):
-            state.runs.logged[NO_ID] = output
-    return state
 
 
 class Job:

@@ -192,7 +192,7 @@ class StalledArchiveDetector:
         )
 
     def state(self) -> dict[str, Any]:
-        """Return the state to store in a snapshot, under the keys that released snapshots use."""
+        """Return the state to store in a snapshot."""
         return {
             "said": list(self.reports.values()),
             "well_since": self.healthy_since,
@@ -203,7 +203,7 @@ class StalledArchiveDetector:
         """Restore the state returned by :meth:`state`."""
         self.reports = {report.node: report for report in msgspec.convert(state["said"], list[ArchiveReport])}
         self.healthy_since = state["well_since"]
-        self.dismissed = state.get("answered", {})
+        self.dismissed = state["answered"]
 
 
 def _enclosing_scope(old: Scope, new: Scope, zone_of: dict[str, str], region: str) -> Scope:

@@ -38,7 +38,7 @@ class _StoredRules(TypedDict):
     """The parts of the state that hold times or names."""
 
     others: StoredIncidents
-    """The tickets of all the rules. Released snapshots have them under this key."""
+    """The tickets of all the rules."""
     durability: _StoredArchive
     refused: _StoredWarnings
     expiring: _StoredCertificates

@@ -107,7 +107,7 @@ def _grouped(
         if incident.internal_problem:
             groups[incident.internal_problem, incident.scope.service or None].incidents.append(incident)
     for problem in problems:
-        # Up to 0.4.0, all services shared one ticket. If that is still open, it keeps those that it names.
+        # An open ticket of no single service keeps the problems that it names.
         shared = groups[problem.kind, None].incidents
         is_shared = any(each.state == "open" and _is_named_in(problem, each) for each in shared)
         groups[problem.kind, None if is_shared else problem.unreadable_service].problems.append(problem)

@@ -20,9 +20,6 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.placement import IsGone
 from fivenines_core.wire.marks import Timestamp
 
-UNKNOWN_LOCATION = ""
-"""The location of a warning from a snapshot of version 11 or earlier."""
-
 
 class ProbeWarning(msgspec.Struct):
     """One location's warning about one check, first reported at ``since`` and last updated at ``at``."""
@@ -67,11 +64,8 @@ class WarningTicketDetector[T: ProbeWarning]:
         """The checks that an operator resolved by hand, which are ignored until they recover."""
 
     def _warning(self, check: str, location: str) -> T | None:
-        """Return a location's warning. If an old snapshot left one without a location, this location takes it over."""
-        by_location = self.warnings.get(check, {})
-        if UNKNOWN_LOCATION in by_location:
-            by_location[location] = by_location.pop(UNKNOWN_LOCATION)
-        return by_location.get(location)
+        """Return a location's warning, if it has one."""
+        return self.warnings.get(check, {}).get(location)
 
     def _warn(self, check: str, location: str, warning: T) -> None:
         by_location = self.warnings.setdefault(check, {})
@@ -90,7 +84,7 @@ class WarningTicketDetector[T: ProbeWarning]:
     def forget_locations(self, is_gone: IsGone) -> None:
         """Drop the warnings for which ``is_gone`` is true. Nothing has shown that they are over."""
         for check, by_location in list(self.warnings.items()):
-            for location in [name for name in by_location if name != UNKNOWN_LOCATION and is_gone(check, name)]:
+            for location in [name for name in by_location if is_gone(check, name)]:
                 self._lapse(check, location)
 
     def _lapse(self, check: str, location: str) -> None:
@@ -102,7 +96,7 @@ class WarningTicketDetector[T: ProbeWarning]:
     def evaluate(self, at: float, incidents: Mapping[str, Incident]) -> dict[str, Detection]:
         """Return the detections for tickets that open, change or close, by their key among the open ``incidents``."""
         tickets = {key: each for key, each in incidents.items() if key.startswith(self.key)}
-        # An owner stays with its open ticket, which may have its former name or come from an earlier release.
+        # An owner stays with its open ticket, which may have its former name.
         key_by_owner = {owner: key for key, ticket in tickets.items() for owner in _owners(ticket)}
         # The warnings that count, by ticket, check and location.
         active: dict[str, dict[str, dict[str, T]]] = {key: {} for key in tickets}
@@ -145,11 +139,9 @@ class WarningTicketDetector[T: ProbeWarning]:
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
-        older = state.get("said", state.get("refused", {}))  # "refused" up to version 7, "said" up to version 11
-        saved = state.get("by_location") or {name: {UNKNOWN_LOCATION: warning} for name, warning in older.items()}
-        self.warnings = msgspec.convert(saved, dict[str, dict[str, self.kind]])  # type: ignore[name-defined]
-        self.dismissed = set(state.get("answered", ()))
-        self._lapsed = set(state.get("lapsed_of", [""] if state.get("lapsed") else []))
+        self.warnings = msgspec.convert(state["by_location"], dict[str, dict[str, self.kind]])  # type: ignore[name-defined]
+        self.dismissed = set(state["answered"])
+        self._lapsed = set(state["lapsed_of"])
 
 
 def _owners(ticket: Incident) -> set[str]:

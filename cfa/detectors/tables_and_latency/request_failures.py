@@ -17,7 +17,7 @@ outage that has paged explains why many tables fail, so they open no incident of
 """
 
 from collections import Counter
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 from math import ceil
 from typing import Any, ClassVar, TypedDict
@@ -32,7 +32,6 @@ from cfa.detectors.tables_and_latency.counter_set import CounterSet
 from cfa.detectors.tables_and_latency.describe import AlertContext, details_of
 from cfa.detectors.tables_and_latency.incidents import TableIncidents
 from cfa.detectors.tables_and_latency.layout import row_of, side_of
-from cfa.detectors.tables_and_latency.older_releases import InheritedIncidents, StoredInheritance
 from cfa.detectors.tables_and_latency.table_index import VANTAGES
 from cfa.detectors.tables_and_latency.tracker import AlertTracker, StoredAlerts
 from cfa.detectors.tables_and_latency.views import slow_to_detect_tables
@@ -105,7 +104,6 @@ class StoredCounters(TypedDict):
 
     fleet: _StoredTables
     incidents: StoredAlerts
-    inherited: StoredInheritance
     failing: list[tuple[ServiceName, int, FailureReports]]
     tell_attempts: list[tuple[str, ServiceName]]
 
@@ -129,9 +127,7 @@ class RequestFailureDetector:
         region, objective, false_pages_per_year, groups = settings
         self.counter_set = CounterSet(objective, false_pages_per_year, groups, inventory.has_traffic_alert)
         self.alerts = TableIncidents(region, self._alert_context, self._is_already_reported, self._has_ended_with_cause)
-        self.inherited = InheritedIncidents(self._alert_context)
-        """The incidents about services' parts that an older release left open, until they close."""
-        self._trackers: dict[str, AlertTracker] = {"inherited": self.inherited, "incidents": self.alerts}
+        self._trackers: dict[str, AlertTracker] = {"incidents": self.alerts}
         """All sets of alerts, by their key in a snapshot."""
         self._triage, self._probed_tables = triage, probed_tables
         self._inventory = inventory
@@ -203,10 +199,6 @@ class RequestFailureDetector:
             counted_subjects = np.fromiter(map(subjects.get, counts), np.int64)
             rows = row_of(counted_subjects, SIDES.index(series.operation.side))
             self.counter_set.add(at, parts.at, rows, KIND_OF[outcome], np.fromiter(counts.values(), np.int64))
-            # This detector has incidents about parts only if an older release has left them open.
-            if outcome.is_bad and self.inherited.open:
-                for part, count in counts.items():
-                    self._record_failures(series, str(Part(series.resource, part)), count, at)
 
     def _admit_parts(self, series: Series, counts: dict[str, int], subjects: dict[str, int]) -> dict[str, int]:
         """Add new parts to a service's ``subjects``, and return the counts of those for which there is room."""
@@ -301,8 +293,6 @@ class RequestFailureDetector:
         """Return whether an incident that has paged explains ``incident``, or another with the same scope is open."""
         if self._cause_ids(alert, incident, at):
             return True
-        if self.inherited.has_reported(alert, incident.severity, self.counter_set):
-            return True
         # The other vantage may have an incident with the same scope. That one does not count while a cause explains
         # it, because it then pages nobody, and the cause does not explain this alert.
         same_scope = [
@@ -327,8 +317,6 @@ class RequestFailureDetector:
 
     def explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain ``incident``, if it belongs to this detector."""
-        if self.inherited.alert_of(incident):
-            return self.inherited.explaining_ids(incident)
         for tracker in self._trackers.values():
             if alert := tracker.alert_of(incident):
                 return self._cause_ids(alert, incident, at)
@@ -337,10 +325,6 @@ class RequestFailureDetector:
     def is_quiet(self, incident: Incident) -> bool:
         """Return whether an incident is this detector's, and its latest tick looked like a recovery."""
         return any(tracker.is_quiet(incident) for tracker in self._trackers.values())
-
-    def paged_before_upgrade(self, table: str) -> Incident | None:
-        """Return the open page or ticket of an older release that stands for a part such as ``api/acme``, or None."""
-        return self.inherited.standing_for(table, self.counter_set)
 
     def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
         """Return the ids of the alert's causes, and note that its failures so far are explained if it has any."""
@@ -356,8 +340,8 @@ class RequestFailureDetector:
         """
         incident = alert.with_recent_ratio(incident, self.counter_set)
         incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.run_began_at))
-        # No incident from the same vantage's counts can be a cause, and neither can an inherited one.
-        own_ids = self.alerts.ids_of(alert.vantage) | {old.id for old in self.inherited.all_incidents}
+        # No incident from the same vantage's counts can be a cause.
+        own_ids = self.alerts.ids_of(alert.vantage)
         others = (
             triaged.view(triaged.incident)
             for triaged in self._triage.incidents.values()
@@ -368,32 +352,6 @@ class RequestFailureDetector:
             # A failing zone or region of the store may explain any table, but says nothing about a service.
             causes = [cause for cause in causes if cause.resource is not None]
         return causes
-
-    def adopt(self, incident: Incident, vantage: Source, tables: Iterable[str]) -> None:
-        """Take over an open incident that another detector opened, when an older snapshot is loaded.
-
-        If the incident's scope names no table, it becomes a service-wide alert about all ``tables``.
-        """
-        vantage_index = VANTAGES.index(vantage)
-        scope_table = incident.scope.get("table")
-        failing_tables = [scope_table] if scope_table else tables
-        subjects = [self.counter_set.table_index.register(vantage_index, table) for table in failing_tables]
-        self.counter_set.reserve()
-        evidence = incident.evidence
-        alert = CounterAlert(
-            vantage=vantage_index,
-            kind="table" if scope_table else "service",
-            scope=incident.scope,
-            rows=np.array(
-                [row_of(each, SIDES.index(side)) for each in sorted(subjects) for side in incident.operations]
-            ),
-            since=incident.first_failure_at,
-            good=evidence.attempts - evidence.failures,
-            bad=evidence.failures,
-            requested_at=incident.opened_at,
-            incident=incident,
-        )
-        self.alerts.open.append(alert)
 
     def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:  # noqa: ARG002
         """Close an incident on request, as of the last tick."""
@@ -428,8 +386,7 @@ class RequestFailureDetector:
         self.counter_set.load(state["fleet"])
         self._part_subjects = int(self.counter_set.is_part.sum()) // len(SIDES)
         for key, tracker in self._trackers.items():
-            if key in state:  # older releases stored only "incidents"
-                tracker.load(state[key])
+            tracker.load(state[key])
         failing = msgspec.convert(state["failing"], list[tuple[str, int, FailureReports]])
         self._failure_reports = {(table, side): reports for table, side, reports in failing}
         self._attempt_reporters = {(host, table) for host, table in state["tell_attempts"]}

@@ -28,7 +28,7 @@ from cfa.detectors.tables_and_latency.request_failures import (
 )
 from cfa.detectors.tables_and_latency.slow_places import PlaceCounts, SlowPlaces
 from cfa.detectors.tables_and_latency.slow_services import SlowServices
-from cfa.detectors.tables_and_latency.tracker import StoredAlerts
+from cfa.detectors.tables_and_latency.tracker import AlertTracker, StoredAlerts
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import warning_example
 from cfa.incidents.triage import Triage
@@ -113,6 +113,11 @@ class SlowResponseDetector(RequestFailureDetector):
         """The recent responses by zone and by version, which show where a service is slow."""
         self._trackers["slow_services"] = SlowServices(self._places, self._alert_context, self._is_already_reported)
 
+    @property
+    def services(self) -> AlertTracker:
+        """The alerts about slow services, as opposed to slow tables."""
+        return self._trackers["slow_services"]
+
     def _limit(self, table: str) -> float | None:
         """Return a table's latency limit in ms, or None; a service's routes inherit the service's limit."""
         objective = self._slow.get(table) or self._slow.get(owner_of(table))
@@ -163,7 +168,7 @@ class SlowResponseDetector(RequestFailureDetector):
         # A burn rate of at most 1 meets the objective. After a restart, ``burn`` has no rows until the first tick.
         fast_rows = np.flatnonzero(self.counter_set.tables.assessment.burn[FIVE_MINUTES] <= 1)
         names: set[str] = set()
-        for alert in self._trackers["slow_services"].open:
+        for alert in self.services.open:
             if alert.incident and alert.incident.severity != "watch":
                 # An alert keeps every part until all have recovered, so those that are fast again are left out here.
                 names.update(self.counter_set.names_of(np.setdiff1d(alert.rows, fast_rows)))
@@ -199,6 +204,6 @@ class SlowResponseDetector(RequestFailureDetector):
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         super().load(state)
-        self._places.load(state.get("places", []))
-        spells = msgspec.convert(state.get("spells", []), list[SlowSpell])
+        self._places.load(state["places"])
+        spells = msgspec.convert(state["spells"], list[SlowSpell])
         self._spells = {(spell.table, spell.endpoint): spell for spell in spells}

@@ -21,11 +21,9 @@ from cfa.detectors.tables_and_latency.columns import PackedColumn
 from cfa.detectors.tables_and_latency.counter_set import CounterSet
 from cfa.detectors.tables_and_latency.rings import SlotChunk, Slots
 from cfa.dynamodb.bulk.array_file import read_arrays, write_arrays
-from cfa.incidents.older_releases import number_timelines
+from cfa.migrations.readers.checkpoints import upgrade_manifest
 
 VERSION = 4
-OLDER_VERSIONS = (1, 2, 3)
-"""The older formats have the same files, and can still be read."""
 MANIFEST = "manifest.bin"
 
 
@@ -165,8 +163,8 @@ class CheckpointFolder:
 
     def _read_manifest(self) -> _Manifest:
         values, _ = read_arrays(self._folder / MANIFEST)
-        if values.get("version") in OLDER_VERSIONS:
-            number_timelines(values["incidents"])
+        if values.get("version") in range(1, VERSION):
+            upgrade_manifest(values)
         elif values.get("version") != VERSION:
             raise ValueError(f"a checkpoint of version 1 to {VERSION} is needed")
         return msgspec.convert(values, _Manifest)

@@ -9,18 +9,22 @@ standby's copy has the version of its peer.
 
 import sqlite3
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from cfa.config import CfaConfig
+from cfa.migrations.database.evaluator import upgrade_jobs, upgrade_snapshots
 from cfa.migrations.database.outages import add_outages_of_incidents
-from cfa.migrations.database.outbox import add_origin_column
+from cfa.migrations.database.outbox import add_origin_column, upgrade_notifications
+from cfa.migrations.database.rows import rewrite_bodies
 from cfa.migrations.database.traffic_outages import move_traffic_outages
+from cfa.migrations.readers.incidents import upgrade_incident
 from cfa.state.transaction import transaction
 from cfa.state.version import VERSION, set_version, version_of
 
 type Change = Callable[[sqlite3.Connection], None]
 
 
-def _steps(config: CfaConfig) -> dict[int, Sequence[Change]]:  # noqa: ARG001
+def _steps(config: CfaConfig) -> dict[int, Sequence[Change]]:
     """Return the changes of each step, by the version that the step leads to."""
     return {
         # Releases up to 0.7.0 converted their rows at each read, so a file up to version 10 can hold every shape.
@@ -28,6 +32,10 @@ def _steps(config: CfaConfig) -> dict[int, Sequence[Change]]:  # noqa: ARG001
             add_origin_column,
             add_outages_of_incidents,
             move_traffic_outages,  # after that, which must not find the table emptied
+            partial(rewrite_bodies, table="incidents", upgrade=upgrade_incident),
+            upgrade_jobs,
+            partial(upgrade_snapshots, config=config),
+            partial(upgrade_notifications, config=config),  # last, because snapshots can change open incidents
         ),
     }
 

@@ -18,7 +18,7 @@ from fivenines_core.wire.codec import decode_feed
 from fivenines_core.wire.incident import IncidentEvidence
 from fivenines_core.wire.marked_values import stored_fields
 from tests.cfa.detectors.checks.story import Story
-from tests.cfa.engine.stored_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS, restore_old
 
 LOOKS_LIKE_TIME = re.compile(r"(^|_)(at|since|until|from)$")
 LOOKS_LIKE_NAME = {"service", "services", "table", "tables", "cause", "related", "scope"}
@@ -91,7 +91,7 @@ def after_outages_of_checks():
 
 
 def from_an_older_snapshot(name):
-    return lambda: Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / name).read_bytes()))
+    return lambda: restore_old(CfaConfig(), zlib.decompress((SNAPSHOTS / name).read_bytes()))
 
 
 @pytest.mark.slow

@@ -7,11 +7,11 @@ import msgspec
 from cfa.incidents.actions import OperatorAction
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.lifecycle import append_event, close_incident
-from cfa.incidents.older_releases import number_timelines
 from cfa.incidents.silence import Mute
 from cfa.incidents.timeline import MAX_ENTRIES
 from cfa.incidents.triage import Triage
 from cfa.incidents.triaged import TriagedIncident
+from cfa.migrations.readers.incidents import upgrade_incidents_in
 from tests.cfa.shell_world import EPOCH, incident
 
 SILENCE = Mute(id="s-1", kind="silence", scope={"zone": "az1"}, starts_at=EPOCH, ends_at=EPOCH + 100, author="ann")
@@ -63,9 +63,9 @@ def test_the_times_that_older_releases_stored_amend_the_detectors_copy_too():
     signature = {"at": EPOCH + 5, "by": "bob", "note": "fixed"}
     stored = {
         "detector": [copies[0]],
-        "desk": {"incident": copies[1], "hushed": [EPOCH + 1], "signatures": [signature]},
+        "desk": {"dossiers": [{"incident": copies[1], "hushed": [EPOCH + 1], "signatures": [signature]}]},
     }
 
-    number_timelines(stored)
-    view = TriagedIncident.load(stored["desk"]).view(closed.from_json(stored["detector"][0]))
+    upgrade_incidents_in(stored, has_entry_ids=False)
+    view = msgspec.convert(stored["desk"]["dossiers"][0], TriagedIncident).view(closed.from_json(stored["detector"][0]))
     assert shown(view) == [("muted", None, "a page was held back"), ("closed", "bob", "fixed")]

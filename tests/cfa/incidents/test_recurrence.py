@@ -12,7 +12,7 @@ from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.recurrence import Repeat
 from cfa.incidents.silence import Mute
-from tests.cfa.engine.stored_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS, restore_old
 from tests.cfa.service_world import feed
 from tests.cfa.world import START
 
@@ -58,5 +58,5 @@ def test_a_later_window_holds_a_page_back_until_it_ends_also_after_a_restart() -
 
 
 def test_a_window_in_a_snapshot_of_version_8_happens_once() -> None:
-    evaluator = Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "maintenance.8").read_bytes()))
+    evaluator = restore_old(CfaConfig(), zlib.decompress((SNAPSHOTS / "maintenance.8").read_bytes()))
     assert [len(evaluator.triage.active_mutes(1_764_000_001 + days * 86_400)) for days in (0, 1, 7)] == [1, 0, 0]

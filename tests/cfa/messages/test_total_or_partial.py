@@ -2,10 +2,13 @@
 
 from dataclasses import replace
 
+import msgspec
 import pytest
 
+from cfa.incidents.incident import Incident
 from cfa.messages.compose import compose, describe_incident
 from cfa.messages.message import MessageContext
+from cfa.migrations.readers.incidents import upgrade_incident
 from fivenines_core.model.formatting import local_time
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.messages.scenarios import CONSOLE
@@ -92,5 +95,10 @@ def test_the_incidents_reason_decides_only_for_records_of_older_releases():
     story = Story({"shop": {}})
     story.run(60, every_third)
     assert current(story, reason="down").title == PARTIAL
-    older = (replace(story.sent[0].incident.affected[0], down_since=None),)
-    assert [current(story, affected=older, reason=why).title for why in ("down", "partial_failure")] == [TOTAL, PARTIAL]
+    titles = []
+    for reason in ("down", "partial_failure"):
+        stored = msgspec.json.decode(msgspec.json.encode(replace(story.sent[0].incident, reason=reason)))
+        del stored["affected"][0]["down_since"]
+        upgrade_incident(stored)
+        titles.append(current(story, affected=Incident.from_json(stored).affected, reason=reason).title)
+    assert titles == [TOTAL, PARTIAL]

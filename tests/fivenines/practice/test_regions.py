@@ -13,7 +13,7 @@ from canary.schedule.plan import cells
 from cfa.delivery.sending.build import build_destinations
 from cfa.incidents.notification import Notification
 from cfa.messages.labels import alert_labels
-from cfa.state.older_notifications import complete_older
+from cfa.migrations.database.notifications import complete_older
 from cluster.config.topology import build
 from cluster.faults.fault import Fault
 from fivenines.cli import app

@@ -23,7 +23,7 @@ class Flow(msgspec.Struct, kw_only=True):
 
     volume: SourceVolume
     began_at: Timestamp = NEVER
-    """Its first tick. What it knows of earlier times, from the ledger or an older release, has 4xx among the successes."""
+    """Its first tick. What it knows of earlier times, from the ledger, has 4xx among the successes."""
     ticked_at: Timestamp = NEVER
     watched_since: Timestamp = NEVER
     """Since when it has been read, with no known reason to get no requests."""

@@ -7,7 +7,7 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
 from cfa.messages.labels import alert_labels
 from cfa.messages.message import MessageContext
-from cfa.state.older_notifications import complete_older
+from cfa.migrations.database.notifications import complete_older
 from tests.cfa.shell_world import EPOCH, incident
 
 CONSOLE = "http://console.test:8080"

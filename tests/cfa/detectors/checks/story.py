@@ -6,6 +6,8 @@ from collections import Counter, defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 
+import msgspec
+
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
 from cfa.engine.evaluator import Evaluator
@@ -19,6 +21,7 @@ from fivenines.config import parse
 from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
+from tests.cfa.engine.stored_snapshots import migrated_messages
 from tests.cfa.world import START
 
 
@@ -74,9 +77,11 @@ class Story:
         """The evaluator's clock moves only with results, which a story of jobs does not have."""
         return max(self.evaluator.at, START + self.second)
 
-    def upgrade(self, second: int, sent: list[Notification]) -> None:
+    def upgrade(self, second: int, sent: list) -> None:
         """Go on at this second, after an earlier release has sent these messages."""
-        self.second, self.sent = second, sent
+        self.second = second
+        stored = msgspec.json.decode(msgspec.json.encode(sent))
+        self.sent = migrated_messages(self.config.cfa, self.evaluator.incidents(), stored)
         self._start_planner()
         self.sent = []
 

@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
-from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.series import FeedEntry, Health
 from tests.cfa.detectors.checks.story import Story, down
+from tests.cfa.engine.stored_snapshots import restore_old
 from tests.cfa.world import START
 
 HOURLY = {"every": "1h", "page_after": "3s"}
@@ -178,7 +178,7 @@ def test_each_kind_of_alert_goes_on_from_a_snapshot_of_version_12():
     """Release 7a433890 wrote it at 600 s: shop is down, blog fails now and then, and az1 cannot reach wiki."""
     story = Story({"blog": {}, "shop": {}, "wiki": {}}, locations=("az1", "az2", "az3"))
     snapshot = (Path(__file__).parents[3] / "recordings/engine_snapshots/three_kinds.12").read_bytes()
-    story.evaluator = Evaluator.restore(story.config.cfa, zlib.decompress(snapshot))
+    story.evaluator = restore_old(story.config.cfa, zlib.decompress(snapshot))
     story.upgrade(600, [])
     before = {each.id: each.reason for each in story.evaluator.incidents() if each.state == "open"}
     assert sorted(before.values()) == ["chronic_failures", "down", "minority_of_locations"]

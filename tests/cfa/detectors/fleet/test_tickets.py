@@ -10,7 +10,7 @@ from cfa.engine.evaluator import Evaluator
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.canary_report import UnusableCheck
 from tests.cfa.detectors.fleet.story import FleetStory, Host
-from tests.cfa.engine.stored_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS, restore_old
 from tests.cfa.on_call import older_message
 from tests.cfa.world import START, ZONES, World, power_off
 
@@ -227,7 +227,7 @@ def test_a_snapshot_from_before_the_fleet_detector_is_restored():
     """Version 11 has a page for shop and a certificate ticket for blog, and az3 has just stopped."""
     story = FleetStory({"shop": {}, "blog": {}})
     data = zlib.decompress((SNAPSHOTS / "three_locations.11").read_bytes())
-    story.evaluator = Evaluator.restore(story.config.cfa, data)
+    story.evaluator = restore_old(story.config.cfa, data)
     story.upgrade(20, [older_message(incident, "log") for incident in story.evaluator.incidents()])
     story.set("az3", is_running=False)
     assert (story.status("az3").state, story.status("az1").state) == ("silent", "ok")

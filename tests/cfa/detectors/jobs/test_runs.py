@@ -3,10 +3,11 @@
 import msgspec
 import pytest
 
-from cfa.engine.evaluator import Evaluator
+from cfa.migrations.database.evaluator import upgrade_jobs
 from cfa.state.database import Commit, EngineDatabase
 from fivenines_core.wire.ping import MAX_RUNS
 from tests.cfa.detectors.jobs.story import DAILY, DAY, FIRST, HOUR, NIGHTLY, SECOND, after_first_run
+from tests.cfa.engine.stored_snapshots import restore_old
 
 RELEASED_STATE = b"""
 {"counted_from":1764036000.0, "pings":3, "last_ping_at":1764039600.0, "last_success_at":1764036000.0,
@@ -183,10 +184,11 @@ def test_the_open_run_of_a_release_is_kept(source, tmp_path):
         snapshot |= snapshot.pop("rules") | {"open": [], "closed": [], "candidates": []}  # the layout of version 12
         snapshot["scalars"]["failed_at"] = None
         snapshot["jobs"]["jobs"]["backup"] = msgspec.json.decode(RELEASED_STATE)
-        story.evaluator = Evaluator.restore(story.config.cfa, msgspec.msgpack.encode(snapshot | {"version": 12}))
+        story.evaluator = restore_old(story.config.cfa, msgspec.msgpack.encode(snapshot | {"version": 12}))
     else:
         with EngineDatabase(tmp_path / "cfa.sqlite") as database:
             database.apply(Commit(jobs={"backup": msgspec.Raw(RELEASED_STATE)}), story.now)
+            database.migrate(upgrade_jobs)
             story.evaluator.jobs.load_newer(database.job_states(["backup"]))
     run(story, SECOND)
     story.wait(2 * HOUR)

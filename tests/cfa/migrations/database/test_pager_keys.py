@@ -9,10 +9,8 @@ import zlib
 import msgspec
 import pytest
 
-from cfa.engine.evaluator import Evaluator
-from cfa.state.older_notifications import decode_notification
 from tests.cfa.detectors.checks.story import Story
-from tests.cfa.engine.stored_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS, restore_old
 
 SERVICES = {
     "blog": {},
@@ -25,10 +23,10 @@ def upgraded():
     """Return the story after the upgrade, and the labels that Alertmanager has."""
     story = Story(SERVICES, notify=NOTIFY)
     snapshot, sent = (zlib.decompress((SNAPSHOTS / f"shared_page.{end}").read_bytes()) for end in ("13", "13.sent"))
-    story.evaluator = Evaluator.restore(story.config.cfa, snapshot)
-    messages = [decode_notification(bytes(row)) for row in msgspec.json.decode(sent, type=list[msgspec.Raw])]
+    story.evaluator = restore_old(story.config.cfa, snapshot)
+    messages = msgspec.json.decode(sent)
     story.upgrade(60, messages)
-    return story, next(message.labels for message in messages if message.destination == "alertmanager")
+    return story, next(message["labels"] for message in messages if message["destination"] == "alertmanager")
 
 
 @pytest.mark.slow

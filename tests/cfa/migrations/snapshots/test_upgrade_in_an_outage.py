@@ -8,13 +8,12 @@ import zlib
 import msgspec
 import pytest
 
-from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import Notification
 from cfa.uptime.record import FailingTime
 from tests.cfa.detectors.traffic.stop_story import StopStory
 from tests.cfa.detectors.traffic.story import TrafficStory, failing
 from tests.cfa.detectors.traffic.writers import Server, WritersStory
-from tests.cfa.engine.stored_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS, restore_old
 
 
 def with_a_small_client():
@@ -50,7 +49,7 @@ def test_an_open_alert_goes_on_and_ends_once(name):
     stored = msgspec.msgpack.decode(zlib.decompress((SNAPSHOTS / "traffic_outages.16").read_bytes()))[name]
     new_story, fail = OUTAGES[name]
     story = new_story()
-    story.evaluator = Evaluator.restore(story.config.cfa, stored["snapshot"])
+    story.evaluator = restore_old(story.config.cfa, stored["snapshot"])
     times = msgspec.convert(stored["failing_times"], dict[str, dict[str, FailingTime]])
     story.evaluator.recorder.failing_times = times
     sent = msgspec.convert(stored["sent"], list[Notification])

@@ -13,13 +13,12 @@ from cfa.config import CfaConfig
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import Notification
 from cfa.migrations.readers.traffic_outages import OldOutage
-from cfa.state.older_notifications import decode_notification
 from cfa.statistics.count_policy import VANISHED_SECONDS
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.detectors.rules.archive_samples import archive_entry
 from tests.cfa.detectors.traffic.busy_service import BALANCER, BusyService
-from tests.cfa.engine.stored_snapshots import SNAPSHOTS
+from tests.cfa.engine.stored_snapshots import SNAPSHOTS, restore_old
 from tests.cfa.migrations.old_outages import migrated
 from tests.cfa.on_call import messages, older_message, with_kinds
 from tests.cfa.service_world import feed
@@ -143,7 +142,7 @@ def all_services():
 @pytest.mark.slow
 def test_an_acknowledged_incident_of_several_services_continues_in_the_detector_for_checks():
     """Until version 10 the scan had it. It keeps its id and its acknowledgement, and the next message is its end."""
-    evaluator = Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "all_services.10").read_bytes()))
+    evaluator = restore_old(CfaConfig(), zlib.decompress((SNAPSHOTS / "all_services.10").read_bytes()))
     (incident,) = evaluator.incidents()
     assert (incident.state, incident.scope, incident.acknowledged_by) == ("open", {"region": "local"}, "ada")
     assert incident.services == ("carts", "search", "shop")
@@ -158,7 +157,7 @@ def test_an_acknowledged_incident_of_several_services_continues_in_the_detector_
 def test_two_incidents_of_one_service_both_stay_open_until_it_recovers():
     """Version 10 had one for each of the checks a and b, which began to fail at different times."""
     story = Story({"shop": {"checks": [{"name": name, "url": f"http://x.example/{name}"} for name in "abcdef"]}})
-    story.evaluator = Evaluator.restore(story.config.cfa, zlib.decompress((SNAPSHOTS / "two_checks.10").read_bytes()))
+    story.evaluator = restore_old(story.config.cfa, zlib.decompress((SNAPSHOTS / "two_checks.10").read_bytes()))
     story.upgrade(170, [older_message(incident, "log") for incident in story.evaluator.incidents()])
     story.run(70, lambda probe: probe.check in ("a", "b"))
     assert (story.sent, [incident.state for incident in story.evaluator.incidents()]) == ([], ["open", "open"])
@@ -174,9 +173,8 @@ def test_a_return_an_acknowledgement_and_a_mute_are_restored_for_each_alert():
     """
     story = Story({"blog": {}, "shop": {}, "wiki": {}})
     snapshot, sent = (zlib.decompress((SNAPSHOTS / f"three_outages.{end}").read_bytes()) for end in ("12", "12.sent"))
-    story.evaluator = Evaluator.restore(story.config.cfa, snapshot)
-    rows = msgspec.json.decode(sent, type=list[msgspec.Raw])
-    story.upgrade(100, [decode_notification(bytes(row)) for row in rows])
+    story.evaluator = restore_old(story.config.cfa, snapshot)
+    story.upgrade(100, msgspec.json.decode(sent))
     story.run(320, down("blog", "shop", "wiki"))
     acknowledged = {incident.services: incident.acknowledged_by for incident in story.evaluator.incidents()}
     assert acknowledged == {("blog",): None, ("shop",): "ada", ("wiki",): None}
@@ -197,7 +195,7 @@ def test_an_open_outage_of_traffic_keeps_its_page_and_its_cost():
     _, times, of_traffic = migrated(msgspec.convert(stored["outages"], list[OldOutage]))
     story = BusyService(settings=BALANCER)
     story.background = 0.0
-    story.evaluator = Evaluator.restore(story.config.cfa, stored["snapshot"])
+    story.evaluator = restore_old(story.config.cfa, stored["snapshot"])
     story.evaluator.recorder.load_failing_times(times)
     story.evaluator.recorder.recorded_traffic = of_traffic
     story.upgrade(stored["second"], msgspec.convert(stored["sent"], list[Notification]))
@@ -215,7 +213,7 @@ def test_an_open_outage_of_traffic_keeps_its_page_and_its_cost():
 def assert_continues(story, version, at, known, rest):
     """Assert the snapshot's open incidents, and the events of the rest of the story."""
     data = zlib.decompress((SNAPSHOTS / f"{story.__name__}.{version}").read_bytes())
-    evaluator = Evaluator.restore(CfaConfig(), data)
+    evaluator = restore_old(CfaConfig(), data)
     name = len("i-20251124-")
     found = {i.id[name:]: (i.severity, i.paged_at is not None) for i in evaluator.incidents() if i.state == "open"}
     assert found == known

@@ -1,12 +1,7 @@
 """Take over the alerts about traffic that older releases have left open, without waking anybody again (pure).
 
-There are two ways, by the snapshot's version:
-
-* From version 14 on, the alerts are converted before the snapshot is loaded, while it still consists of plain
-  dictionaries and lists. Version 14 goes through :func:`upgrade_monitor` first, and then through
-  :func:`name_series` like the later ones.
-* Earlier versions' incidents are not converted. While one is open, :func:`without_paged_failures` keeps its failure
-  out of the reports, so that no second alert opens.
+They are converted while the snapshot still consists of plain dictionaries and lists. Version 14 goes through
+:func:`upgrade_monitor` first, and then through :func:`name_series` like versions 15 and 16.
 
 A stored *monitor* is one service's :class:`~cfa.alerts.per_service.monitor.MonitorState`, as a list of its fields. Only
 two of them change here: the :class:`~cfa.alerts.traffic.joint.JointRule`, which holds the joint alert and the failures
@@ -14,17 +9,10 @@ of the service's traffic, and the rule for standing errors after it. The joint r
 people have been paged for (:mod:`cfa.alerts.traffic.coverage`).
 """
 
-from collections.abc import Callable
 from typing import Any
 
-import msgspec
-
-from cfa.detectors.traffic.model.report import WHOLE, TrafficFailure, TrafficReport
-from cfa.incidents.incident import Incident
-from cfa.statistics.shares import is_clearly_worse
+from cfa.detectors.traffic.model.report import WHOLE
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.part import Part
-from fivenines_core.wire.traffic import UNSPLIT
 
 Stored = dict[str, Any]
 _JOINT = 4
@@ -123,32 +111,3 @@ def _make_standing(alert: Stored, groups: Stored) -> None:
     alert["traffic"]["is_standing"] = True
     if group := groups["open"].get(alert["incident_id"]):
         group["incident"]["affected"][0]["traffic"] = alert["traffic"]
-
-
-# --- Earlier releases, whose incidents stay with the detector for tables ---
-
-
-def without_paged_failures(
-    service: str, report: TrafficReport, incident_of: Callable[[str], Incident | None]
-) -> TrafficReport:
-    """Return the report without the failures that the old incidents stand for. Ends are always reported.
-
-    ``incident_of`` returns the old incident that is still open for a part such as ``api/acme``, if there is one.
-    """
-
-    def is_known(failure: TrafficFailure) -> bool:
-        if failure.part != WHOLE:
-            return _stands_for(incident_of(str(Part(service, failure.part))), failure)
-        # Older releases had no incident for the whole, but one for its worst parts.
-        parts = [UNSPLIT, *report.parts_failing_alike, *(each.part for each in report.failures)]
-        return any(_stands_for(incident_of(str(Part(service, part))), failure) for part in parts)
-
-    failures = [failure for failure in report.failures if failure.end_reason or not is_known(failure)]
-    return msgspec.structs.replace(report, failures=tuple(failures))
-
-
-def _stands_for(incident: Incident | None, failure: TrafficFailure) -> bool:
-    """Return whether an old incident covers a failure, which must be neither more severe nor clearly worse."""
-    if incident is None or (failure.severity == "page" and incident.severity != "page"):
-        return False
-    return not is_clearly_worse(failure.level.at_least, incident.evidence.share)

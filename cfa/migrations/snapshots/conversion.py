@@ -1,7 +1,7 @@
-"""Upgrade the snapshots of versions 5 to 17 (pure).
+"""Upgrade the snapshots of versions 5 to 18 (pure).
 
-A snapshot is the evaluator's saved state, here decoded into plain dictionaries and lists. :func:`upgrade` rearranges it
-before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The stored keys that need explaining are:
+A snapshot is the evaluator's saved state, here decoded into plain dictionaries and lists. It is rearranged in that
+form. Incidents that another detector now owns are moved in a loaded evaluator. The stored keys that need explaining are:
 
 * ``scalars``: single values, such as the current time ``at`` and the time of the latest feed entry, ``feed_at``.
 * ``heard_at`` and ``zones``: the time of each canary host's latest report, and the host's location.
@@ -16,33 +16,71 @@ before it is loaded, and :func:`finish_upgrade` does the rest afterwards. The st
 
 from typing import Any
 
-from cfa.alerts.older_releases import name_series, upgrade_monitor
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.detectors.fleet.location import CanaryHost, Location
 from cfa.detectors.rules import archive, no_canaries
-from cfa.detectors.traffic.older_releases import as_version_15, upgrade_service
-from cfa.engine.check_upgrade import move_check_incidents
+from cfa.engine import snapshots
 from cfa.engine.evaluator_state import EvaluatorState
-from cfa.incidents.older_releases import number_timelines
+from cfa.incidents.incident import Incident
+from cfa.migrations.readers.incidents import upgrade_incidents_in
+from cfa.migrations.snapshots.sections import upgrade_sections
+from cfa.migrations.snapshots.traffic_alerts import name_series, upgrade_monitor
 from cfa.statistics.cube import AttemptPath
-from cfa.uptime.older_releases import LAST_VERSION_WITHOUT_LOG_FILES, note_log_files
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.marks import NEVER
+lazy from cfa.migrations.snapshots.check_incidents import move_check_incidents
+lazy from cfa.migrations.snapshots.counter_incidents import adopt_counter_incident
+lazy from cfa.migrations.snapshots.part_incidents import move_part_incidents
+lazy from cfa.migrations.snapshots.traffic_counts import as_version_15, upgrade_service
 
+FIRST_VERSION = 5
 LEGACY_COUNTER_DETECTORS = {"masked": ("", Source.SERVER), "uncovered": ("customers", Source.CUSTOMER)}
 """The two request-counter detectors of versions up to 7: snapshot key → (incident key, source of the counts)."""
 
 
-def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
+def upgrade_snapshot(data: bytes, config: CfaConfig) -> tuple[bytes, list[Incident]]:
+    """Return a snapshot in today's version, and the open incidents of services' alerts if any had to be moved there.
+
+    One of today's version, or of an unknown one, is returned as it is. Raises ``ValueError`` if it is damaged.
+    """
+    try:
+        state = msgspec.msgpack.decode(data)
+        version = state["version"]
+        if version not in range(FIRST_VERSION, snapshots.VERSION):
+            return data, []
+        has_part_incidents = any(
+            (state.get(name) or {}).get("inherited", {}).get("open") for name in ("counters", "slow")
+        )
+        state = _rearrange(state, config.inventory)
+        upgrade_sections(state)
+        upgrade_incidents_in(state, has_entry_ids=version >= 17)
+        if version <= 16:
+            _note_log_files(state["checks"]["watched"], config.inventory)
+        data = msgspec.msgpack.encode(state | {"version": snapshots.VERSION})
+        if version >= 14 and not has_part_incidents:
+            return data, []
+        evaluator = EvaluatorState(config)
+        snapshots.load(evaluator, data)
+        _move_between_detectors(evaluator, state)
+    except (msgspec.DecodeError, KeyError, TypeError) as error:
+        raise ValueError(f"damaged snapshot: {error}") from error
+    moved = [group.incident for group in evaluator.alerts.groups.registry.state.open.values()]
+    return snapshots.dump(evaluator), moved
+
+
+def _rearrange(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     """Upgrade a snapshot to the current layout.
 
     Sections that were added later start empty. Mutes stored by version 8 or earlier lack ``repeat`` and get its
     default.
     """
-    if state["version"] == 17:  # it lacks only fields whose defaults are right for it, such as ``progress``
+    if state["version"] >= 17:  # these lack only fields whose defaults are right for them, such as ``progress``
         return state
     state["scalars"].setdefault("gap_ended_at", NEVER)
-    number_timelines(state)
     if state["version"] == 14:
         _upgrade_from_v14(state, inventory)
     if state["version"] >= 14:
@@ -66,21 +104,31 @@ def upgrade(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:
     return _group_by_detector(state)
 
 
-def finish_upgrade(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
+def _move_between_detectors(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     """Move incidents and locations to the detectors that now own them, once ``state`` is loaded into ``evaluator``."""
-    if state["version"] <= LAST_VERSION_WITHOUT_LOG_FILES:
-        note_log_files(evaluator.recorder.watched, evaluator.config.inventory)
     if state["version"] <= 7:
         _adopt_legacy_incidents(evaluator, state)
     if state["version"] <= 10:
         move_check_incidents(evaluator)
     if state["version"] <= 11:
-        # Give the detector for locations each known canary host's location, and the time of its latest report.
-        evaluator.fleet.adopt(evaluator.observers.zones, evaluator.observers.last_seen_at)
-    if state["version"] <= 13:
-        # These versions judged a service's tenants and routes like tables. ``inherited`` takes over those open alerts.
-        for detector in evaluator.counter_detectors:
-            detector.inherited.take_over(detector.alerts, detector.counter_set, evaluator.triage)
+        _add_locations(evaluator)
+    move_part_incidents(evaluator)
+
+
+def _add_locations(evaluator: EvaluatorState) -> None:
+    """Give the detector for locations each known canary host's location, and the time of its latest report."""
+    for host, at in sorted(evaluator.observers.last_seen_at.items(), key=lambda item: item[1]):
+        name = evaluator.observers.zones[host]
+        if name in evaluator.config.inventory.locations:
+            evaluator.fleet.locations[name] = Location(at, seen_at=at, resumed_at=at, hosts={host: CanaryHost(at)})
+
+
+def _note_log_files(watched: dict[str, Any], inventory: Inventory) -> None:
+    """Complete a record of releases up to 0.5.0, which does not say whether a log was read from files or pushed."""
+    for name, at in watched.get("logged_until", {}).items():
+        service = inventory.services.get(inventory.renames.name(name))
+        if service and service.has_log_files:
+            watched.setdefault("followed_until", {})[name] = at
 
 
 def _upgrade_from_v14(state: dict[str, Any], inventory: Inventory) -> None:
@@ -209,4 +257,4 @@ def _adopt_legacy_incidents(evaluator: EvaluatorState, state: dict[str, Any]) ->
         if incident is not None:
             # A scope of the kind "table" has a single value, the name.
             tables = [values[0] for family, values in state[name]["nodes"] if family == "table"]
-            evaluator.require_counters().adopt(incident, source, tables)
+            adopt_counter_incident(evaluator.require_counters(), incident, source, tables)

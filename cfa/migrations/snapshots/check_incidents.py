@@ -20,8 +20,9 @@ from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.target import NO_ADDRESS, TargetKey
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.alert_status import KnownDownCheck
-from cfa.incidents.incident import Incident, alerts_of
+from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
+from cfa.migrations.snapshots.regrouping import regroup
 from cfa.statistics.cube import AttemptPath
 from fivenines_core.model.resources import ProbedTarget, is_check
 from fivenines_core.wire.incident import FailureExample
@@ -43,8 +44,7 @@ def move_check_incidents(evaluator: EvaluatorState) -> None:
         if old.incident is not None and is_only_about_checks:
             scan.open.remove(old)
             alerts = _to_alerts(evaluator, old, old.incident, failures)
-            moved_incident = evaluator.alerts.adopt(old.incident, alerts)
-            _update_triage(evaluator, moved_incident)
+            regroup(evaluator, old.incident, [_adopt(evaluator, alert) for alert in alerts])
     _take_failures_as_known(evaluator)
     # The scan keeps a score, its evidence, for each scope; ``node`` is a scope's index. Failed checks have raised these
     # scores, so clear all but those of the alerts that stay, and drop the candidates for new alerts.
@@ -54,16 +54,19 @@ def move_check_incidents(evaluator: EvaluatorState) -> None:
     scan.forget_candidates()
 
 
-def _update_triage(evaluator: EvaluatorState, incident: Incident) -> None:
-    """Give each service's alert in a moved incident the page, acknowledgement and mutes of the incident as a whole."""
-    triaged = evaluator.triage.incidents.get(incident.id)
-    if triaged is None:
-        return
-    # ``view`` adds what triage knows, such as the acknowledgement. With its old alerts removed, ``alerts_of`` derives
-    # new ones from the fields of the incident as a whole.
-    without_alerts = replace(triaged.view(incident), alerts=())
-    triaged.alerts = list(alerts_of(without_alerts))
-    triaged.incident = incident
+def _adopt(evaluator: EvaluatorState, alert: Alert) -> Alert:
+    """Give an alert to its service's monitor, and return it, or the open one that it was merged into."""
+    monitor = evaluator.alerts.monitors.of(alert.service)
+    rules = monitor.stored()
+    if alert.kind == "location":
+        kept = rules.location.alerts.setdefault(alert.location, alert)
+    else:
+        rule = rules.outage if alert.kind == "outage" else rules.chronic
+        kept = rule.alert or alert
+        rule.alert = kept
+    kept.targets += [key for key in alert.targets if key not in kept.targets]
+    monitor.votes.suspects |= monitor.votes.targets(alert.targets)
+    return kept
 
 
 def _take_failures_as_known(evaluator: EvaluatorState) -> None:

@@ -1,4 +1,4 @@
-"""Decode a stored notification, and complete one that an earlier release stored (pure).
+"""Complete a notification that an earlier release stored (pure).
 
 Release 0.1.0 did not record what a message does in a pager, or what the destination knows
 afterwards. Release 0.2.0 had one key in a pager for all pages of an incident, and one alert in Alertmanager.
@@ -8,10 +8,13 @@ it does in a pager, ``told`` is each alert as the destination knows it afterward
 are then still open.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
 
 import msgspec
 
+from cfa.delivery.planning.routes import Routes
+from cfa.delivery.planning.tracked import TrackedIncident
 from cfa.incidents.alert_status import WHOLE_INCIDENT
 from cfa.incidents.incident import alerts_of
 from cfa.incidents.notification import (
@@ -24,6 +27,7 @@ from cfa.incidents.notification import (
     Reported,
     Stage,
 )
+from cfa.migrations.readers.incidents import Stored, upgrade_incident
 from fivenines_core.wire.marks import NEVER
 
 _HELD_AFTER: dict[Stage, tuple[str, ...]] = {
@@ -36,14 +40,45 @@ _HELD_AFTER: dict[Stage, tuple[str, ...]] = {
 }
 
 
-def decode_notification(body: bytes) -> Notification:
-    """Return the notification in a row of the outbox."""
-    stored = msgspec.json.decode(body)
+def upgrade_notification(stored: Stored, open_incidents: Mapping[str, TrackedIncident], routes: Routes) -> None:
+    """Convert a decoded notification in place."""
+    upgrade_incident(stored["incident"])
     # Release 0.1.0 stored no ``events``, and release 0.2.0 no ``latest_page``.
+    is_told_inferred = stored.pop("is_from_older_release", False)
     if stored.get("events") is None:
-        return complete_older(msgspec.convert(stored | {"events": []}, Notification))
+        is_told_inferred = True
+        stored |= msgspec.to_builtins(complete_older(msgspec.convert(stored | {"events": []}, Notification)))
+    elif "latest_page" not in stored:
+        stored |= msgspec.to_builtins(_with_entries(msgspec.convert(stored, Notification)))
+
+    tracked = open_incidents.get(stored["incident"]["id"])
+    if tracked is None:
+        return
     notification = msgspec.convert(stored, Notification)
-    return notification if "latest_page" in stored else _with_entries(notification)
+    told = {each.service: each for each in notification.told}
+    # The destination was told of the incident as a whole, which now has an alert for each service.
+    is_divided = WHOLE_INCIDENT in told and WHOLE_INCIDENT not in tracked.alerts
+    if is_divided:
+        told = dict.fromkeys(tracked.alerts, told[WHOLE_INCIDENT])
+    if is_divided or is_told_inferred:
+        destination = routes.name_for(notification.destination, notification.address) or notification.destination
+        stored["told"] = msgspec.to_builtins(_up_to_date(told, tracked, destination))
+
+
+def _up_to_date(told: Mapping[str, Reported], tracked: TrackedIncident, destination: str) -> list[Reported]:
+    """Count a destination as told everything about its own services, so that the upgrade pages nobody again."""
+    own_services = tracked.routed.get(destination) or told
+    return [
+        msgspec.structs.replace(
+            told[service],
+            service=service,
+            pages=alert.pages,
+            changes=alert.changes,
+            where_it_fails=tracked.where_it_fails(service),
+        )
+        for service, alert in tracked.alerts.items()
+        if service in told and service in own_services
+    ]
 
 
 def complete_older(notification: Notification) -> Notification:
@@ -54,7 +89,6 @@ def complete_older(notification: Notification) -> Notification:
         events=_pager_events(notification),
         told=_reported_alerts(notification, stage),
         held=_HELD_AFTER[stage],
-        is_from_older_release=True,
     )
     return _with_entries(completed)
 
