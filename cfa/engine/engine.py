@@ -68,7 +68,7 @@ FIRST_READ_SECONDS = 30.0
 """How long after a start the evaluator's timers wait for the feed, which may hold minutes of unread entries."""
 FIRST_BACKOFF_SECONDS = 0.5
 MAX_BACKOFF_SECONDS = 5.0
-"""The wait after a failed read doubles with each failure in a row. This limit keeps the power from overflowing."""
+"""The wait after a failed read doubles with each failure in a row."""
 RECEIVING_SECONDS = 10.0
 """The engine is ready if it has evaluated an entry within this time."""
 

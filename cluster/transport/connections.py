@@ -61,7 +61,6 @@ class Link(asyncio.Protocol):
         self._timer: asyncio.TimerHandle | None = None
         self.peer: str | None = None
         """The other zone's name, or None until the handshake has succeeded."""
-        """The newest data format that the peer can read."""
         self.reason = "lost"
         """Why the connection ended. It stays "lost" unless this side aborts it."""
         self.heard_at = self._loop.time()

@@ -69,7 +69,7 @@ def _write_private(path: Path, text: str) -> None:
 def read_resolved(config: Config) -> Config:
     """Return the saved resolved configuration if it was derived from ``config``, otherwise ``config`` itself."""
     try:
-        given = (config.state_dir / GIVEN).read_text(encoding="utf-8")
+        given = (config.state_dir / GIVEN).read_text()
     except FileNotFoundError, PermissionError:  # missing, or owned by another user
         return config
     is_same = in_current_form(given) == in_current_form(_serialize(config))
