@@ -47,9 +47,9 @@ def upgrade_notification(stored: Stored, open_incidents: Mapping[str, TrackedInc
     is_told_inferred = stored.pop("is_from_older_release", False)
     if stored.get("events") is None:
         is_told_inferred = True
-        stored |= msgspec.to_builtins(complete_older(msgspec.convert(stored | {"events": []}, Notification)))
+        stored |= _inferred_fields(complete_older(msgspec.convert(stored | {"events": []}, Notification)))
     elif "latest_page" not in stored:
-        stored |= msgspec.to_builtins(_with_entries(msgspec.convert(stored, Notification)))
+        stored |= _inferred_fields(_with_entries(msgspec.convert(stored, Notification)))
 
     tracked = open_incidents.get(stored["incident"]["id"])
     if tracked is None:
@@ -63,6 +63,12 @@ def upgrade_notification(stored: Stored, open_incidents: Mapping[str, TrackedInc
     if is_divided or is_told_inferred:
         destination = routes.name_for(notification.destination, notification.address) or notification.destination
         stored["told"] = msgspec.to_builtins(_up_to_date(told, tracked, destination))
+
+
+def _inferred_fields(completed: Notification) -> Stored:
+    """Return only what is new. Encoding the incident again would take time, and add all its defaults to the row."""
+    names = ("events", "told", "held", "latest_page", "ended")
+    return {name: msgspec.to_builtins(getattr(completed, name)) for name in names}
 
 
 def _up_to_date(told: Mapping[str, Reported], tracked: TrackedIncident, destination: str) -> list[Reported]:

@@ -6,11 +6,12 @@ Up to version 18, a section's keys tell its age better than the snapshot's versi
 import msgspec
 import numpy as np
 
-from cfa.detectors.jobs.runs import NO_ID, JobRun
+from cfa.detectors.jobs.runs import JobRun
 from cfa.detectors.jobs.state import JobState
 from cfa.migrations.readers.incidents import Stored
 from cfa.statistics.matrix import SECONDS
 from cfa.statistics.packing import pack, unpack
+from fivenines_core.wire.ping import NO_ID
 
 OLD_SLOTS = 64
 """The number of seconds in the dense array that the matrix had up to version 11."""
@@ -53,7 +54,7 @@ def _upgrade_matrix(matrix: Stored) -> None:
 
 def _upgrade_warnings(rule: Stored, locations: set[str]) -> None:
     """Give a rule's warnings their locations. Up to version 11 they had none, so each counts for all of them."""
-    without_location = rule.get("said", rule.get("refused", {}))  # "refused" up to version 7
+    without_location = rule.get("said") or rule.get("refused") or {}  # "refused" up to version 7
     by_check = rule.get("by_location") or {check: {"": warning} for check, warning in without_location.items()}
     for by_location in by_check.values():
         if "" in by_location:
