@@ -46,7 +46,7 @@ class FailedRequests(NamedTuple):
         return round(self.end - self.start) > INTERVAL_SECONDS
 
 
-class Record(NamedTuple):
+class OutageRecord(NamedTuple):
     """What one outage has recorded about the whole service, or about one part."""
 
     stretches: Sequence[Stretch]
@@ -54,7 +54,11 @@ class Record(NamedTuple):
 
 
 def with_made_up_slots(
-    counted: Requests, records: Sequence[Record], readable: Sequence[Span], read_back: Sequence[Span], kept_from: float
+    counted: Requests,
+    records: Sequence[OutageRecord],
+    readable: Sequence[Span],
+    read_back: Sequence[Span],
+    kept_from: float,
 ) -> Requests:
     """Return the ``counted`` requests, with made-up slots in place of the intervals that the ``records`` touch."""
     measured = subtract(readable, read_back)
@@ -96,7 +100,7 @@ class _Outages(NamedTuple):
         return np.where(has_all, failed, noted)
 
 
-def _outages_of(records: Sequence[Record], measured: Sequence[Span]) -> _Outages:
+def _outages_of(records: Sequence[OutageRecord], measured: Sequence[Span]) -> _Outages:
     recorded = added_up(stretch for record in records for stretch in record.stretches)
     return _Outages(
         stretches=[Stretch(*span, each.share) for each in recorded for span in intersect([each.span], measured)],
@@ -175,7 +179,7 @@ def _after_record(failed: Array, requests: Array, shares: Array) -> Array:
     return np.asarray(is_after * divided(failed, successes).clip(max=1)[:, None])
 
 
-def _times_with_all(record: Record) -> list[Span]:
+def _times_with_all(record: OutageRecord) -> list[Span]:
     """Return the times in whose intervals a record stands in for all failures."""
     if not record.failed:
         return [(start, end + LATE_SECONDS) for start, end, share in record.stretches if share]

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from cfa.migrations.readers.made_up_slots import FailedRequests, Record, with_made_up_slots
+from cfa.migrations.readers.made_up_slots import FailedRequests, OutageRecord, with_made_up_slots
 from cfa.uptime.recorded_traffic import TrafficByService
 from cfa.uptime.requests.counts import Requests
 from fivenines_core.model.renames import Renames
@@ -58,14 +58,16 @@ class OldOutage(msgspec.Struct, frozen=True, kw_only=True):
 class _OutagesAtSource:
     """Implements :class:`cfa.uptime.recorded_traffic.RecordedTraffic`, which explains the methods."""
 
-    records: dict[str | None, list[tuple[OldOutage, Record]]] = field(default_factory=dict)
+    records: dict[str | None, list[tuple[OldOutage, OutageRecord]]] = field(default_factory=dict)
     """What each outage has recorded, by part. The key None has the whole service."""
 
     def add(self, outage: OldOutage) -> None:
         if outage.seconds:
-            self.records.setdefault(None, []).append((outage, Record(outage.stretches, outage.failed)))
+            self.records.setdefault(None, []).append((outage, OutageRecord(outage.stretches, outage.failed)))
         for part, stretches in outage.parts.items():
-            self.records.setdefault(part, []).append((outage, Record(stretches, outage.failed_by_part.get(part, ()))))
+            self.records.setdefault(part, []).append(
+                (outage, OutageRecord(stretches, outage.failed_by_part.get(part, ())))
+            )
 
     def parts_in(self, period: Span) -> Iterator[str]:
         for part, records in self.records.items():

@@ -5,7 +5,7 @@ import random
 import numpy as np
 import pytest
 
-from cfa.migrations.readers.made_up_slots import FailedRequests, Record, with_made_up_slots
+from cfa.migrations.readers.made_up_slots import FailedRequests, OutageRecord, with_made_up_slots
 from cfa.uptime.requests.counts import IntervalSums, Requests
 from cfa.uptime.requests.rules import downtime_of
 from fivenines_core.model.spans import Stretch, seconds_between
@@ -43,7 +43,7 @@ def test_a_recorded_outage_keeps_its_seconds(requests: int, notes_failures: bool
             else ()
         )
         counted = Requests(sums, worked=readable)
-        converted = with_made_up_slots(counted, [Record(stretches, noted)], readable, read_back=[], kept_from=0)
+        converted = with_made_up_slots(counted, [OutageRecord(stretches, noted)], readable, read_back=[], kept_from=0)
         downtime = downtime_of(converted, readable)
         assert downtime.total_seconds == pytest.approx(sum(each.seconds for each in stretches), abs=1e-4), seed
         assert downtime.estimated_seconds == 0, seed
@@ -52,7 +52,7 @@ def test_a_recorded_outage_keeps_its_seconds(requests: int, notes_failures: bool
 def test_the_failures_that_an_open_outage_had_yet_to_record_continue_it() -> None:
     """Ten requests a second fail from 100 to 200. The release recorded them until 145, and counted them until 160."""
     noted = (FailedRequests(0, 300, 450),)
-    record = Record([Stretch(100, 145)], noted)
+    record = OutageRecord([Stretch(100, 145)], noted)
     before = IntervalSums(starts=np.array([0.0]), good=np.array([1000.0]), failed=np.array([600.0]))
     after = Requests.of_samples(np.array([160.0]), np.array([200.0]), good=np.array([0.0]), failed=np.array([400.0]))
     readable = [(0.0, 200.0)]
