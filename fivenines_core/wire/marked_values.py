@@ -7,7 +7,7 @@ all stored times can be moved after the clock was set back, and all stored names
 from collections.abc import Callable, Mapping
 from functools import cache
 from types import NoneType, UnionType
-from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, TypeAliasType, Union, get_args, get_origin, get_type_hints
 
 import msgspec
 
@@ -21,6 +21,8 @@ def change_marked(data: Any, data_type: Any, changes: Changes) -> Any:
     """Return ``data`` with its marked values changed. What ``data_type`` does not describe stays as it is."""
     if data is None or data_type is Any:
         return data
+    if isinstance(data_type, TypeAliasType):
+        return change_marked(data, data_type.__value__, changes)
     origin = get_origin(data_type)
     arguments = get_args(data_type)
     if origin is Annotated:
