@@ -5,7 +5,9 @@ There is no list of public suffixes here: a cookie for a top-level domain is ref
 
 import re
 from collections.abc import Sequence
+from datetime import UTC
 from email.message import Message
+from email.utils import parsedate_to_datetime
 from http import cookiejar
 from types import SimpleNamespace
 from typing import Any, override
@@ -18,9 +20,7 @@ MAX_COOKIES = 150
 MAX_COOKIE_CHARS = 4096
 
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
-_VALID_ATTRIBUTE = re.compile(
-    r"(?i)\s*(secure|expires\s*=.*|path\s*=\s*/.*|domain\s*=\s*\S.*|max-age\s*=\s*-?[0-9]{1,20})\s*"
-)
+_VALID_ATTRIBUTE = re.compile(r"(?i)\s*(secure|path\s*=\s*/.*|domain\s*=\s*\S.*|max-age\s*=\s*-?[0-9]{1,20})\s*")
 """Browsers skip any other, such as an empty ``Domain=`` or ``Max-Age=0.5``, where the jar would drop the cookie."""
 
 
@@ -59,12 +59,26 @@ class CookieJar:
         for line, target in self._unparsed:
             pair, *attributes = line.split(";")
             if "=" in pair and len(pair) <= MAX_COOKIE_CHARS and not _CONTROL.search(pair):
-                valid_line = ";".join([pair, *filter(_VALID_ATTRIBUTE.fullmatch, attributes)])
+                valid_line = ";".join([pair, *filter(None, map(_for_jar, attributes))])
                 self._jar.extract_cookies(_response_with(valid_line), _request_to(target))
         self._unparsed.clear()
         for cookie in list(self._jar)[:-MAX_COOKIES]:
             self._jar.clear(cookie.domain, cookie.path, cookie.name)
         return self._jar
+
+
+def _for_jar(attribute: str) -> str | None:
+    """Return an attribute in a form that the jar reads as browsers do, or None if they would skip it."""
+    name, _, value = attribute.partition("=")
+    if name.strip().lower() != "expires":
+        return attribute if _VALID_ATTRIBUTE.fullmatch(attribute) else None
+    # The jar misreads many of the dates with which sites delete a cookie, such as any before 1970.
+    try:
+        date = parsedate_to_datetime(value)
+        expires_at = date.replace(tzinfo=date.tzinfo or UTC).timestamp()
+        return f"Expires={cookiejar.time2netscape(max(expires_at, 1))}"
+    except ValueError, OverflowError:
+        return None
 
 
 def _request_to(target: UrlTarget) -> Request:

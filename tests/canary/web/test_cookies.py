@@ -81,3 +81,18 @@ def test_only_the_newest_cookies_are_kept():
     for name in "ab":
         jar.store([f"{name}{number}=1" for number in range(1000)], split_url(URL))
     assert jar.pairs() == [(f"b{number}", "1") for number in range(1000)][-MAX_COOKIES:]
+
+
+@pytest.mark.parametrize(
+    ("date", "expected"),
+    [
+        ("Thu, 01-Jan-70 00:00:01 GMT", []),
+        ("Thu Jan  1 00:00:00 1970", []),
+        ("Wed, 31 Dec 1969 23:59:59 GMT", []),
+        ("Mon, 01 Jan 0001 00:00:00 GMT", []),
+        ("Thu, 01 Foo 2030 00:00:00 GMT", ["a=2"]),
+        ("Fri, 31 Dec 9999 23:59:59 GMT", ["a=2"]),
+    ],
+)
+def test_a_past_date_of_any_form_deletes_a_cookie_and_an_invalid_one_is_skipped(date, expected):
+    assert sent_back(["a=1; Path=/", f"a=2; Path=/; expires={date}"]) == expected
