@@ -196,6 +196,11 @@ def _add_fields(section: Section, place: str, value: Any) -> None:
 
 async def _json_fields(stack: ServicesStack) -> Section:
     """Return the fields of the JSON that has no schema, once the webhook has had a message."""
+
+    async def has_loaded_locations() -> bool:
+        return bool((await stack.get("/v1/by-location"))["locations"])
+
+    await stack.wait_for("the figures by location", has_loaded_locations)
     section: Section = defaultdict(set)
     for command in JSON_COMMANDS:
         _add_fields(section, f"fivenines {command} --json", await stack.run(command))

@@ -152,6 +152,13 @@ def assert_same_data(facts: dict[str, Any], before: dict[str, Any]) -> None:
             assert facts["services"][name][key] == before["services"][name][key], (name, key)
 
 
+def migrated_incident_fields(before: dict[str, Any], *keys: str) -> dict[str, Any]:
+    """Return the release's incidents. That about a part of `billing` has become its service's, and now names it."""
+    fields = incident_fields(before, *keys)
+    fields[before["ids"]["billing"]]["services"] = ["billing"]
+    return fields
+
+
 def test_the_data_is_intact(upgrade: Upgrade) -> None:
     assert_same_data(upgrade.during, upgrade.before)
 
@@ -165,7 +172,7 @@ def test_the_saved_state_is_read_and_not_rebuilt(upgrade: Upgrade) -> None:
 
 def test_the_incidents_continue_with_their_ids_and_acknowledgements(upgrade: Upgrade) -> None:
     keys = (*INCIDENT_FIELDS, "paged_at", "acknowledged_at", "acknowledged_by")
-    assert incident_fields(upgrade.during, *keys) == incident_fields(upgrade.before, *keys)
+    assert incident_fields(upgrade.during, *keys) == migrated_incident_fields(upgrade.before, *keys)
     incidents = {name: upgrade.incident(upgrade.during, name) for name in DOWN}
     assert {incident["state"] for incident in incidents.values()} == {"open"}
     acknowledged_by = {name: incident["acknowledged_by"] for name, incident in incidents.items()}
@@ -262,7 +269,7 @@ async def test_the_backup_restores_everything_but_sessions(release: str, tmp_pat
         await wait_for_receivers(stack, before, "trigger", ids["shop"], PAGED["shop"])
         restored = await read_teams_facts(stack, before["counted_until"])
         assert await signed_in_user(stack, before["cookie of ann"]) is None
-    assert incident_fields(restored, *INCIDENT_FIELDS) == incident_fields(before, *INCIDENT_FIELDS)
+    assert incident_fields(restored, *INCIDENT_FIELDS) == migrated_incident_fields(before, *INCIDENT_FIELDS)
     assert_same_data(restored, before)
     assert restored["table"]["good"] == before["table"]["good"]
     assert receivers(sent(stack, before), "trigger", ids["books"]).count("library") == 1

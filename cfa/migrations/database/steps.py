@@ -7,6 +7,7 @@ Every change must leave today's rows alone. A new file and a repaired one have v
 standby's copy has the version of its peer.
 """
 
+import logging
 import sqlite3
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -20,6 +21,8 @@ from cfa.migrations.database.traffic_outages import move_traffic_outages
 from cfa.migrations.readers.incidents import upgrade_incident
 from cfa.state.transaction import transaction
 from cfa.state.version import VERSION, set_version, version_of
+
+logger = logging.getLogger("cfa")
 
 type Change = Callable[[sqlite3.Connection], None]
 
@@ -50,6 +53,7 @@ def migrate(database: sqlite3.Connection, config: CfaConfig) -> None:
         )
     for version, changes in _steps(config).items():
         if version > found:
+            logger.info("bringing the alarm engine's database to version %d", version)
             with transaction(database):
                 for change in changes:
                     change(database)

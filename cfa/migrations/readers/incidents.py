@@ -64,14 +64,13 @@ def _upgrade_triaged(triaged: Stored) -> None:
     triaged.setdefault("amended", []).extend(msgspec.to_builtins(_amended_entries(triaged, incident)))
     # Snapshots up to version 12 have one status for the whole incident, and not one for each alert.
     if not triaged.get("alerts"):
-        with_status = replace(
-            incident,
-            paged_at=triaged.get("told_at") if incident.paged_at else None,
-            acknowledged_at=triaged.get("acknowledged_at"),
-            acknowledged_by=triaged.get("acknowledged_by"),
-            muted_by=tuple(triaged.get("muted_by", ())),
-        )
-        triaged["alerts"] = msgspec.to_builtins(alerts_of(with_status))
+        status = {
+            "paged_at": triaged.get("told_at") if incident.paged_at else None,
+            "acknowledged_at": triaged.get("acknowledged_at"),
+            "acknowledged_by": triaged.get("acknowledged_by"),
+            "muted_by": triaged.get("muted_by", ()),
+        }
+        triaged["alerts"] = msgspec.to_builtins(alerts_of(msgspec.convert(triaged["incident"] | status, Incident)))
 
 
 def _amended_entries(triaged: Stored, incident: Incident) -> list[TimelineEntry]:

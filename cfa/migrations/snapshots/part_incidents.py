@@ -82,7 +82,7 @@ def _to_alert(evaluator: EvaluatorState, old: CounterAlert, service: str, counte
     rule.alert = rule.alert or Alert(
         service=service,
         kind="outage" if is_page else "standing",
-        started_at=old.since,
+        started_at=old.incident.first_failure_at,
         severity=old.incident.severity,
         state=AlertState.FIRING,
         has_fired=True,

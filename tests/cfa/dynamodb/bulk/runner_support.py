@@ -3,11 +3,13 @@
 import asyncio
 import contextlib
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
+from cfa.config import CfaConfig
 from cfa.delivery.committing.commit import Committer
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
@@ -15,6 +17,7 @@ from cfa.detectors.tables_and_latency.views import table_view
 from cfa.dynamodb.bulk.runner import CounterPipeline
 from cfa.dynamodb.bulk.source import Entry
 from cfa.feeds.port import FeedGap
+from cfa.migrations.database.steps import migrate
 from cfa.state.database import EngineDatabase
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import Frame, Increments
@@ -81,6 +84,7 @@ async def run_pipeline(
 ) -> CounterPipeline:
     """Run the bulk runner once, until the feed ends or it crashes."""
     with EngineDatabase(folder / "cfa.sqlite") as database:
+        database.migrate(partial(migrate, config=CfaConfig()))
         settings = ("local", Objective(0.9999, {}), 1.0, None)
         pipeline = await CounterPipeline.open(folder / "tables", database, collector, settings, committer_of(database))
         break_it(pipeline)
