@@ -7,7 +7,7 @@ import re
 from collections.abc import Sequence
 from datetime import UTC
 from email.message import Message
-from email.utils import parsedate_to_datetime
+from email.utils import formatdate, parsedate_to_datetime
 from http import cookiejar
 from types import SimpleNamespace
 from typing import Any, override
@@ -76,7 +76,7 @@ def _for_jar(attribute: str) -> str | None:
     try:
         date = parsedate_to_datetime(value)
         expires_at = date.replace(tzinfo=date.tzinfo or UTC).timestamp()
-        return f"Expires={cookiejar.time2netscape(max(expires_at, 1))}"
+        return f"Expires={formatdate(max(expires_at, 1), usegmt=True)}"
     except ValueError, OverflowError:
         return None
 

@@ -19,14 +19,15 @@ OLD_SLOTS = 64
 
 def upgrade_sections(state: Stored) -> None:
     """Convert the statistics, the rules, the jobs and the detectors for counts, in place."""
-    _upgrade_matrix(state["matrix"])
+    upgrade_matrix(state["matrix"])
     windows = state["windows"]
     if "blocks" not in windows:  # each ring was in one piece up to version 11
         windows["blocks"] = [[ring] for ring in windows.pop("rings")]
     state["evidence"].setdefault("failing", [])
     state["rules"]["durability"].setdefault("answered", {})
+    latest_host = max(state["heard_at"], key=state["heard_at"].get, default=None)
     for name in ("refused", "expiring", "stale"):
-        _upgrade_warnings(state["rules"][name], set(state["zones"].values()))
+        _upgrade_warnings(state["rules"][name], state["zones"].get(latest_host, ""))
     jobs = state["jobs"].get("jobs", {})
     for name, job in jobs.items():
         jobs[name] = upgrade_job(job)
@@ -39,7 +40,8 @@ def upgrade_sections(state: Stored) -> None:
         state["slow"] = {"places": [], "spells": [], "slow_services": {"open": [], "closed": []}} | state["slow"]
 
 
-def _upgrade_matrix(matrix: Stored) -> None:
+def upgrade_matrix(matrix: Stored) -> None:
+    """Turn the dense array of the latest minute's probes into rows by second."""
     matrix.setdefault("heard", {})
     if "slots" not in matrix:
         return
@@ -52,14 +54,13 @@ def _upgrade_matrix(matrix: Stored) -> None:
             matrix["rows"].append((second, pack(np.column_stack([cells, counts[cells]]))))
 
 
-def _upgrade_warnings(rule: Stored, locations: set[str]) -> None:
-    """Give a rule's warnings their locations. Up to version 11 they had none, so each counts for all of them."""
+def _upgrade_warnings(rule: Stored, location: str) -> None:
+    """Up to version 11, a rule's warnings had no location. Give them one whose next result will renew or end them."""
     without_location = rule.get("said") or rule.get("refused") or {}  # "refused" up to version 7
     by_check = rule.get("by_location") or {check: {"": warning} for check, warning in without_location.items()}
     for by_location in by_check.values():
         if "" in by_location:
-            warning = by_location.pop("")
-            by_location.update(dict.fromkeys(sorted(locations - by_location.keys()), warning))
+            by_location.setdefault(location, by_location.pop(""))
     rule["by_location"] = by_check
     rule.setdefault("answered", [])
     rule.setdefault("lapsed_of", [""] if rule.get("lapsed") else [])

@@ -9,6 +9,7 @@ from cfa.incidents.lifecycle import close_incident
 from cfa.messages.compose import describe_incident
 from cfa.messages.message import MessageContext
 from cfa.messages.traffic import how_requests_fail
+from cfa.migrations.readers.incidents import upgrade_incident
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.world import START
@@ -95,8 +96,10 @@ def test_a_log_that_stops_while_the_checks_pass_may_have_a_full_disk():
     assert "disk" not in step_of(replace(STOP, stop_kind="stop", sources=(FailedShare("servers", 0.0),)))
 
 
-def test_a_stop_of_an_older_release_keeps_its_advice():
-    assert step_of(STOP) == "try it from outside; check DNS, the CDN, the certificate and the load balancer"
+def test_a_stop_of_an_older_release_becomes_one_of_the_kind_stop():
+    affected = {"down_since": 0.0, "traffic": {"stopped_per_minute": 600.0}}
+    upgrade_incident({"source": "checks", "affected": [affected]})
+    assert affected["traffic"]["stop_kind"] == "stop"
 
 
 def test_services_whose_requests_go_missing_in_different_ways_do_not_share_the_words_of_one():

@@ -4,8 +4,9 @@ import msgspec
 import numpy as np
 
 from cfa.config import CfaConfig
+from cfa.migrations.snapshots.sections import OLD_SLOTS, upgrade_matrix
 from cfa.statistics import intake
-from cfa.statistics.matrix import LATENCY, OLD_SLOTS, StatusMatrix
+from cfa.statistics.matrix import LATENCY, StatusMatrix
 from cfa.statistics.packing import pack
 from cfa.statistics.windows import RollingWindows
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
@@ -66,5 +67,7 @@ def test_the_dense_matrix_of_an_older_snapshot_is_read():
         1,
     )
     matrix, cell = StatusMatrix(), ["az1", "shop", "check", "fresh"]
-    matrix.load({"cells": [cell], "last_at": [START], "second": START, "slots": pack(slots)})
+    stored = {"cells": [cell], "last_at": [START], "second": START, "slots": pack(slots)}
+    upgrade_matrix(stored)
+    matrix.load(stored)
     assert [(row["good"], row["bad"]) for row in matrix.view(START, 0.001)] == [(7, 2)]
