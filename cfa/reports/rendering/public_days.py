@@ -50,7 +50,7 @@ class Picture(NamedTuple):
 def picture_of(report: Report, line: ServiceUptime) -> Picture | None:
     """Return a line's days, or None if the report does not say which of them were watched or down."""
     contract = report.contract
-    if contract is None or line.unwatched is None or report.span.unit == "day":
+    if contract is None or line.unwatched is None or not report.proof or report.span.unit == "day":
         return None
     counted = counted_time(contract.counting, contract.counted_from, report.counted_until, report.time_zone).spans
     periods = report.span.days()
