@@ -138,7 +138,8 @@ def config_with_engine_folder(stack: Path, folder: Path) -> None:
 def test_jobs_and_test_pages_are_named_but_not_missed(stack: Path, tmp_path: Path) -> None:
     shutil.copytree(stack / "cfa", tmp_path / "cfa")
     config_with_engine_folder(stack, tmp_path)
-    job, test_page = paged_incident("i-job", source=DetectorKind.JOB), paged_incident("t-1", category="fire_drill")
+    job = paged_incident("i-job", source=DetectorKind.JOB, services=("nightly",))
+    test_page = paged_incident("t-1", category="fire_drill")
     store(tmp_path / "cfa" / "cfa.sqlite", job, test_page)
     status, out = run(tmp_path, *SPAN)
     assert status == 0
