@@ -23,13 +23,17 @@ from tests.collector.samples import make_batch, make_health
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Route:
-    """One fuzzed route. ``valid`` returns an acceptable body for a growing sequence number."""
+    """One fuzzed route. ``valid`` returns an acceptable body for a growing sequence number.
+
+    ``opening``: the bodies that are sent before any attack.
+    """
 
     path: str
     valid: Callable[[random.Random, int], bytes]
     kind: str = "application/json"
     encoding: str | None = None
     refused: str | None = None
+    opening: tuple[bytes, ...] = ()
 
 
 def batch(rng: random.Random, number: int) -> bytes:
@@ -68,11 +72,15 @@ def remote_write(rng: random.Random, _number: int) -> bytes:
     return pa.compress(message.request([(labels, points)]), codec="snappy", asbytes=True)
 
 
+DEFINITIONS = {host: frames.names(host, range(8)) for host in ("az1-fuzz-1", "az2-fuzz-1", "az3-fuzz-1")}
+"""Each sender's series. The first definition of a number stands, so these must arrive before a mutated copy does."""
+
+
 def counters(rng: random.Random, _number: int) -> bytes:
-    """Return a frame of bulk counters: either series definitions, or counts, which get 409 until they are defined."""
-    host = f"az{rng.randint(1, 3)}-fuzz-1"
+    """Return a frame of bulk counters: either series definitions or counts."""
+    host = rng.choice(list(DEFINITIONS))
     if rng.random() < 0.5:
-        return frames.names(host, range(8))
+        return DEFINITIONS[host]
     return frames.counts(host, rng.randint(1, 200), int(time.time()), {"success": {0: 3, 5: 1}, "timeout": {2: 1}})
 
 
@@ -97,7 +105,11 @@ def packed_log_lines(rng: random.Random, number: int) -> bytes:
 ROUTES: tuple[Route, ...] = (
     Route(path="/v1/batches", valid=batch, refused="collector_refused_total"),
     Route(
-        path="/v1/counters", valid=counters, kind="application/octet-stream", refused="collector_counters_refused_total"
+        path="/v1/counters",
+        valid=counters,
+        kind="application/octet-stream",
+        refused="collector_counters_refused_total",
+        opening=tuple(DEFINITIONS.values()),
     ),
     Route(path="/v1/otlp/v1/metrics", valid=otlp),
     Route(path="/v1/otlp/v1/metrics", valid=otlp_protobuf, kind="application/x-protobuf"),

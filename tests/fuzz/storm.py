@@ -128,9 +128,14 @@ async def _open(port: int, routes: tuple[Route, ...]) -> tuple[Route, ...]:
     found = []
     async with aiohttp.ClientSession(headers={"Authorization": f"Bearer {TOKEN}"}) as session:
         for route in routes:
-            async with session.post(f"http://127.0.0.1:{port}{route.path}", data=b"") as answer:
-                if answer.status != 404:
-                    found.append(route)
+            url = f"http://127.0.0.1:{port}{route.path}"
+            async with session.post(url, data=b"") as answer:
+                if answer.status == 404:
+                    continue
+            found.append(route)
+            for body in route.opening:
+                async with session.post(url, data=body, headers={"Content-Type": route.kind}) as answer:
+                    answer.raise_for_status()
     return tuple(found)
 
 
