@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from functools import cache, partial
-from time import monotonic
+from time import monotonic, time
 
 from canary.client.attempt import AttemptRequest
 from canary.client.classify import failed
@@ -282,7 +282,7 @@ class Requester:
                 endpoint = _endpoint(self._name, target, configured_ips)
                 same_ip, _ = host_and_port(home_address, 0)
                 address = format_address(same_ip, target.port)
-        message = session.with_cookies(message)
+        message = session.with_cookies(message, time())
         session.sent.append(message)
         attempt = AttemptRequest(
             endpoint,
@@ -298,7 +298,7 @@ class Requester:
         if trace.address:
             session.addresses.setdefault(target.origin, trace.address)
         if lines := trace.header_values("set-cookie"):
-            session.cookies.store(lines, cookie_target(message))
+            session.cookies.store(lines, cookie_target(message), time())
         return trace
 
     async def _token(self, probe: Probe, deadline: float) -> str | Trace:

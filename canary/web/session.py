@@ -1,4 +1,4 @@
-"""The state that the requests of one attempt share: cookies, kept values, addresses and secrets (shell)."""
+"""The state that the requests of one attempt share: cookies, kept values, addresses and secrets (pure)."""
 
 from dataclasses import dataclass, field, replace
 
@@ -22,17 +22,16 @@ class Session:
     known_secrets: list[str] = field(default_factory=list)
     """Secrets that cannot be read from the requests, such as a password before its encoding, and kept values."""
 
-    def with_cookies(self, message: Message) -> Message:
+    def with_cookies(self, message: Message, now: float) -> Message:
         """Return the request with its cookies. They replace those of the same name in a configured header."""
-        # The first request has no cookies, and most probes make no other.
-        cookies = self.cookies.for_request(cookie_target(message)) if self.sent else ()
+        cookies = self.cookies.for_request(cookie_target(message), now) if self.cookies else ()
         if not cookies:
             return message
-        names = {cookie.partition("=")[0] for cookie in cookies}
+        names = {name for name, _ in cookies}
         configured = (pair.strip() for pair in (message.header("cookie") or "").split(";"))
         pairs = [pair for pair in configured if pair and pair.partition("=")[0] not in names]
         # Headers were read as Latin-1, and a cookie must go back as the same bytes.
-        pairs += [cookie.encode("latin-1").decode(errors="surrogateescape") for cookie in cookies]
+        pairs += [f"{name}={value}".encode("latin-1").decode(errors="surrogateescape") for name, value in cookies]
         return message.with_headers({"Cookie": "; ".join(pairs)})
 
     def keep(self, name: str, value: object) -> None:

@@ -23,8 +23,8 @@ def unpacked(body, coding="gzip"):
 
 def kept(lines):
     jar, target = CookieJar(), split_url("http://shop.test/")
-    jar.store(lines, target)
-    return len(jar.for_request(target))
+    jar.store(lines, target, time.time())
+    return len(jar.for_request(target, time.time()))
 
 bomb = gzip.compress(bytes(16 * MIB)) * 60
 resource.setrlimit(resource.RLIMIT_AS, (256 * MIB, 256 * MIB))
