@@ -12,7 +12,7 @@ from cfa.state.columns import key_columns
 
 PROGRESS_SECONDS = 2.0
 
-logger = logging.getLogger("cfa")
+logger = logging.getLogger("cfa.migrations")
 
 
 def rewrite_bodies(database: sqlite3.Connection, table: str, upgrade: Callable[[dict[str, Any]], None]) -> None:

@@ -22,7 +22,7 @@ from cfa.migrations.readers.incidents import upgrade_incident
 from cfa.state.transaction import transaction
 from cfa.state.version import VERSION, set_version, version_of
 
-logger = logging.getLogger("cfa")
+logger = logging.getLogger("cfa.migrations")
 
 type Change = Callable[[sqlite3.Connection], None]
 

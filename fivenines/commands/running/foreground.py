@@ -5,12 +5,14 @@ On a terminal it shows a live status table; otherwise it prints a line whenever 
 
 import asyncio
 import contextlib
+import logging
 import signal
 import sys
 import time
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
+from typing import override
 
 import typer
 
@@ -30,6 +32,14 @@ lazy from fivenines.embedded.auto_reload import AutoReload
 def print_progress(line: str) -> None:
     """Print a progress message on standard error."""
     typer.echo(f"fivenines: {line}", err=True)
+
+
+class _MigrationProgress(logging.Handler):
+    """Prints how far a long migration is. Probing starts meanwhile, so the welcome alone would promise too much."""
+
+    @override
+    def emit(self, record: logging.LogRecord) -> None:
+        print_progress(f"{record.getMessage()}; pages wait until that is done")
 
 
 def make_reloader(path: Path | None, state_dir: Path | None, *, auto_reload: bool = False) -> Reloader:
@@ -66,6 +76,7 @@ async def run_in_foreground[Running](
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(signal_number, on_signal)
     reloader.catch_sighup()
+    logging.getLogger("cfa.migrations").addHandler(_MigrationProgress(logging.WARNING))
     since = time.time()
     supervision = Supervision("up", reloader.config.state_dir)
 
