@@ -154,7 +154,14 @@ class Deployment:
         before = self.recorded(service)
         until(lambda: all(self.recorded(service)[name] > before[name] + 1 for name in LOCATIONS))
         until(lambda: all(row["state"] == "ok" for row in self.get(8082, "/v1/locations")["locations"]))
-        until(lambda: all(incident["state"] == "closed" for incident in self.incidents()))
+        try:
+            until(lambda: not self.open_titles())
+        finally:
+            print(f"open incidents: {self.open_titles()}")
+
+    def open_titles(self) -> list[str]:
+        """Return the titles of the incidents that are not closed."""
+        return [incident["title"] for incident in self.incidents() if incident["state"] != "closed"]
 
     def wait_for_ticket(self, *words: str) -> None:
         """Wait for one new ticket, whose title has these words."""
