@@ -30,7 +30,9 @@ WAITING_BATCHES_MAX = 64
 WAITING_BYTES_MAX = 32 * 1024 * 1024
 KEYS_MAX = 10_000
 _KEY = "key "
-"""The latest batches with an ``Idempotency-Key`` have a bookmark each, whose name begins with this."""
+"""The latest batches have a bookmark each, whose name begins with this."""
+DISTINCTIVE_LINES = 10
+"""A batch without an ``Idempotency-Key`` is remembered from this size. A smaller one may recur by chance."""
 
 
 class TooManyBatchesError(Exception):
@@ -91,7 +93,7 @@ class PushedLog:
         return self.source.state(self._past.notes(), is_reading_past=is_reading_past, progress=progress)
 
     async def push(self, body: bytes, key: str | None, shipper: str) -> Counted | None:
-        """Return a batch's result once it is stored, or None if it was stored earlier with the same ``key``.
+        """Return a batch's result once it is stored, or None if it was stored earlier.
 
         Raises :class:`TooManyBatchesError` or :class:`~collector.logs.files.LogFileError`, having stored nothing.
         """
@@ -146,7 +148,7 @@ class PushedLog:
             batch.result.set_result(result)
 
     async def _count(self, body: bytes, key: str | None = None, shipper: str = "") -> Counted | LogFileError | None:
-        name = _name_of(body, key) if key else None
+        name = _name_of(body, key or shipper)
         if name in self.source.bookmarks:
             return None
         try:
@@ -156,12 +158,13 @@ class PushedLog:
         except LogFileError as error:
             self.source.fail(error)
             return error
-        await self.source.store(counted.with_bookmarks(self._keys.add(name) if name else ()))
+        is_distinctive = bool(key) or counted.lines >= DISTINCTIVE_LINES
+        await self.source.store(counted.with_bookmarks(self._keys.add(name) if is_distinctive else ()))
         return counted
 
 
-def _name_of(body: bytes, key: str) -> str:
+def _name_of(body: bytes, key_or_shipper: str) -> str:
     """Return a batch's identity. It includes the lines, so that a key which never changes hides no outage."""
-    digest = hashlib.sha256(ascii(key).encode())
+    digest = hashlib.sha256(ascii(key_or_shipper).encode())
     digest.update(body)
     return _KEY + digest.hexdigest()[:32]

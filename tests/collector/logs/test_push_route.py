@@ -119,6 +119,21 @@ async def test_a_repeated_batch_counts_once_across_a_kill_and_a_rename(collector
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("size", "second_shipper", "times"), [(10, "web1", 1), (10, "web2", 2), (9, "web1", 2)], ids=str
+)
+async def test_without_a_key_a_shippers_repeated_batch_counts_once_unless_it_is_small(
+    collector, size, second_shipper, times
+):
+    body = batch("a " * size)
+    async with collector(run=process) as client:
+        await post(client, body, to="shop?from=web1")
+    async with collector() as client:
+        await post(client, gzip.compress(body), GZIP, to=f"shop?from={second_shipper}")
+        assert await stored(client) == {"shop/a": size * times}
+
+
+@pytest.mark.slow
 async def test_only_the_latest_keys_are_remembered(collector, monkeypatch):
     monkeypatch.setattr(pushed_log, "KEYS_MAX", 2)
     body = batch("a")
