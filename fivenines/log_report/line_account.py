@@ -70,6 +70,8 @@ def remarks(reading: LogReading, period: Period, zone: str, now: float) -> Itera
     """Yield notes on files and requests that were left out, and on the time ``zone`` of times without an offset."""
     for copy, original in reading.files.copies.items():
         yield f"{copy} is not counted, because its lines are in {original} too."
+    for overlap in reading.overlaps:
+        yield f"{overlap.path} repeats {overlap.requests:,} lines of {overlap.original}, which count once."
     if reading.judge.has_local_times:
         yield f"The log's times have no offset, and are taken to be in {zone}. Set that with --time-zone."
     yield from _left_out_by_time(reading, period, now)
@@ -101,8 +103,6 @@ def caveats(reading: LogReading, period: Period) -> Iterator[str]:
             "Any failures in the lost lines are not counted."
         )
     yield from describe_gaps(reading.servers.gaps(), span, period.zone)
-    for path, original, lines in reading.overlaps.repeated(period):
-        yield f"{path} repeats {lines:,} lines of {original}, so they count twice. Give --log each line only once."
     services = [name for name, times in reading.compose_services.items() if _count_in(period, times)]
     if len(services) > 1:
         yield (

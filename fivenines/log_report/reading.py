@@ -1,7 +1,7 @@
 """Read whole log files, and refuse those from which a report would mislead (shell)."""
 
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures.process import BrokenProcessPool
 from datetime import tzinfo
 from itertools import groupby
@@ -21,8 +21,9 @@ from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.tally import Tally
 from collector.logs.verdicts import COUNTED, FAILURES, Verdict, have_verdict
 from collector.logs.whole_log import WholeLog
-from fivenines.log_report.file_texts import Overlaps, are_quickly_read_again, noting_damage, read_text
+from fivenines.log_report.file_texts import are_small, noting_damage, read_text
 from fivenines.log_report.kind_tally import KindTally
+from fivenines.log_report.overlaps import Overlap, OverlapFinder, without_repeats
 from fivenines.log_report.parallel import parse_in_order
 from fivenines.log_report.possible_failures import PossibleFailures
 from fivenines.log_report.refusal.excerpt import Excerpt
@@ -48,13 +49,21 @@ class LogReading(WholeLog):
     The base class keeps the ``tally`` of the lines' verdicts and the ``sums`` of the requests. This class adds the
     failures by route (``routes``) and by doubtful kind (``kinds``). ``log`` has the settings by which the lines count.
     ``zone`` is the time zone of times without an offset. ``period`` limits only ``routes`` and ``samples``.
+    The repeated lines of the ``overlaps`` are passed over. Only an earlier reading can have found those.
     """
 
-    def __init__(self, log: LoggedRequests, zone: tzinfo, files: FoundFiles, period: Period | None = None) -> None:
+    def __init__(
+        self,
+        log: LoggedRequests,
+        zone: tzinfo,
+        files: FoundFiles,
+        period: Period | None = None,
+        overlaps: Sequence[Overlap] = (),
+    ) -> None:
         super().__init__(Judge(log))
         self._log = log
         self._zone = zone
-        self.is_small = are_quickly_read_again(files.paths)
+        self.is_small = are_small(files.paths)
         """True if it takes little time to read every line's path, and to read the files again."""
         self._fields = tuple(dict.fromkeys((*self.judge.fields, *ROUTE_FIELDS))) if self.is_small else self.judge.fields
         self._parser = LogParser(self.judge.fields, log.format)
@@ -73,7 +82,8 @@ class LogReading(WholeLog):
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
         self.damaged: set[Path] = set()
-        self.overlaps = Overlaps()
+        self.overlaps = overlaps
+        self.overlap_finder = OverlapFinder(self._parser.formats)
         self.compose_services = defaultdict[str, list[NDArray[np.float64]]](list)
         """The names with which ``docker compose logs`` has prefixed requests, each with the intervals of its blocks."""
         self.former_route_times: list[NDArray[np.float64]] = []
@@ -121,9 +131,10 @@ class LogReading(WholeLog):
         done_bytes = 0
         for path, size in sizes.items():
             stream = Stream(self._parser.formats)
+            overlaps = [each for each in self.overlaps if each.path == path]
             for text, position in read_text(path, noting_damage(path, self.damaged)):
                 for block in stream.blocks(text):
-                    yield path, block
+                    yield path, without_repeats(block, overlaps)
                 if not has_pipe:
                     show_progress((done_bytes + position) / all_bytes)
             yield path, stream.finish()
@@ -160,7 +171,7 @@ class LogReading(WholeLog):
             judged = reader.judge(parsed, valid)
             self.add(judged, path)
             times = np.concatenate([np.empty(0), *(requests.ended_at for _, requests in judged.requests)])
-            self.overlaps.add(path, times)
+            self.overlap_finder.add(path, times)
             self._keep_sample(block, times)
             for service in parsed.services - {""}:
                 self.compose_services[service] += [

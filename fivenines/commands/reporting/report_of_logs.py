@@ -18,6 +18,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, partial
+from pathlib import Path
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
@@ -52,8 +53,10 @@ from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement
 from fivenines.log_report.doubt_wording import UNTRIED, describe_doubt, remedy_for
+from fivenines.log_report.file_texts import can_be_read_again
 from fivenines.log_report.intervals import Intervals
 from fivenines.log_report.line_account import account_in_sentences, account_of_lines, caveats, remarks
+from fivenines.log_report.overlaps import Overlap
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.record import GivenTime, watched_time
 from fivenines.log_report.refusal.excerpt import Excerpt
@@ -295,10 +298,25 @@ def _as_config(options: LogOptions) -> Config:
 def _read(options: LogOptions, config: Config, chosen: Period | None, now: float) -> LogReading:
     (log,) = config.collector.logs
     try:
+        files = find_files(options.files)
+        new_reading = partial(LogReading, log, ZoneInfo(config.cfa.report_zone), files, chosen)
+        reading = new_reading()
         with progress_bar("Reading the logs") as show_progress:
-            reading = LogReading(log, ZoneInfo(config.cfa.report_zone), find_files(options.files), chosen)
             reading.read(now, show_progress)
+        if overlaps := list(reading.overlap_finder.find()):
+            _require_no_pipe(files.paths, overlaps[0])
+            reading = new_reading(overlaps)
+            with progress_bar("Reading the logs again, without repeated lines") as show_progress:
+                reading.read(now, show_progress)
     except LogFileError as error:
         raise ValueError(str(error)) from error
     typer.echo("\n".join(account_of_lines(reading)), err=True)
     return reading
+
+
+def _require_no_pipe(paths: Sequence[Path], overlap: Overlap) -> None:
+    if not all(map(can_be_read_again, paths)):
+        raise ValueError(
+            f"{overlap.path} repeats {overlap.requests:,} lines of {overlap.original}. To count them once, all logs are "
+            "read twice, which a pipe does not allow. Save its lines in a file, and name that."
+        )

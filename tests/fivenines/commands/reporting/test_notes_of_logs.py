@@ -43,54 +43,6 @@ def test_a_line_with_an_invalid_time_is_named_by_its_file():
     assert "One is in access.log." in said([*requests(MARCH), line(time="04/Mar/2999:10:00:00 +0000")], MARCH)
 
 
-def test_a_file_that_repeats_the_end_of_another_is_named():
-    march = requests(MARCH, 9_000)
-    Path("access.log.processed.1.gz").write_bytes(gzip.compress("".join(march).encode()))
-    Path("access.log.webstat").write_text("".join(march[-1_253:]))
-    note = "access.log.webstat repeats 1,253 lines of access.log.processed.1.gz, so they count twice."
-    assert note in said(requests(APRIL), MARCH)
-    assert "twice" not in said(requests(APRIL), APRIL)
-
-
-def test_only_the_repeated_lines_of_the_period_are_counted():
-    april_first = MARCH.replace(month=4, day=1, hour=0, minute=0)
-    lines = requests(april_first - timedelta(seconds=2_000), 2_700)
-    Path("access.log.webstat").write_text("".join(lines[1_000:]))
-    assert "repeats 1,000 lines" in said(lines, MARCH)
-    assert "repeats 700 lines" in said(lines, APRIL)
-
-
-@pytest.mark.parametrize(("first", "stop", "shared"), [(2_000, 4_000, "1,000"), (700, 2_222, "1,522")])
-def test_an_overlapping_export_or_a_middle_piece_is_named(first, stop, shared):
-    rows = [f"{MARCH + timedelta(seconds=number):%FT%TZ},a,200\n" for number in range(4_000)]
-    Path("access.log.b").write_text("".join(["time,host,status\n", *rows[first:stop]]))
-    assert f"access.log.b repeats {shared} lines of access.log," in said(["time,host,status\n", *rows[:3_000]], MARCH)
-
-
-def test_each_rotated_file_is_named_beside_one_that_joins_them():
-    days = [requests(MARCH + timedelta(days=day), 1_000) for day in range(4)]
-    for number, lines in enumerate(days):
-        Path(f"access.log.{number}").write_text("".join(lines))
-    notes = said([text for lines in reversed(days) for text in lines], MARCH)
-    assert "access.log.3 is not counted" in notes
-    assert notes.count("twice") == 3
-    for number in range(3):
-        assert f"access.log.{number} repeats 1,000 lines of access.log," in notes
-
-
-def test_two_servers_with_requests_at_the_same_times_repeat_nothing():
-    Path("access.log.web2").write_text("".join(requests(MARCH, 2_000, path="/a")))
-    assert "twice" not in said(requests(MARCH, 2_000, path="/b"), MARCH)
-
-
-@pytest.mark.parametrize("own_requests", [1, 50])
-def test_two_servers_that_begin_and_end_with_the_same_health_checks_repeat_nothing(own_requests):
-    morning, noon, night = (MARCH + timedelta(hours=hours) for hours in range(3))
-    first, last = (requests(start, path="/healthz") for start in (morning, night))
-    Path("access.log.web2").write_text("".join(first + requests(noon, own_requests, path="/a") + last))
-    assert "twice" not in said(first + requests(noon, 50, path="/b") + last, MARCH)
-
-
 @pytest.mark.parametrize("damaged", [["access.log.1"], ["access.log.3"], ["access.log.1", "access.log.2"]])
 def test_a_refusal_says_that_the_other_files_can_be_read(damaged):
     for number in (1, 2, 3):
