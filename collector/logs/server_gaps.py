@@ -5,6 +5,7 @@ The sums of all servers do not show that. Such a gap changes no figure, and is o
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import combinations
 from pathlib import PurePath
 from typing import NamedTuple
 
@@ -49,12 +50,9 @@ class ServerLines:
 
     def gaps(self) -> list[ServerGap]:
         """Return the gaps of all servers. One that was added or retired has none before its first line or after its last."""
-        blocks_by_server: defaultdict[PurePath, list[Ints]] = defaultdict(list)
-        for file, blocks in self._by_file.items():
-            blocks_by_server[server_of(file)] += blocks
-        if len(blocks_by_server) <= 1:
+        intervals_by_server = self._intervals_by_server()
+        if len(intervals_by_server) <= 1:
             return []
-        intervals_by_server = {server: np.unique(np.concatenate(blocks)) for server, blocks in blocks_by_server.items()}
         hours_by_server = {
             server: np.unique(intervals // INTERVALS_PER_HOUR) for server, intervals in intervals_by_server.items()
         }
@@ -71,6 +69,22 @@ class ServerLines:
                 span = _silence_at(missing[0] * INTERVALS_PER_HOUR, intervals)
                 gaps.append(ServerGap(short_name(server, intervals_by_server), span))
         return gaps
+
+    def side_by_side(self) -> list[str]:
+        """Return the names of the servers whose lines reach into the time of another."""
+        by_server = self._intervals_by_server()
+        concurrent = set()
+        for (one, own), (other, others) in combinations(by_server.items(), 2):
+            # Files that follow each other may share the interval in which one ends and the next begins.
+            if own[0] < others[-1] and others[0] < own[-1]:
+                concurrent |= {one, other}
+        return sorted(short_name(server, by_server) for server in concurrent)
+
+    def _intervals_by_server(self) -> dict[PurePath, Ints]:
+        blocks_by_server: defaultdict[PurePath, list[Ints]] = defaultdict(list)
+        for file, blocks in self._by_file.items():
+            blocks_by_server[server_of(file)] += blocks
+        return {server: np.unique(np.concatenate(blocks)) for server, blocks in blocks_by_server.items()}
 
 
 def _missing_hours(hours: Ints, has_lines: NDArray[np.bool_]) -> Iterator[Ints]:

@@ -66,6 +66,7 @@ from fivenines.log_report.statements import statements_of
 from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
 from fivenines.log_report.terms import default_period
 from fivenines_core.model.contracts import Customer, Sla
+from fivenines_core.model.formatting import join_first_names
 from fivenines_core.model.gap_wording import named_gaps
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.spans import union
@@ -188,6 +189,7 @@ def _judge_by_sla(settings: CfaConfig, sla: Sla, period_in: PeriodIn, options: L
     given = read_given_times(options, zone)
     reading = _read(options, config, chosen, now)
     log = _counted(reading, config, given, settings.customers)
+    _require_one_service(sla, reading)
     period = chosen or default_period(log, sla.every, zone, now)
     _require_requests_in(period, reading)
     with spinner("Computing the report"):
@@ -222,6 +224,17 @@ def _counted(
         given=given,
         real_parts=reading.real_parts,
     )
+
+
+def _require_one_service(sla: Sla, reading: LogReading) -> None:
+    """Refuse to add up logs that a combined contract may judge apart, since a busy service would hide a small one."""
+    if sla.combined and (logs := reading.servers.side_by_side()):
+        raise ValueError(
+            f"the SLA {sla.name} is combined, so it judges each service by itself, but {join_first_names(logs)} may be "
+            "the logs of several services, whose requests would be added up.\n"
+            "If they are, give each service its log and a past in fivenines.yaml, and run: fivenines customers\n"
+            "If they are the servers of one service, use an SLA without combined."
+        )
 
 
 def _require_requests_in(period: Period, reading: LogReading) -> None:

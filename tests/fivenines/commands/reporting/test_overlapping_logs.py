@@ -81,3 +81,21 @@ def test_overlapping_files_beside_a_pipe_are_refused_by_name():
     assert result.exit_code == 2
     assert "b.log repeats 1,000 lines of a.log" in result.stderr
     assert not Path("reports").exists()
+
+
+@pytest.mark.parametrize(
+    ("name", "start", "is_combined", "is_refused"),
+    [
+        ("files.log", 1_000, True, True),
+        ("files.log", 1_000, False, False),
+        ("later.log", 2_000, True, False),
+        ("api.log.1", 1_000, True, False),
+    ],
+)
+def test_a_combined_contract_never_adds_up_logs_that_were_written_side_by_side(name, start, is_combined, is_refused):
+    Path("fivenines.yaml").write_text(f"slas: {{gold: {{target: 99.9 %, down_at: 5 %, combined: {is_combined}}}}}")
+    Path("api.log").write_text("".join(requests(MARCH, 2_000)))
+    Path(name).write_text("".join(requests(MARCH + timedelta(seconds=start), 10, status=503)))
+    result = CliRunner().invoke(cli.app, ["report", "--log", "*.log*", "--sla", "gold", "--format", "json"])
+    assert result.exit_code == (2 if is_refused else 0), result.output
+    assert ("api.log and files.log may be the logs of several services" in result.stderr) == is_refused
