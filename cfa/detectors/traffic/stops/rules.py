@@ -10,6 +10,7 @@ from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.stops import expectation
 from cfa.detectors.traffic.stops.shortfall import Shortfall
 from cfa.statistics.count_policy import TICK_SECONDS
+from fivenines_core.model.time_units import MINUTE_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.traffic import StopKind
 
@@ -57,7 +58,9 @@ def stop(shortfall: Shortfall, seconds: float, now: float) -> Missing | None:
     since = shortfall.fell_at(thresholds.KEPT_FRACTION * rate, now)
     if since > now - seconds:
         return None
-    is_serious = bool(expected) and not expectation.may_begin_day_off(flow.volume, now)
+    # Requests that new settings leave out, such as health checks, go missing too.
+    may_be_left_out = since <= shortfall.source.counting_changed_at + MINUTE_SECONDS
+    is_serious = bool(expected) and not may_be_left_out and not expectation.may_begin_day_off(flow.volume, now)
     # If the requests are being refused, that makes the more helpful message. The rule for refusals waits for the
     # counts and may be a tick behind, so it is asked here with half the time.
     if refused := refusal(shortfall, seconds / 2, now):

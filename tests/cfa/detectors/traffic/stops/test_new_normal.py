@@ -82,3 +82,16 @@ def test_after_an_outage_under_the_page_for_a_stop_messages_speak_of_the_stop_ag
     latest = story.text(story.serve(400, FALLEN).to()[-1])
     assert "most requests have stopped" in latest
     assert "requests fail" not in latest
+
+
+@pytest.mark.parametrize(("seconds_later", "heading"), [(0, "TICKET"), (120, "PAGE")])
+def test_requests_that_go_missing_with_new_settings_are_only_a_ticket(seconds_later, heading):
+    story = TenantsStory()
+    story.restart({"api": {"counters": COUNTED | {"excluded": 'route="/health"'}}})
+    assert story.serve(seconds_later).serve(4_500, FALLEN).headings() == [heading]
+
+
+def test_a_stop_after_requests_were_left_out_still_pages():
+    story = TenantsStory()
+    story.restart({"api": {"counters": COUNTED | {"excluded": 'route="/health"'}}})
+    assert story.serve(900, FALLEN).serve(240, get(0, TENANTS)).headings()[-1] == "PAGE"
