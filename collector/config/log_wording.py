@@ -43,3 +43,7 @@ def _failures_in_log(log: LoggedRequests, tenants: Collection[str]) -> Iterator[
         yield f"A request that was rejected (status 4xx) is a success if {condition}, and is otherwise left out."
     else:
         yield "Other requests that were rejected (status 4xx) are left out."
+    if log.wanted_health_checks:
+        yield f"A health check is left out, unless {in_words(log.wanted_health_checks, log, tenants)}."
+    else:
+        yield "Health checks are left out."

@@ -7,7 +7,8 @@ from typing import Annotated, Any
 from pydantic import AfterValidator, BeforeValidator, Field
 
 from collector.config.scrape import Matching, SortedRequests
-from collector.config.selector import validate_pattern
+from collector.config.selector import Matcher, format_matchers, matchers_in, validate_pattern
+from fivenines_core.model.health_checks import HEALTH_CHECKERS, LOGGED_MONITORING_PATH
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.settings import File, Holds, Public, Unset
 from fivenines_core.wire.series import target_name
@@ -97,3 +98,17 @@ class LoggedRequests(SortedRequests):
     def name(self) -> str:
         """The name of the log among the collector's targets."""
         return target_name(self.service, self.counted_by, "log")
+
+    @property
+    def wanted_health_checks(self) -> tuple[str, ...]:
+        """The conditions that name a health check, such as ``path="/health"``. Only such health checks count."""
+        matchers = filter(_names_a_health_check, matchers_in(self.total, self.bad, self.good))
+        return tuple(format_matchers((matcher,)) for matcher in matchers)
+
+
+def _names_a_health_check(matcher: Matcher) -> bool:
+    if matcher.operator not in ("=", "=~"):
+        return False
+    if matcher.label == "path":
+        return bool(LOGGED_MONITORING_PATH.fullmatch(matcher.value))
+    return matcher.label == "user_agent" and matcher.value.startswith(HEALTH_CHECKERS)

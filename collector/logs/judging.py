@@ -20,7 +20,7 @@ from collector.config.selector import match_any, matchers_in, parse_alternatives
 from collector.ingest.named_parts import NamedParts
 from collector.logs import backends
 from collector.logs.labels import VALUE_LENGTH_MAX, as_label
-from collector.logs.lines.columns import Column, ParsedLines
+from collector.logs.lines.columns import HEALTH_CHECK, Column, ParsedLines
 from collector.logs.lines.log_format import DURATION, FLAGS, METHOD, PATH, STATUS, USER_AGENT, Conventions
 from collector.logs.lines.notes import looks_like_a_failed_request
 from collector.logs.lines.wrappers import Unwrapped
@@ -71,8 +71,10 @@ class Judge:
         self._bad = parse_alternatives(settings.bad)
         self._good = parse_alternatives(settings.good)
         self._excluded = parse_alternatives(settings.excluded)
+        self._wanted_checks = parse_alternatives(settings.wanted_health_checks)
         tested = [each.label for each in matchers_in(settings.total, settings.bad, settings.good, settings.excluded)]
-        self._deciding = tuple(dict.fromkeys([STATUS, FLAGS, METHOD, *tested]))
+        deciding = tuple(dict.fromkeys([STATUS, FLAGS, METHOD, *tested]))
+        self._deciding = (*deciding, HEALTH_CHECK)
         """The fields that ``_verdict_and_status`` gets. It relies on the order of the first three."""
         self._named = NamedParts(settings.service, settings)
         self._time_limit = time_limit
@@ -90,7 +92,7 @@ class Judge:
         """The fields that the settings need, and that no line has had so far."""
         if settings.fails_after_seconds:
             self.absent_fields.add(DURATION)
-        self.fields = tuple(dict.fromkeys([USER_AGENT, *self._deciding, *backends.FIELDS, *sorted(self.absent_fields)]))
+        self.fields = tuple(dict.fromkeys([USER_AGENT, *deciding, *backends.FIELDS, *sorted(self.absent_fields)]))
         """The fields that the parser must read from each line."""
 
     @property
@@ -167,6 +169,8 @@ class Judge:
             return Verdict.OTHER_SERVICE
         if match_any(self._excluded, labels):
             return Verdict.EXCLUDED
+        if labels[HEALTH_CHECK] and not match_any(self._wanted_checks, labels):
+            return Verdict.HEALTH_CHECK
         if by_status is Verdict.CALLERS_FAULT and match_any(self._good, labels):
             by_status = Verdict.GOOD
         # Skip the conditions on a field that no line has had. If it is misspelt, no request would fail, or all would.

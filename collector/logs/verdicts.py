@@ -45,13 +45,14 @@ class Verdict(IntEnum):
     """It has no route for something that it last served longer ago."""
     NO_ROUTE = 18
     """It has no route for something that it has never served."""
+    HEALTH_CHECK = 19
 
 
 FAILURES = (Verdict.FAILED, Verdict.GAVE_UP, Verdict.GAVE_UP_UNTIMED, Verdict.TOO_SLOW, Verdict.LOST_ROUTE)
 COUNTED = (Verdict.GOOD, *FAILURES)
 NOT_SERVED = (Verdict.NO_BACKEND, Verdict.FORMER_ROUTE, Verdict.NO_ROUTE)
 """A success in a file that is read later may still turn these into failures."""
-LEFT_OUT = (Verdict.LEFT_AT_ONCE, Verdict.CALLERS_FAULT, Verdict.EXCLUDED, *NOT_SERVED)
+LEFT_OUT = (Verdict.LEFT_AT_ONCE, Verdict.CALLERS_FAULT, Verdict.EXCLUDED, Verdict.HEALTH_CHECK, *NOT_SERVED)
 """These are requests of the service's customers too, but neither good nor failed."""
 
 

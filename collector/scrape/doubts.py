@@ -33,12 +33,9 @@ from collector.scrape.statuses import (
     spelt_out,
     statuses_in,
 )
+from fivenines_core.model.health_checks import MONITORING_PATHS
 from fivenines_core.wire.categories import Outcome
 
-MONITORING_PATHS = (
-    "(/api)?(/v[0-9]+[-_/]|/-/|/)_?(health[yz]?|health[-_]?check|livez|readyz?|ping)(/(live|ready))?/?"
-    "|(/-)?/(metrics|prometheus)/?|/actuator(/.*)?"
-)
 _MONITORING_ROUTE = re.compile(
     rf"{MONITORING_PATHS}|prometheus-django-metrics|([\w.]+[.:])?health(z|_?check)|grpc\.health\.v1\.Health"
 )

@@ -148,6 +148,8 @@ def _counting_digests(collector: CollectorConfig) -> dict[str, dict[TrafficSourc
     for sources in (collector.customers.pushed_sources, collector.service_counters, collector.logs):
         for source in sources:
             settings = source.model_dump_json(include={"total", "excluded", "bad", "errors", "fails_after_seconds"})
+            if isinstance(source, LoggedRequests):
+                settings += repr(source.wanted_health_checks)
             by_service.setdefault(source.service, {})[source.counted_by] = sha256(settings.encode()).hexdigest()
     return by_service
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from collector.config.selector import Matcher, Matchers, format_matchers, match_all, parse_matchers, parse_selector
-from collector.scrape.doubts import MONITORING_PATHS, is_monitoring_listener
+from collector.scrape.doubts import is_monitoring_listener
 from collector.scrape.metrics_page import counter_names
 from collector.scrape.statuses import EXPORTED, possible_values
 from fivenines.guessing.known_programs import PROGRAMS
@@ -19,6 +19,7 @@ from fivenines.guessing.program import Metrics, Program, Samples, requests_in
 from fivenines.guessing.renamed_labels import with_renamed_labels
 from fivenines.guessing.unknown_programs import UNKNOWN, program_of
 from fivenines_core.model.grouping import group_by
+from fivenines_core.model.health_checks import MONITORING_PATHS
 from fivenines_core.wire.traffic import TrafficSource
 
 _JOB_LABELS = tuple(

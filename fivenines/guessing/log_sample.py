@@ -1,35 +1,29 @@
 """Judge some lines of a log as the collector would (pure)."""
 
-from collections import defaultdict
 from collections.abc import Iterable
 
 import numpy as np
 
 from collector.config.logs import LoggedRequests
 from collector.logs.judging import Judge, Requests, TimeLimit
-from collector.logs.lines.log_format import PATH, USER_AGENT
+from collector.logs.lines.log_format import USER_AGENT
 from collector.logs.lines.parsing import LogParser
 from collector.logs.part_places import PartPlaces
 from collector.logs.reader import JudgedBlock, StreamReader
 from collector.logs.readings import status_counts
 from collector.logs.tally import Tally
 from collector.logs.verdicts import COUNTED
-from fivenines.log_report.kind_tally import KindTally
+from fivenines.guessing.route_tally import ROUTE_FIELDS, RouteTally
 from fivenines.log_report.refusal.excerpt import Excerpt
-from fivenines.log_report.route_tally import ROUTE_FIELDS, RouteTally
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
-
-WINDOW_SECONDS = 600
-"""A sample knows in which windows of this length each path was called. A health check is called in most of them."""
 
 
 class LogSample:
     """Some lines of a log, and what they add up to.
 
-    ``tally`` counts the lines by their verdict. ``routes`` and ``kinds`` count the failures by route, and by doubtful
-    kind of request. ``windows_by_path`` and ``user_agents`` cover only the requests that count. They may hold personal
-    data, and must not be printed.
+    ``tally`` counts the lines by their verdict. ``routes`` counts the failures by route. ``user_agents`` are those of
+    the requests that count. They may hold personal data, and must not be printed.
     """
 
     def __init__(self, log: LoggedRequests, time_limit: TimeLimit) -> None:
@@ -38,8 +32,6 @@ class LogSample:
         self.tally = Tally()
         self.routes = RouteTally(log)
         self._parser = LogParser(tuple(dict.fromkeys([*self.judge.fields, *ROUTE_FIELDS])), log.format)
-        self.kinds = KindTally(log, self.judge.parts)
-        self.windows_by_path: defaultdict[str, set[int]] = defaultdict(set)
         self.user_agents: set[str] = set()
         self.file_warnings: list[str] = []
         self.excerpts: list[Excerpt] = []
@@ -66,14 +58,8 @@ class LogSample:
         for lines, requests in block.requests:
             self._requests.append(requests)
             self.routes.add(lines, requests)
-            self.kinds.add(lines, requests)
             is_counted = np.isin(requests.verdict, COUNTED)
-            counted = lines.where(is_counted)
-            paths = counted.columns[PATH]  # it has each distinct path once, in ``values``, and an index for each line
-            windows = (requests.ended_at[is_counted] // WINDOW_SECONDS).astype(int)
-            for index, window in set(zip(paths.indexes.tolist(), windows.tolist(), strict=True)):
-                self.windows_by_path[paths.values[index].partition("?")[0]].add(window)
-            self.user_agents |= set(counted.columns[USER_AGENT].values) - {"", "-"}
+            self.user_agents |= set(lines.columns[USER_AGENT].where(is_counted).values) - {"", "-"}
 
     @property
     def parts(self) -> int:

@@ -20,6 +20,7 @@ _LEFT_OUT = {
     Verdict.CALLERS_FAULT: "4xx",
     Verdict.LEFT_AT_ONCE: "the caller left within a second",
     Verdict.EXCLUDED: "excluded by a rule",
+    Verdict.HEALTH_CHECK: "health checks",
     Verdict.NO_REQUEST: "TCP connections, WebSockets or the proxy's own",
     Verdict.NO_BACKEND: "for no backend of HAProxy",
     Verdict.NO_ROUTE: "for no route of the proxy",

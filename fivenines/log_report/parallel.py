@@ -13,16 +13,15 @@ from functools import cache
 import msgspec
 
 from collector.logs.lines.formats import FormatSetting
+from collector.logs.lines.log_format import PATH
 from collector.logs.lines.parsing import LogParser, ParsedBlock
-from collector.logs.lines.second_look import SecondLook
 from collector.logs.lines.streams import Block
 from fivenines.log_report.possible_failures import PossibleFailures
-from fivenines.log_report.route_tally import ROUTE_FIELDS
 
 ALONE_CHARACTERS = 16_000_000
 """This process parses the first characters alone. A log of this size is done before others could have started."""
 FULLY_READ_CHARACTERS = 4_000_000
-"""In these first characters, every line is read with its path and its caller's address.
+"""In these first characters, every line is read with its path.
 
 After that, only possible failures and a sample of the other lines are. In a small log, that sample would be too small.
 """
@@ -37,8 +36,8 @@ def parse_in_order[Place](
 ) -> Iterator[tuple[Place, Block, ParsedBlock]]:
     """Parse the blocks in the format ``setting``, and yield each with its result.
 
-    A block's place, such as its file, is passed on unchanged. The ``fields`` are read from every line. The
-    ``ROUTE_FIELDS`` are also read from the log's first lines, and from those that ``failures`` marks.
+    A block's place, such as its file, is passed on unchanged. The ``fields`` are read from every line. The path
+    is also read from the log's first lines, and from those that ``failures`` marks.
     """
     processes = min(PROCESSES_MAX, _cores())
     encoded_setting = msgspec.json.encode(setting)  # a mapping cannot be the key of a cache
@@ -46,7 +45,7 @@ def parse_in_order[Place](
     remaining = iter(blocks)
     characters = 0
     for place, block in remaining:
-        wanted = (*fields, *ROUTE_FIELDS) if characters < FULLY_READ_CHARACTERS else fields
+        wanted = (*fields, PATH) if characters < FULLY_READ_CHARACTERS else fields
         yield place, block, _parse(block, wanted, encoded_setting, failures)
         characters += len(block.text)
         if characters > ALONE_CHARACTERS and processes > 1:
@@ -78,7 +77,7 @@ def _parse(block: Block, fields: tuple[str, ...], encoded_setting: bytes, failur
 
 @cache
 def _parser(fields: tuple[str, ...], encoded_setting: bytes, failures: PossibleFailures) -> LogParser:
-    return LogParser(fields, msgspec.json.decode(encoded_setting), SecondLook(ROUTE_FIELDS, failures.among))
+    return LogParser(fields, msgspec.json.decode(encoded_setting), failures.among)
 
 
 def _prepare_process() -> None:

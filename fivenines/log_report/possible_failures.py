@@ -13,7 +13,7 @@ from collector.logs.meanings import common_status
 from collector.logs.verdicts import FAILURES, verdict_of
 
 SAMPLED_EVERY = 199
-"""One in so many of the other lines is marked too, to show how many addresses there are."""
+"""One in so many of the other lines is marked too, to show which routes succeed."""
 
 
 class PossibleFailures(NamedTuple):

@@ -10,11 +10,11 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.reports.model.period import Period
 from collector.config.logs import LoggedRequests
 from collector.logs.files import FoundFiles, LogFileError
 from collector.logs.judging import Judge, Requests
 from collector.logs.lines.columns import ParsedLines
+from collector.logs.lines.log_format import PATH
 from collector.logs.lines.parsing import LogParser, ParsedBlock
 from collector.logs.lines.streams import Block, Stream
 from collector.logs.reader import StreamReader, ValidTimes
@@ -29,7 +29,6 @@ from fivenines.log_report.possible_failures import PossibleFailures
 from fivenines.log_report.refusal.excerpt import Excerpt
 from fivenines.log_report.refusal.explaining import as_options, explain
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
-from fivenines.log_report.route_tally import ROUTE_FIELDS, RouteTally
 from fivenines.log_report.unreadable_times import UnreadableTimes
 from fivenines_core.model.formatting import join_first_names
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -47,38 +46,28 @@ class LogReading(WholeLog):
     """Reads log ``files`` once, and holds all that a report needs from them.
 
     The base class keeps the ``tally`` of the lines' verdicts and the ``sums`` of the requests. This class adds the
-    failures by route (``routes``) and by doubtful kind (``kinds``). ``log`` has the settings by which the lines count.
-    ``zone`` is the time zone of times without an offset. ``period`` limits only ``routes`` and ``samples``.
-    The repeated lines of the ``overlaps`` are passed over. Only an earlier reading can have found those.
+    requests by host, route and user agent (``kinds``). ``log`` has the settings by which the lines count. ``zone`` is
+    the time zone of times without an offset. The repeated lines of the ``overlaps`` are passed over. Only an earlier
+    reading can have found those.
     """
 
-    def __init__(
-        self,
-        log: LoggedRequests,
-        zone: tzinfo,
-        files: FoundFiles,
-        period: Period | None = None,
-        overlaps: Sequence[Overlap] = (),
-    ) -> None:
+    def __init__(self, log: LoggedRequests, zone: tzinfo, files: FoundFiles, overlaps: Sequence[Overlap] = ()) -> None:
         super().__init__(Judge(log))
         self._log = log
         self._zone = zone
-        self.is_small = are_small(files.paths)
-        """True if it takes little time to read every line's path, and to read the files again."""
-        self._fields = tuple(dict.fromkeys((*self.judge.fields, *ROUTE_FIELDS))) if self.is_small else self.judge.fields
+        # In a large log, reading the path of every success would take too long.
+        self._fields = (*self.judge.fields, PATH) if are_small(files.paths) else self.judge.fields
         self._parser = LogParser(self.judge.fields, log.format)
         self.files = files
-        self.period = period
-        self.routes = RouteTally(log, period)
-        self.kinds = KindTally(log, self.judge.parts, sees_all_paths=self.is_small)
+        self.kinds = KindTally()
         self.unreadable = UnreadableTimes()
         self.real_parts: set[int] = set()
         """The numbers of the parts that have a failure, or a success that is no 4xx.
 
         Any other part may be only a name that a scanner has tried, even if the setting ``good`` counts its 404s.
         """
-        self.samples: deque[Block] = deque(maxlen=SAMPLES)
-        """Some lines of each of the latest blocks. A pipe could not be read again for a sample."""
+        self._samples: deque[str] = deque(maxlen=SAMPLES)
+        """Some lines of each of the latest blocks, on which a refusal tries its proposals."""
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
         self.damaged: set[Path] = set()
@@ -109,9 +98,8 @@ class LogReading(WholeLog):
         self.unnamed_seconds = self.sums.begin_with_named_parts(self.judge.parts.get(OTHER))
 
     def count(self, lines: ParsedLines, requests: Requests) -> None:
-        """Also count the requests by route and by kind."""
+        """Also count the requests by kind."""
         super().count(lines, requests)
-        self.routes.add(lines, requests)
         self.kinds.add(lines, requests)
         is_4xx = requests.status // 100 == 4
         is_success = (requests.verdict == Verdict.GOOD) & ~is_4xx
@@ -172,7 +160,7 @@ class LogReading(WholeLog):
             self.add(judged, path)
             times = np.concatenate([np.empty(0), *(requests.ended_at for _, requests in judged.requests)])
             self.overlap_finder.add(path, times)
-            self._keep_sample(block, times)
+            self._samples.append(block.text[: block.text.rfind("\n", 0, SAMPLE_CHARACTERS) + 1])
             for service in parsed.services - {""}:
                 self.compose_services[service] += [
                     np.unique(np.floor(requests.ended_at / INTERVAL_SECONDS)) * INTERVAL_SECONDS
@@ -189,20 +177,8 @@ class LogReading(WholeLog):
             self._excerpt = excerpt
         return tally, excerpt
 
-    def _keep_sample(self, block: Block, times: NDArray[np.float64]) -> None:
-        """Keep some lines from about where the period begins in a block, whose requests have these ``times``."""
-        start = 0
-        if self.period and times.size:
-            is_outside = (times < self.period.start) | (times >= self.period.end)
-            if is_outside.all():
-                return
-            start = block.text.rfind("\n", 0, len(block.text) * int(is_outside.argmin()) // times.size) + 1
-        end_of_whole_lines = block.text.rfind("\n", 0, start + SAMPLE_CHARACTERS) + 1
-        if lines := block.text[start:end_of_whole_lines]:
-            self.samples.append(block._replace(text=lines))
-
     def _refusal(self, tally: Tally, excerpt: Excerpt) -> str:
-        elsewhere = "".join(block.text for block in self.samples)
+        elsewhere = "".join(self._samples)
         return "\n".join([describe_unreadable(tally), *explain(excerpt, self._log, as_options, elsewhere)])
 
     def _require_requests(self) -> None:
@@ -216,7 +192,7 @@ class LogReading(WholeLog):
             raise LogFileError(describe_absent(min(self.judge.absent_fields), self.judge.formats))
         if not self.tally.of(*COUNTED):
             raise LogFileError(
-                f"none of the {self.tally.possible_requests:,} lines counts: all are 4xx, excluded or unreadable"
+                f"none of the {self.tally.possible_requests:,} lines counts: all are 4xx, excluded, health checks or unreadable"
             )
         if self.judge.parts.keys() == {OTHER}:
             raise LogFileError("no request has a part; check --part, and that --part-pattern matches its values")

@@ -7,7 +7,6 @@ from collector.logs.lines.text_formats import DURATION_REMEDY
 from collector.logs.tally import Tally
 from collector.logs.verdicts import Verdict
 
-HEALTH_CHECKS_HARM = "each one that succeeds ends a run of failures, which makes an outage look smaller"
 _HOST_ELSEWHERE = (
     "If the lines do have the host, show where with --log-format (the setting format): write $host in its place, or "
     "name its key, as in '{time: ts, status: code, host: site}'."

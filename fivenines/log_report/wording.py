@@ -9,8 +9,8 @@ from itertools import pairwise
 
 from cfa.reports.figures.accounting import REQUEST_NOTES
 from cfa.reports.model.period import Period
-from cfa.reports.model.report import Report
-from cfa.reports.rendering.overview import mostly_estimated
+from cfa.reports.model.report import Report, ServiceUptime
+from cfa.reports.rendering.kind_wording import rests_on
 from cfa.reports.rendering.tenants import tenant_rows
 from cfa.uptime.part_calculator import PartUptime
 from fivenines.log_report.counted_log import CountedLog, Statement
@@ -136,12 +136,18 @@ def downtime_and_divisor(report: Report) -> str:
     watched = duration(max(line.watched_seconds for line in report.uptime))
     if report.contract is None:
         down = f"down {duration(report.uptime[0].downtime_seconds or 0.0)} in {watched} of watched time"
-        return "; ".join([down, *mostly_estimated(report.uptime[0], report), *_beside_the_verdict(report)])
+        return "; ".join([down, *_beside_the_verdict(report), *_basis(report.uptime[0], report)])
     worst = max(report.uptime, key=lambda line: line.downtime_seconds or 0.0)
     is_by_intervals = report.contract.counting.interval is not None
     divisor = f"the contract's {duration(report.counted_seconds)}" if is_by_intervals else f"{watched} of watched time"
     down = f"the worst was down {duration(worst.downtime_seconds or 0.0)} in {divisor}"
-    return "; ".join([down, *mostly_estimated(worst, report)])
+    return "; ".join([down, *_basis(worst, report)])
+
+
+def _basis(line: ServiceUptime, report: Report) -> Iterator[str]:
+    if basis := rests_on(line, report):
+        whose = "the service's" if len(report.uptime) == 1 else "its"
+        yield f"{whose} result rests on {basis}"
 
 
 def _beside_the_verdict(report: Report) -> Iterator[str]:

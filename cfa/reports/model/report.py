@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from cfa.contracts.proof import Proof, ProofRow
-from cfa.reports.model.failing_routes import FailingRoutes
+from cfa.reports.model.failing_kinds import FailingKind
 from cfa.reports.model.incidents import Outage, ReportedIncident
 from cfa.reports.model.period import Period
 from cfa.reports.model.sla import Verdict
@@ -473,7 +473,7 @@ class Report:
     * ``customers_at_risk``: those who have missed their target, or have used three quarters of their time.
     * ``customers``: all those from whom ``customers_at_risk`` were chosen.
     * ``proof``: under a contract, the intervals from which each line's figures follow.
-    * ``failing_routes``: in the operator's report from logs, the routes with most failures.
+    * ``failing_kinds``: in the operator's report from logs, the hosts, routes and user agents with most downtime.
     * ``groups``: the groups of the services in ``uptime``, as at the period's end. Without any, the JSON lacks the field.
     """
 
@@ -528,7 +528,7 @@ class Report:
     contract: ContractTerms | None = None
     customers_at_risk: tuple[CustomerRow, ...] = ()
     proof: tuple[Proof, ...] = ()
-    failing_routes: FailingRoutes | None = None
+    failing_kinds: tuple[FailingKind, ...] = ()
     customers: tuple[NamedCustomer, ...] = ()
     groups: tuple[GroupUptime, ...] = ()
 

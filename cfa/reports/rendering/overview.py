@@ -16,6 +16,7 @@ from cfa.reports.rendering.customer_tables import (
 )
 from cfa.reports.rendering.gaps import gap_lines
 from cfa.reports.rendering.heartbeats import job_lines
+from cfa.reports.rendering.kind_wording import rests_on
 from cfa.reports.rendering.part_lines import basis_of_part, missed_parts_lines
 from cfa.reports.rendering.tables import Tone
 from cfa.reports.rendering.wording import MAX_PHRASES, some
@@ -77,16 +78,9 @@ def _headline(services: Sequence[ServiceUptime], report: Report) -> str:
     who = join_names(missed) if len(missed) <= MAX_PHRASES else f"{len(missed):,} of {len(services):,} services"
     if len(missed) > 1:
         return f"{who} missed their objective."
-    return "; ".join([f"{who} missed its objective", *mostly_estimated(lines[0], report)]) + "."
-
-
-def mostly_estimated(line: ServiceUptime, report: Report) -> Iterator[str]:
-    """Yield a remark if most of a line's downtime is estimated from requests, as the silences in a run are."""
-    rows = [row for row in report.downtime if row.service == line.service and row.failed_requests]
-    estimated = [row for row in rows if 2 * row.estimated_downtime_seconds > row.downtime_seconds]
-    if 2 * sum(row.estimated_downtime_seconds for row in estimated) > (line.downtime_seconds or 0.0):
-        requests = sum(row.failed_requests or 0 for row in estimated)
-        yield f"most of the downtime is estimated from {plural(requests, 'failed request')}"
+    if basis := rests_on(lines[0], report):
+        return f"{who} missed its objective. The service's result rests on {basis}."
+    return f"{who} missed its objective."
 
 
 def _missed(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple[str, str]]:

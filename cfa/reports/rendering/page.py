@@ -12,7 +12,7 @@ import numpy as np
 
 from cfa.reports.figures.strip import SHADES, merge_runs, shade, strip, strip_title
 from cfa.reports.model.report import Report
-from cfa.reports.rendering import layout, route_wording, trend_wording, wording
+from cfa.reports.rendering import kind_wording, layout, trend_wording, wording
 from cfa.reports.rendering.accounts import build_accounts
 from cfa.reports.rendering.customer_tables import customer_tables
 from cfa.reports.rendering.events import build_events
@@ -162,7 +162,7 @@ def _environment(report: Report) -> jinja2.Environment:
     environment.globals |= {"source_chart": source_chart, "STROKES": STROKES, "WHAT_IT_SEES": WHAT_IT_SEES}
     environment.globals["strip_title"] = strip_title
     environment.globals["CUSTOMER_ROWS"] = CUSTOMER_ROWS
-    environment.globals["route_wording"] = route_wording
+    environment.globals["kind_wording"] = kind_wording
     return environment
 
 

@@ -4,7 +4,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from itertools import count
+from itertools import compress, count
 from math import nan
 from typing import Any, NamedTuple
 
@@ -13,9 +13,14 @@ from numpy.typing import NDArray
 
 from collector.ledger.grouping import renumbered
 from collector.logs.lines.durations import seconds_in
-from collector.logs.lines.log_format import DURATION, STATUS, TIME, Conventions, Found, TimeOf
+from collector.logs.lines.log_format import DURATION, PATH, STATUS, TIME, USER_AGENT, Conventions, Found, TimeOf
 from collector.logs.lines.times import parse_times
+from fivenines_core.model.health_checks import HEALTH_CHECKERS, LOGGED_MONITORING_PATH
 
+HEALTH_CHECK = "is a health check"
+"""The name of a column that all lines get. Its value is empty unless the path or the user agent is a health check's."""
+NOT_READ = "\0"
+"""The value of the lines that are not in a column's sample."""
 _COUNTED_NUMBERS_MAX = 10_000
 """Up to this number, counting finds the distinct ones faster than sorting."""
 _FRACTION = re.compile(r"[.,]0*[1-9]")
@@ -37,6 +42,15 @@ class Column(NamedTuple):
         index_of: defaultdict[str, int] = defaultdict(count().__next__)
         indexes = np.fromiter(map(index_of.__getitem__, texts), np.int32, len(texts))
         return cls(list(index_of), indexes)
+
+    @classmethod
+    def of_sample(cls, texts: Sequence[str], is_chosen: NDArray[np.bool_]) -> Column:
+        """Return the column that has these values only in the marked lines, and ``NOT_READ`` in the others."""
+        # ``NOT_READ`` is put first, so that the lines that were not chosen can have the index 0.
+        of_chosen = cls.of([NOT_READ, *compress(texts, is_chosen.tolist())])
+        indexes = np.zeros(len(texts), np.int32)
+        indexes[is_chosen] = of_chosen.indexes[1:]
+        return cls(of_chosen.values, indexes)
 
     def converted(self, convert: Callable[[str], object]) -> NDArray[Any]:
         """Return the result of a function for each line."""
@@ -133,6 +147,7 @@ def as_columns(found: Found, fields: Sequence[str], time_format: str = "") -> Pa
     absent = Column([""], np.zeros(len(logged_at), np.int32))
     wanted = {DURATION, *fields, *conventions.own_fields}
     columns = {each: Column.of(found.values[each]) if each in found.values else absent for each in wanted}
+    columns[HEALTH_CHECK] = _health_checks(found.values.get(PATH, ()), columns.get(USER_AGENT, absent))
     unit_seconds = conventions.duration_unit_seconds
     if conventions.fractions_are_seconds and any(map(_FRACTION.search, columns[DURATION].values)):
         unit_seconds = 1.0
@@ -156,3 +171,11 @@ def as_columns(found: Found, fields: Sequence[str], time_format: str = "") -> Pa
         seconds=seconds,
         seconds_to_end=np.where(is_start & ~np.isnan(seconds), seconds, 0.0),
     )
+
+
+def _health_checks(paths: Sequence[str], agents: Column) -> Column:
+    """Return the column ``HEALTH_CHECK``. A column of the paths would be slower, since nearly all of them differ."""
+    is_check = agents.converted(lambda agent: agent.startswith(HEALTH_CHECKERS))
+    if of_checks := set(filter(LOGGED_MONITORING_PATH.fullmatch, set(paths))):
+        is_check |= np.fromiter(map(of_checks.__contains__, paths), np.bool_, len(paths))
+    return Column(["", "yes"], is_check.astype(np.int32))

@@ -4,16 +4,20 @@ Formats may be mixed, as when someone adds the host in the middle of a file.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field, replace
 
-from collector.logs.lines.columns import ParsedLines, as_columns
+import numpy as np
+from numpy.typing import NDArray
+
+from collector.logs.lines.columns import Column, ParsedLines, as_columns
 from collector.logs.lines.formats import FormatSetting, formats_for
-from collector.logs.lines.log_format import DURATION, STATUS, TIME, Found, LogFormat
+from collector.logs.lines.log_format import DURATION, PATH, STATUS, TIME, Found, LogFormat
 from collector.logs.lines.notes import is_herokus_application_line, is_note
-from collector.logs.lines.second_look import SecondLook
 from collector.logs.lines.streams import Block
 from collector.logs.lines.wrappers import WRAPPERS_MAX, Unwrapped, compose_service, unwrap
+
+type Choose = Callable[[ParsedLines], NDArray[np.bool_]]
 
 
 @dataclass(slots=True)
@@ -29,14 +33,17 @@ class ParsedBlock:
 
 
 class LogParser:
-    """Parses blocks into columns of the wanted ``fields``. A block's result does not depend on the others."""
+    """Parses blocks into columns of the wanted ``fields``. A block's result does not depend on the others.
+
+    A column of all paths is slow. So without that field, ``choose_paths`` may mark the lines that get their path.
+    """
 
     def __init__(
-        self, fields: tuple[str, ...], setting: FormatSetting = None, second_look: SecondLook | None = None
+        self, fields: tuple[str, ...], setting: FormatSetting = None, choose_paths: Choose | None = None
     ) -> None:
         self.fields = fields
         self.formats = formats_for(setting)
-        self._second_look = second_look
+        self._choose_paths = choose_paths
         self._lines_by_format = Counter[LogFormat](dict.fromkeys(self.formats.exact, 0))
 
     def parse(self, block: Block) -> ParsedBlock:
@@ -82,16 +89,19 @@ class LogParser:
         for log_format in formats:
             if not lines:
                 break
-            parsed = log_format.parse(lines, (TIME, STATUS, DURATION, *self.fields))
+            parsed = log_format.parse(lines, (TIME, STATUS, DURATION, PATH, *self.fields))
             if not parsed.found:
                 continue
-            result.requests += [self._columns(found, log_format) for found in parsed.found]
+            result.requests += [self._columns(found) for found in parsed.found]
             if log_format in self._lines_by_format:
                 self._lines_by_format[log_format] += len(lines) - len(parsed.rest)
             lines = [lines[index] for index in parsed.rest]
             rest = [rest[index] for index in parsed.rest]
         return rest
 
-    def _columns(self, found: Found, log_format: LogFormat) -> ParsedLines:
+    def _columns(self, found: Found) -> ParsedLines:
         lines = as_columns(found, self.fields, self.formats.time_format)
-        return self._second_look.complete(lines, found, log_format) if self._second_look else lines
+        if self._choose_paths is None or PATH in lines.columns:
+            return lines
+        paths = Column.of_sample(found.values.get(PATH, [""] * len(lines)), self._choose_paths(lines))
+        return replace(lines, columns=lines.columns | {PATH: paths})

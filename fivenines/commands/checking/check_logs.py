@@ -74,6 +74,8 @@ def _summary(sample: LogSample) -> str:
     others = sample.tally.of(Verdict.NOTE)
     if others or sample.tally.unreadable:
         summary += f" ({_number(others, 'other line')}, {sample.tally.unreadable:,} unreadable)"
+    if health_checks := sample.tally.of(Verdict.HEALTH_CHECK):
+        summary += f", {_number(health_checks, 'health check')} left out"
     if not sample.log.part:
         return summary
     noun = "path" if sample.log.part == PATH and not sample.log.part_pattern else "tenant"

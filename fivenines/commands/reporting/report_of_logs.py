@@ -10,14 +10,12 @@ only the terminal gets the options that the notes suggest.
 """
 
 import asyncio
-import contextlib
-import io
 import json
 import re
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
@@ -27,12 +25,9 @@ import typer
 from cfa.config import CfaConfig
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
-from cfa.reports.rendering import route_wording
+from cfa.reports.rendering import kind_wording
 from collector.config.log_wording import failure_rule
-from collector.config.selector import format_matchers
 from collector.logs.files import LogFileError, find_files
-from collector.logs.judging import NO_TIME_LIMIT
-from collector.logs.reader import ValidTimes
 from fivenines.commands.display.run_notes import run_notes
 from fivenines.commands.reporting.contracts_of_logs import print_table, statements_of_customers
 from fivenines.commands.reporting.given_times import (
@@ -44,37 +39,25 @@ from fivenines.commands.reporting.given_times import (
 from fivenines.commands.reporting.log_options import LogOptions
 from fivenines.commands.shared.output import align_columns
 from fivenines.commands.shared.progress import progress_bar, spinner
-from fivenines.commands.shared.route_lines import robot_lines
 from fivenines.config import Config, ConfigError, parse
 from fivenines.config.customers import names_of
-from fivenines.guessing.log_doubts import health_checks_in
-from fivenines.guessing.log_sample import LogSample
 from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement
-from fivenines.log_report.doubt_wording import UNTRIED, describe_doubt, remedy_for
+from fivenines.log_report.failure_costs import failing_kinds
 from fivenines.log_report.file_texts import can_be_read_again
-from fivenines.log_report.intervals import Intervals
 from fivenines.log_report.line_account import account_in_sentences, account_of_lines, caveats, remarks
 from fivenines.log_report.overlaps import Overlap
 from fivenines.log_report.reading import LogReading
 from fivenines.log_report.record import GivenTime, watched_time
-from fivenines.log_report.refusal.excerpt import Excerpt
-from fivenines.log_report.remedies import HEALTH_CHECKS_HARM
-from fivenines.log_report.resting import JudgedLog, JudgeWithout, find_doubts, may_hide_outage
 from fivenines.log_report.statements import statements_of
 from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
 from fivenines.log_report.terms import default_period
 from fivenines_core.model.contracts import Customer, Sla
 from fivenines_core.model.formatting import join_first_names
 from fivenines_core.model.gap_wording import named_gaps
-from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.spans import union
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
-
-SLOW_LINES = 100_000
-"""Reading so many lines again takes a noticeable time."""
-SHOWN_CHARS = 60
 
 
 class LogReports(NamedTuple):
@@ -84,110 +67,48 @@ class LogReports(NamedTuple):
     statements: Sequence[Statement]
 
 
-class _Outcome(NamedTuple):
-    """The documents from one reading of the logs. ``of_customers`` are the statements whose figures the report lacks."""
-
-    reading: LogReading
-    log: CountedLog
-    report: Report
-    statements: Sequence[Statement] = ()
-    of_customers: Sequence[Statement] = ()
-
-    @property
-    def judged(self) -> JudgedLog:
-        """The log with every report that has figures of its own."""
-        return JudgedLog(self.log, [self.report, *(each.report for each in self.of_customers)])
-
-
 type PeriodIn = Callable[[str], Period | None]
 """A function that returns the chosen period in a time zone, if any."""
 
 
 def report_of_logs(options: LogOptions, settings: CfaConfig, period_in: PeriodIn) -> LogReports:
     """Return the usual report, and the statements of any customers in the ``settings``. Raises ``ValueError``."""
-    return _with_doubts(options, partial(_judge_by_objective, settings, period_in))
-
-
-def report_under_sla(options: LogOptions, settings: CfaConfig, sla: Sla, period_in: PeriodIn) -> LogReports:
-    """Return the report of all tenants under one contract, and the statement of each. Raises ``ValueError``."""
-    if options.objective:
-        raise ValueError("an SLA has its own target; leave out --objective")
-    return _with_doubts(options, partial(_judge_by_sla, settings, sla, period_in))
-
-
-def _with_doubts(options: LogOptions, judge: Callable[[LogOptions], _Outcome]) -> LogReports:
-    """Judge the logs, and then say what the results rest on, and which runs and gaps make them doubtful."""
-    outcome = judge(options)
-    reading = outcome.reading
-
-    @cache
-    def judge_without(matcher: str) -> JudgedLog | None:
-        if reading.tally.lines >= SLOW_LINES:
-            typer.echo(f"Reading the logs again, without {shorten(matcher, SHOWN_CHARS)}", err=True)
-        try:
-            with contextlib.redirect_stderr(io.StringIO()):
-                return judge(replace(options, excluded=[*(options.excluded or ()), matcher])).judged
-        except ValueError:  # no request is left
-            return None
-
-    judge_again = judge_without if reading.is_small else None
-    doubts = list(find_doubts(outcome.judged, reading.kinds, judge_again))
-    if not any(doubt.may_hide_outage for doubt in doubts):
-        _print_robot(outcome, judge_again)
-    notes = ["\n".join(["", describe_doubt(doubt), *remedy_for(doubt)]) for doubt in doubts]
-    runs = list(run_notes([each.row for each in outcome.statements]))
-    for note in (*notes, *runs):
-        typer.echo(note, err=True)
-    _print_gaps(outcome.report, outcome.of_customers)
-    missing = (*outcome.report.missing, *map(describe_doubt, doubts), *runs)
-    return LogReports(replace(outcome.report, missing=missing), outcome.statements)
-
-
-def _print_robot(outcome: _Outcome, judge_without: JudgeWithout | None) -> None:
-    """Print how to leave out a suspected robot, unless the log has a slump, or its failures may be a real outage."""
-    robot = outcome.report.failing_routes and outcome.report.failing_routes.robot
-    if not robot or any(Intervals(outcome.judged.sums()).slumps()):
-        return
-    without = judge_without(robot.matcher) if judge_without else None
-    if without and may_hide_outage(outcome.judged, without, is_dead=False):
-        return
-    untried = [] if judge_without else [UNTRIED]
-    for line in (*robot_lines(robot), *untried, route_wording.FOR_A_REPORT, f"  {route_wording.option(robot)}"):
-        typer.echo(line, err=True)
-
-
-def _judge_by_objective(settings: CfaConfig, period_in: PeriodIn, options: LogOptions) -> _Outcome:
     now = time.time()
     config = _as_config(options)
     zone = config.cfa.report_zone
     chosen = period_in(zone)
     given = read_given_times(options, zone)
-    reading = _read(options, config, chosen, now)
+    reading = _read(options, config, now)
     log = _counted(reading, config, given, settings.customers)
     period = chosen or covered_period(reading.sums, zone)
     _require_requests_in(period, reading)
     with spinner("Computing the report"):
         report = asyncio.run(build_report(config.cfa, reading.judge.parts, reading.sums, period, now, given=given))
     report = _with_notes(report, reading, config, given, now)
-    report = _with_routes(report, reading)
+    report = _with_kinds(report, log, reading)
     print_table(wording.worst_parts(report))
-    if not settings.customers:
-        return _Outcome(reading, log, report)
-    zone_of_contracts = zone if options.time_zone else settings.report_zone
-    statements = statements_of_customers(
-        log, settings, name=options.name, chosen=chosen, zone=zone_of_contracts, now=now
-    )
-    return _Outcome(reading, log, report, statements, of_customers=statements)
+    statements = []
+    if settings.customers:
+        zone_of_contracts = zone if options.time_zone else settings.report_zone
+        statements = statements_of_customers(
+            log, settings, name=options.name, chosen=chosen, zone=zone_of_contracts, now=now
+        )
+    report = _with_runs(report, statements)
+    _print_gaps(report, statements)
+    return LogReports(report, statements)
 
 
-def _judge_by_sla(settings: CfaConfig, sla: Sla, period_in: PeriodIn, options: LogOptions) -> _Outcome:
+def report_under_sla(options: LogOptions, settings: CfaConfig, sla: Sla, period_in: PeriodIn) -> LogReports:
+    """Return the report of all tenants under one contract, and the statement of each. Raises ``ValueError``."""
+    if options.objective:
+        raise ValueError("an SLA has its own target; leave out --objective")
     now = time.time()
     config = _as_config(options)
     usual_zone = config.cfa.report_zone if options.time_zone else settings.report_zone
     zone = sla.time_zone or usual_zone
     chosen = period_in(zone)
     given = read_given_times(options, zone)
-    reading = _read(options, config, chosen, now)
+    reading = _read(options, config, now)
     log = _counted(reading, config, given, settings.customers)
     _require_one_service(sla, reading)
     period = chosen or default_period(log, sla.every, zone, now)
@@ -200,9 +121,12 @@ def _judge_by_sla(settings: CfaConfig, sla: Sla, period_in: PeriodIn, options: L
     services = settings.inventory.services.values()
     if any(each.failure_rules[source] != log.failure_rule for each in services for source in each.logged_sources):
         typer.echo(wording.SETTINGS_IGNORED, err=True)
-    report = _with_routes(report, reading)
+    report = _with_kinds(report, log, reading)
     print_table(wording.worst_tenants(report))
-    return _Outcome(reading, log, report, [each for each in statements if each.row.name != OTHER])
+    statements = [each for each in statements if each.row.name != OTHER]
+    report = _with_runs(report, statements)
+    _print_gaps(report, statements=())  # the report has the tenants' own lines
+    return LogReports(report, statements)
 
 
 def _counted(
@@ -246,7 +170,7 @@ def _require_requests_in(period: Period, reading: LogReading) -> None:
 def _with_notes(report: Report, reading: LogReading, config: Config, given: Sequence[GivenTime], now: float) -> Report:
     """Print how the log's lines were counted and what may distort the figures, and add that to the report."""
     method = (*remarks(reading, report.span, config.cfa.report_zone, now), *describe_given(given, report.span))
-    missing = (*caveats(reading, report.span), *_counted_health_checks(reading, config, now), *report.missing)
+    missing = (*caveats(reading, report.span), *report.missing)
     for note in (*method, *missing):
         typer.echo(note, err=True)
     accounting = (account_in_sentences(reading), *map(wording.without_options, method), *report.accounting)
@@ -262,27 +186,20 @@ def _print_gaps(report: Report, statements: Sequence[Statement]) -> None:
         typer.echo(text, err=True)
 
 
-def _with_routes(report: Report, reading: LogReading) -> Report:
-    """Print the routes with most failures, and add them to the operator's report."""
-    routes = reading.routes.result()
-    if routes is None:
-        return report
-    typer.echo("\n".join(["", *align_columns(route_wording.table(routes))]), err=True)
-    return replace(report, failing_routes=routes)
+def _with_runs(report: Report, statements: Sequence[Statement]) -> Report:
+    """Print which runs of failures make the statements doubtful, and add that to the operator's report."""
+    notes = list(run_notes([each.row for each in statements]))
+    for note in notes:
+        typer.echo(note, err=True)
+    return replace(report, missing=(*report.missing, *notes))
 
 
-def _counted_health_checks(reading: LogReading, config: Config, now: float) -> Iterator[str]:
-    sample = LogSample(config.collector.logs[0], NO_TIME_LIMIT)
-    period = reading.period
-    valid = ValidTimes(now, oldest=period.start, ahead_seconds=period.end - now) if period else ValidTimes(now)
-    for block in reading.samples:
-        sample.add([block.text], Excerpt("a sample", valid, heading=block.header))
-    options = [f"--excluded '{format_matchers((matcher,))}'" for matcher in health_checks_in(sample)]
-    if options:
-        yield (
-            f"Health checks count as requests, and {HEALTH_CHECKS_HARM}. "
-            f"This leaves them out, but an outage that only they have met then costs nothing: {' '.join(options)}"
-        )
+def _with_kinds(report: Report, log: CountedLog, reading: LogReading) -> Report:
+    """Print the hosts, routes and user agents with most of the downtime, and add them to the operator's report."""
+    report = replace(report, failing_kinds=tuple(failing_kinds(log, reading.kinds, report.span)))
+    if report.failing_kinds:
+        typer.echo("\n".join(["", *align_columns(kind_wording.table(report))]), err=True)
+    return report
 
 
 def _as_config(options: LogOptions) -> Config:
@@ -308,11 +225,11 @@ def _as_config(options: LogOptions) -> Config:
         raise ValueError(re.sub(r"(?m)^\S+ (services\S+ )?", "", str(error))) from None
 
 
-def _read(options: LogOptions, config: Config, chosen: Period | None, now: float) -> LogReading:
+def _read(options: LogOptions, config: Config, now: float) -> LogReading:
     (log,) = config.collector.logs
     try:
         files = find_files(options.files)
-        new_reading = partial(LogReading, log, ZoneInfo(config.cfa.report_zone), files, chosen)
+        new_reading = partial(LogReading, log, ZoneInfo(config.cfa.report_zone), files)
         reading = new_reading()
         with progress_bar("Reading the logs") as show_progress:
             reading.read(now, show_progress)

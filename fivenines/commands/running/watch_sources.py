@@ -25,7 +25,6 @@ from fivenines.guessing.log_names import is_log, log_source
 from fivenines.guessing.program import requests_in
 from fivenines.guessing.unknown_programs import UNKNOWN
 from fivenines.log_report.refusal.explaining import as_options
-from fivenines.log_report.remedies import HEALTH_CHECKS_HARM
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.status_counts import StatusCounts
@@ -89,15 +88,13 @@ def _new_settings(service: str, options: SourceOptions, config: Config) -> dict[
         settings = _as_literal_text(source.settings | _part_settings(source, options))
         trial_config = _parse(service, key, settings)
         existing = getattr(config.services.get(service), key, None)
-        # ``watch`` chooses these settings itself, so a source that differs only in them counts as the same.
+        # No option of ``watch`` sets these, so a source that differs only in them counts as the same.
         ignored_keys = {"past"}
         if trial_config.collector.logs:
             ignored_keys |= {"excluded", "parts_max"}
             settings |= further_settings(trial_config.collector.logs[0])
             log = _parse(service, key, settings).collector.logs[0]  # parsed again, to include the further settings
             _try_log(source, log, config, options)
-            if existing is None and "excluded" in settings:
-                typer.echo(f"Health checks are left out with excluded, because {HEALTH_CHECKS_HARM}.")
         else:
             _try_counters(source, trial_config, anyway=options.anyway)
         requested = getattr(trial_config.services[service], key)
@@ -199,8 +196,6 @@ def _try_log(source: FoundSource, log: LoggedRequests, config: Config, options: 
             typer.echo("\n".join(f"  {line}" for line in result.breakdown.lines()))
         for line in result.route_lines:
             typer.echo(f"  {line}")
-        if log.excluded:
-            typer.echo(f"Health checks are left out: {' and '.join(log.excluded)}")
         for doubt in result.doubts:
             typer.echo(f"Warning: {doubt}")
     else:

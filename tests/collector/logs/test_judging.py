@@ -60,7 +60,48 @@ def test_a_request_is_excluded_if_all_matchers_of_one_alternative_match():
     excluded = ['path="/health"', 'host="acme.test",status=~"5.."']
     assert verdict(line(path="/health?deep=1"), excluded=excluded) == Verdict.EXCLUDED
     assert verdict(line(status=503), excluded=excluded) == Verdict.EXCLUDED
-    assert verdict(line(path="/healthy"), excluded=excluded) == Verdict.GOOD
+    assert verdict(line(path="/health-plans"), excluded=excluded) == Verdict.GOOD
+
+
+@pytest.mark.parametrize("name", FORMATS)
+def test_a_health_check_is_left_out_in_every_format_whatever_its_status(name):
+    requests = judged(line(name, path="/healthz") + line(name) + line(name, path="/healthz?deep=1", status=503))
+    assert [each.verdict for each in requests] == [Verdict.HEALTH_CHECK, Verdict.GOOD, Verdict.HEALTH_CHECK]
+
+
+@pytest.mark.parametrize(
+    ("values", "expected"),
+    [
+        ({"path": "/api/v1/health/ready"}, Verdict.HEALTH_CHECK),
+        ({"path": "/actuator/prometheus"}, Verdict.HEALTH_CHECK),
+        ({"path": "https://shop.test/metrics"}, Verdict.HEALTH_CHECK),
+        ({"agent": "ELB-HealthChecker/2.0"}, Verdict.HEALTH_CHECK),
+        ({"path": "/patients/7/health"}, Verdict.GOOD),
+        ({"path": "/metrics/sales"}, Verdict.GOOD),
+        ({"path": "/search?next=/health"}, Verdict.GOOD),
+        ({"agent": "Mozilla/5.0 kube-probe"}, Verdict.GOOD),
+    ],
+    ids=str,
+)
+def test_a_health_check_is_known_by_its_whole_path_or_the_start_of_its_user_agent(values, expected):
+    assert verdict(line(**values)) == expected
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ({"good": 'path="/ping"'}, Verdict.FAILED),
+        ({"total": 'user_agent=~"GoogleHC.*"'}, Verdict.FAILED),
+        ({"bad": 'path="/ping",status="503"'}, Verdict.FAILED),
+        ({"good": 'path="/health"'}, Verdict.HEALTH_CHECK),
+        ({"total": 'path=~"/.*"'}, Verdict.HEALTH_CHECK),
+        ({"total": 'path!="/health"'}, Verdict.HEALTH_CHECK),
+        ({"bad": 'status=~"5.."'}, Verdict.HEALTH_CHECK),
+    ],
+    ids=str,
+)
+def test_a_health_check_counts_only_if_a_setting_names_it(settings, expected):
+    assert verdict(line(path="/ping", agent="GoogleHC/1.0", status=503), **settings) == expected
 
 
 def test_a_pattern_cuts_out_the_tenant_and_the_rest_is_other():

@@ -1,7 +1,6 @@
 """The notes of ``fivenines report --log`` are true, and appear only in a report of their period."""
 
 import gzip
-import shlex
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -140,26 +139,6 @@ EARLIER = "".join(requests(MARCH - timedelta(hours=1))).encode()
 def test_a_file_that_has_lost_lines_is_named(name, content, is_damaged):
     Path(name).write_bytes(content)
     assert (f"in place of lines: {name}." in said(requests(MARCH), MARCH)) == is_damaged
-
-
-@pytest.mark.parametrize("count", [20, 9_000])
-@pytest.mark.parametrize(("checked", "unchecked"), [(MARCH, APRIL), (APRIL, MARCH)])
-def test_health_checks_are_a_note_only_of_their_period(checked, unchecked, count, monkeypatch):
-    monkeypatch.setattr(reading, "SAMPLES", 1)
-    by_month = {checked: requests(checked, count, path="/healthz"), unchecked: requests(unchecked, count)}
-    lines = by_month[MARCH] + by_month[APRIL]
-    assert "Health checks" in said(lines, checked)
-    assert "Health checks" not in said(lines, unchecked)
-
-
-def test_health_checks_by_path_and_by_user_agent_have_one_note():
-    checks = requests(MARCH, path="/healthz") + requests(MARCH, agent="kube-probe/1.29")
-    lines = [*sorted(checks, key=lambda text: text.partition("[")[2]), *requests(MARCH)]
-    notes = said(lines, MARCH)
-    options = ["--excluded", 'path=~"/healthz"', "--excluded", 'user_agent=~"kube-probe.*"']
-    assert notes.count("Health checks") == 1
-    assert shlex.join(options) in notes
-    assert "excluded by a rule: 400" in said(lines, MARCH, *options)
 
 
 def test_an_export_of_cloudwatch_may_name_the_stream_and_the_group():

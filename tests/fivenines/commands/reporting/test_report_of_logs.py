@@ -30,12 +30,14 @@ def _in_an_empty_home(tmp_path, monkeypatch):
         monkeypatch.setenv(variable, str(tmp_path))
 
 
-def five_minutes(minute, *, host="acme", total=60, failed=0):
+def five_minutes(minute, *, host="acme", total=60, failed=0, **values):
     """Return a tenant's lines, from the first second of an interval to its last."""
     lines = []
     for number in range(total):
         moment = START + timedelta(minutes=minute, seconds=299 * number // (total - 1))
-        lines.append(line(host=host, time=f"{moment:%d/%b/%Y:%H:%M:%S %z}", status=503 if number < failed else 200))
+        lines.append(
+            line(host=host, time=f"{moment:%d/%b/%Y:%H:%M:%S %z}", status=503 if number < failed else 200, **values)
+        )
     return lines
 
 
@@ -77,15 +79,17 @@ def test_it_says_what_became_of_every_line():
     assert "unreadable 1 " in messages
 
 
-def test_it_says_how_to_leave_out_health_checks():
-    lines = [line(), line(path="/healthz")]
-    (matcher,) = re.findall("ends a run of failures.* --excluded '(.*?)'", report(lines)[1])
-    assert "Health checks" not in report(lines, "--excluded", matcher)[1]
+def test_health_checks_hide_no_outage_and_the_report_says_that_they_are_left_out():
+    checks = five_minutes(0, total=600, path="/healthz") + five_minutes(0, total=600, agent="kube-probe/1.29")
+    document, messages = report(five_minutes(0, failed=60) + checks)
+    assert document["parts"][0]["downtime_seconds"] == 300
+    assert "left out 1,200 (health checks: 1,200)" in messages
+    assert "Health checks are left out." in " ".join(document["accounting"])
 
 
 def test_the_ten_tenants_with_the_most_downtime_are_listed():
     _, messages = report(text for n in range(1, 13) for text in five_minutes(0, host=f"tenant{n}", failed=n))
-    assert re.findall(r"tenant(\d+)", messages) == [str(n) for n in range(12, 2, -1)]
+    assert re.findall(r"tenant(\d+)", messages.partition("Worst of 12")[2]) == [str(n) for n in range(12, 2, -1)]
 
 
 def test_an_outage_is_listed_and_no_estimate_however_old_the_log_is():
@@ -219,11 +223,12 @@ def test_the_report_has_what_the_terminal_says_about_the_lines(options):
 
     page, document = (next(Path("reports").glob(pattern)).read_text() for pattern in ("*.html", "*.json"))
     summary, _, method = html.unescape(page).partition("How this was counted")
-    for note in ("Unreadable lines in the logs: 1.", "Health checks count"):
-        assert all(note in text for text in (result.stderr, summary, document))
+    assert all("Unreadable lines in the logs: 1." in text for text in (result.stderr, summary, document))
     for note in ("Read 6 lines from 1 file", "access.log.copy is not counted", "taken to be in UTC"):
         assert all(note in text for text in (result.stderr, method, document))
-    assert "Good: 2. Failed: 1 (the caller gave up: 1). Left out: 1 (4xx: 1). Unreadable: 1. Other lines: 1." in method
+    assert (
+        "Good: 1. Failed: 1 (the caller gave up: 1). Left out: 2 (4xx: 1; health checks: 1). Unreadable: 1." in method
+    )
 
 
 def test_a_log_is_read_from_standard_input():

@@ -67,8 +67,8 @@ def test_health_checks_and_many_tenants_are_allowed_for_before_the_past_is_read(
     LOG.write_text(line(path="/healthz") + "".join(line(host=f"t{number}.test") for number in range(300)))
     output = watch("access.log", "--part", "host")
     assert "Warning" not in output
-    assert "Health checks are left out with excluded, because each one that succeeds ends a run" in output
-    assert (written()["excluded"], written()["parts_max"]) == (['path=~"/healthz"'], 1000)
+    assert "301 lines sampled, 1 health check left out, 300 tenants" in output
+    assert written()["parts_max"] == 1000
     assert "has these clients already" in watch("access.log", "--part", "host")
 
 
@@ -169,20 +169,6 @@ def test_a_log_that_cannot_be_counted_fails_with_a_remedy(lines, settings, remed
 )
 def test_doubtful_settings_get_a_warning(lines, settings, doubt):
     assert doubt in ask(lines, **settings)
-
-
-@pytest.mark.parametrize(
-    "unwanted",
-    [
-        line("combined", status=499),
-        line("caddy", path="/healthz?page=2"),
-        line(path="/actuator/192.0.2.7"),
-        line(agent="kube-probe/1.31"),
-    ],
-)
-def test_a_suggested_exclusion_ends_its_warning(unwanted):
-    (excluded,) = re.findall("add '(.*)' to the list in excluded", ask(line() + unwanted))
-    assert "excluded" not in ask(line() + unwanted, excluded=[excluded])
 
 
 @pytest.mark.parametrize(("name", "is_warned"), [("common", True), ("combined", False)])

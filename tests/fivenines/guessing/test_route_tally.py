@@ -4,10 +4,10 @@ import pickle
 
 import pytest
 
-from cfa.reports.rendering.route_wording import table
 from collector.config.logs import LoggedRequests
 from collector.logs.judging import NO_TIME_LIMIT
 from collector.logs.reader import ValidTimes
+from fivenines.commands.shared.route_lines import route_lines
 from fivenines.guessing.log_sample import LogSample
 from fivenines.log_report.refusal.excerpt import Excerpt
 from tests.collector.logs.sample_lines import NOW, line
@@ -30,7 +30,6 @@ def test_invented_paths_and_addresses_take_no_more_memory_and_the_worst_routes_s
         sizes.append(len(pickle.dumps(sample.routes)))
 
     assert max(sizes) < 1.01 * sizes[0]
-    assert table(sample.routes.result())[1:3] == [
-        ("/pay", "20,000", "50 %", "at least 200"),
-        ("/late", "at least 400", "0.99 %", "at least 1"),
-    ]
+    _, first, second, *_ = (" ".join(row.split()) for row in route_lines(sample.routes.result()))
+    assert first == "/pay 20,000 50 % at least 200"
+    assert second == "/late at least 400 0.99 % at least 1"

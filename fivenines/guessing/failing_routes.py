@@ -1,4 +1,4 @@
-"""Define the list of a log's routes with most failures. It is for the operator, and never for a customer (pure)."""
+"""Define the list of the routes with most failures in a sample of a log (pure)."""
 
 from dataclasses import dataclass
 
@@ -27,9 +27,8 @@ class SuspectedRobot:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailingRoutes:
-    """The worst routes among all ``failures`` of a ``period``, or if that is None, of all lines that were read."""
+    """The worst routes among all ``failures`` of the lines that were read."""
 
-    period: str | None
     failures: int
     worst: tuple[FailingRoute, ...]
     robot: SuspectedRobot | None

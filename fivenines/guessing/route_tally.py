@@ -3,14 +3,13 @@
 from collections import Counter
 from dataclasses import dataclass, field
 
-from cfa.reports.model.failing_routes import FailingRoute, FailingRoutes, SuspectedRobot
-from cfa.reports.model.period import Period
 from collector.config.logs import LoggedRequests
 from collector.logs.judging import Requests
 from collector.logs.labels import client_address
 from collector.logs.lines.columns import Column, ParsedLines
 from collector.logs.lines.log_format import CLIENT, PATH
 from collector.logs.verdicts import COUNTED, FAILURES, have_verdict
+from fivenines.guessing.failing_routes import FailingRoute, FailingRoutes, SuspectedRobot
 from fivenines_core.model.addresses_of_failures import few_addresses
 from fivenines_core.model.plain_text import one_line, shorten
 from fivenines_core.model.routes import VALUE_LENGTH_MAX, matcher_for, routes_of
@@ -57,11 +56,10 @@ class _RouteCounts:
 
 
 class RouteTally:
-    """The failures of a log, or only those in a ``period``."""
+    """The failures of some lines of a log."""
 
-    def __init__(self, log: LoggedRequests, period: Period | None = None) -> None:
+    def __init__(self, log: LoggedRequests) -> None:
         self._excluded = (log.excluded,) if isinstance(log.excluded, str) else log.excluded or ()
-        self._period = period
         self._failures = 0
         self._routes: dict[str, _RouteCounts] = {}
         self._has_dropped_routes = False
@@ -69,10 +67,8 @@ class RouteTally:
         """The hashes of the addresses of all callers, whether or not they failed."""
 
     def add(self, lines: ParsedLines, requests: Requests) -> None:
-        """Add some lines. At least those that have failed must have the ``ROUTE_FIELDS``, if the log does."""
+        """Add some lines, which were parsed with the ``ROUTE_FIELDS``."""
         is_counted = have_verdict(requests.verdict, COUNTED)
-        if self._period:
-            is_counted &= (self._period.start <= requests.ended_at) & (requests.ended_at < self._period.end)
         if len(self._addresses) < ADDRESSES_MAX:
             addresses = map(client_address, lines.columns[CLIENT].where(is_counted).values)
             self._addresses.update(hash(address) for address in addresses if address)
@@ -86,7 +82,6 @@ class RouteTally:
         if not worst:
             return None
         return FailingRoutes(
-            period=self._period.name if self._period else None,
             failures=self._failures,
             worst=tuple(counts.as_row(route) for route, counts in worst),
             robot=self._robot_at(*worst[0]),
