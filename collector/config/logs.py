@@ -8,7 +8,7 @@ from pydantic import AfterValidator, BeforeValidator, Field
 
 from collector.config.scrape import Matching, SortedRequests
 from collector.config.selector import Matcher, format_matchers, matchers_in, validate_pattern
-from fivenines_core.model.health_checks import HEALTH_CHECKERS, LOGGED_MONITORING_PATH
+from fivenines_core.model.health_checks import HEALTH_CHECKERS, MONITORING_WORDS
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.settings import File, Holds, Public, Unset
 from fivenines_core.wire.series import target_name
@@ -107,8 +107,5 @@ class LoggedRequests(SortedRequests):
 
 
 def _names_a_health_check(matcher: Matcher) -> bool:
-    if matcher.operator not in ("=", "=~"):
-        return False
-    if matcher.label == "path":
-        return bool(LOGGED_MONITORING_PATH.fullmatch(matcher.value))
-    return matcher.label == "user_agent" and matcher.value.startswith(HEALTH_CHECKERS)
+    words = {"path": MONITORING_WORDS, "user_agent": HEALTH_CHECKERS}.get(matcher.label, ())
+    return matcher.operator in ("=", "=~") and any(word in matcher.value for word in words)

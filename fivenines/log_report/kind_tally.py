@@ -4,7 +4,7 @@ Each host, route and user agent is a *kind* of request, so every request is of u
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 
@@ -74,7 +74,7 @@ class _FieldTally:
             # In a large log, only a sample of the successes has its path. Those stand for the others.
             self._successes_are_estimated = True
             counts[column.values.index(NOT_READ)] = 0
-            counts = counts * len(column.indexes) // max(1, counts.sum())
+            counts = counts * len(column.indexes) // max(1, int(counts.sum()))
         for value, count in zip(self._values_in(column), counts.tolist(), strict=True):
             self._successes[value] += count
         if len(self._successes) > VALUES_MAX:
@@ -83,7 +83,8 @@ class _FieldTally:
 
     def worst(self, costs: Mapping[int, float], downtime_seconds: float) -> list[FailingKind]:
         in_period = {(value, start): count for (value, start), count in self._failures.items() if start in costs}
-        names = self._names_of({value for value, _ in in_period})
+        intervals_by_value = Counter(value for value, _ in in_period)
+        names = self._names_of([value for value, _ in intervals_by_value.most_common()])
         failures = Counter[str]()
         shares: defaultdict[str, float] = defaultdict(float)
         for (value, start), count in in_period.items():
@@ -102,7 +103,7 @@ class _FieldTally:
                 failures=failures[name],
                 successes=successes[name],
                 successes_are_estimated=self._successes_are_estimated,
-                has_most_successes=2 * successes[name] >= self._all_successes,
+                success_share=successes[name] / self._all_successes if self._all_successes else 1.0,
             )
             for name in listed[:ROWS_OF_EACH_FIELD]
         ]
@@ -110,8 +111,8 @@ class _FieldTally:
     def _values_in(self, column: Column) -> list[str]:
         return routes_of(column.values) if self.field == PATH else column.values
 
-    def _names_of(self, failing: set[str]) -> dict[str, str]:
-        """Return the name of each failing value's row. A scanner tries many routes, which so share one."""
+    def _names_of(self, failing: Sequence[str]) -> dict[str, str]:
+        """Return each value's row name, given the most often ``failing`` first. A scanner tries many routes, which so share one."""
         names = {value: _name_of(self.field, value) for value in failing}
         if self.field != PATH or self._successes_are_estimated:
             return names
@@ -119,7 +120,8 @@ class _FieldTally:
         working = set(map(_first_segment, self._successes))
         dead = [route for route in failing if names[route] and _first_segment(route) not in working]
         if len(dead) > 1:
-            names |= dict.fromkeys(dead, f"{len(dead):,} routes that never worked")
+            example = shorten(one_line(dead[0]), VALUE_LENGTH_MAX)
+            names |= dict.fromkeys(dead, f"{len(dead):,} routes that never worked (such as {example})")
         return names
 
 

@@ -1,30 +1,26 @@
-"""Find the lines that two log files share, as overlapping exports do, so that they count once (shell).
-
-Comparing the text of all files would be slow. So only those are read again whose numbers of lines agree.
-"""
+"""Find the lines that two log files share, as overlapping exports do, so that they count once (pure)."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
+from itertools import combinations
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.logs.files import read_chunks
-from collector.logs.lines.formats import Formats
-from collector.logs.lines.streams import Block, Stream
-from fivenines.log_report.file_texts import can_be_read_again, read_text
-from fivenines_core.wire.arrays import Ints
+from collector.logs.lines.streams import Block
+from fivenines_core.wire.arrays import Ints, Mask
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 CONVINCING_LINES = 100
-"""Two servers may log a few identical health checks."""
+"""Two servers may log a few identical lines, such as a monitor's."""
+LEAST_SHARE = 0.9
+"""Not all lines are equal, since an export may be cut in the middle of a line, or of an interval."""
 
 
 class Overlap(NamedTuple):
-    """A file that repeats so many ``requests`` of an ``original``. ``hashes`` are those of the lines that both have."""
+    """A file that repeats so many ``requests`` of an ``original``, in the lines with these sorted ``hashes``."""
 
     path: Path
     original: Path
@@ -33,48 +29,45 @@ class Overlap(NamedTuple):
 
 
 class OverlapFinder:
-    """Finds files that have the same lines for all the time that both cover."""
+    """Finds two files that share nearly as many lines as their numbers of requests in each interval allow."""
 
-    def __init__(self, formats: Formats) -> None:
-        self._formats = formats
-        self._lines: dict[Path, Counter[int]] = {}
-        """The number of each file's lines, by the start of their interval."""
+    def __init__(self) -> None:
+        self._requests = defaultdict[Path, Counter[int]](Counter)
+        """The number of each file's requests, by the number of their interval."""
+        self._hashes = defaultdict[Path, list[Ints]](list)
+        """The hashes of the lines of each block of a file."""
 
-    def add(self, path: Path, ended_at: NDArray[np.float64]) -> None:
-        """Add the times of some lines, of which the unknown ones are NaN."""
-        intervals, counts = np.unique(np.floor(ended_at / INTERVAL_SECONDS), return_counts=True)
-        is_known = ~np.isnan(intervals)
-        starts = intervals[is_known].astype(np.int64) * INTERVAL_SECONDS
-        lines = dict(zip(starts.tolist(), counts[is_known].tolist(), strict=True))
-        self._lines.setdefault(path, Counter()).update(lines)
+    def add(self, path: Path, block: Block, ended_at: NDArray[np.float64]) -> None:
+        """Add a block, with the times of its requests, of which the unknown ones are NaN."""
+        known_times = ended_at[~np.isnan(ended_at)].astype(np.int64)
+        if not known_times.size:
+            return
+        intervals, counts = np.unique(known_times // INTERVAL_SECONDS, return_counts=True)
+        self._requests[path].update(dict(zip(intervals.tolist(), counts.tolist(), strict=True)))
+        self._hashes[path].append(_hashes_of(_lines_of(block)))
 
     def find(self) -> Iterator[Overlap]:
         """Yield the overlaps. Of two files, the one that begins first is the original."""
-        hashes_in = lru_cache(maxsize=2)(self._hashes_in)  # one file may hold the lines of many
-        for path, original in self._candidates():
-            lines, others = self._lines[path], self._lines[original]
-            shared = lines & others
-            # A file may begin or end in the middle of an interval.
-            counts_agree = all(lines[start] == others[start] for start in sorted(shared)[1:-1])
-            if counts_agree and can_be_read_again(path) and can_be_read_again(original):
-                hashes = hashes_in(path)
-                repeated = hashes[np.isin(hashes, hashes_in(original))]
-                if len(repeated) >= max(shared.total(), CONVINCING_LINES):
-                    yield Overlap(path, original, shared.total(), np.unique(repeated))
+        recurring = self._recurring_lines()
+        earliest_first = sorted(recurring, key=lambda path: (min(self._requests[path]), -self._requests[path].total()))
+        for original, path in combinations(earliest_first, 2):
+            possible = (self._requests[original] & self._requests[path]).total()
+            if possible < CONVINCING_LINES:
+                continue
+            repeated = recurring[path][np.isin(recurring[path], recurring[original])]
+            if len(repeated) >= max(LEAST_SHARE * possible, CONVINCING_LINES):
+                yield Overlap(path, original, min(possible, len(repeated)), np.unique(repeated))
 
-    def _candidates(self) -> Iterator[tuple[Path, Path]]:
-        """Yield each file with any that begins no later, and has as many lines in the file's first whole interval."""
-        paths = (path for path, lines in self._lines.items() if len(lines) > 1)
-        later = defaultdict[tuple[int, int], list[Path]](list)
-        for original in sorted(paths, key=lambda path: (-min(self._lines[path]), self._lines[path].total())):
-            counts = sorted(self._lines[original].items())
-            yield from ((path, original) for count in counts for path in later.get(count, ()))
-            later[counts[1]].append(original)
-
-    def _hashes_in(self, path: Path) -> Ints:
-        stream = Stream(self._formats)
-        blocks = (block for text, _ in read_text(path, read_chunks(path)) for block in stream.blocks(text))
-        return np.concatenate([_hashes_of(_lines_of(block)) for block in blocks])
+    def _recurring_lines(self) -> dict[Path, Ints]:
+        """Return for each file the lines that are in any other too, if they are many. Usually no file has them."""
+        if not self._hashes:
+            return {}
+        by_file = {path: np.concatenate(blocks) for path, blocks in self._hashes.items()}
+        hashes = np.concatenate([np.unique(each) for each in by_file.values()])
+        hashes.sort()
+        in_several = hashes[1:][hashes[1:] == hashes[:-1]]
+        recurring = {path: each[_are_among(each, in_several)] for path, each in by_file.items()}
+        return {path: each for path, each in recurring.items() if len(each) >= CONVINCING_LINES}
 
 
 def without_repeats(block: Block, overlaps: Sequence[Overlap]) -> Block:
@@ -83,12 +76,14 @@ def without_repeats(block: Block, overlaps: Sequence[Overlap]) -> Block:
         return block
     lines = _lines_of(block)
     hashes = _hashes_of(lines)
-    is_repeated = np.zeros(len(lines), np.bool_)
-    for overlap in overlaps:
-        nearest = overlap.hashes.searchsorted(hashes).clip(max=len(overlap.hashes) - 1)
-        is_repeated |= overlap.hashes[nearest] == hashes
+    is_repeated = np.any([_are_among(hashes, overlap.hashes) for overlap in overlaps], axis=0)
     kept = ("" if is_repeat else line for line, is_repeat in zip(lines, is_repeated.tolist(), strict=True))
     return block._replace(text="".join(f"{line}\n" for line in kept))
+
+
+def _are_among(hashes: Ints, sorted_hashes: Ints) -> Mask:
+    """Mark the ``hashes`` that are among the sorted ones. ``np.isin`` would sort those again at each call."""
+    return sorted_hashes.searchsorted(hashes, "left") < sorted_hashes.searchsorted(hashes, "right")
 
 
 def _lines_of(block: Block) -> list[str]:

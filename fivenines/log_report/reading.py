@@ -72,7 +72,7 @@ class LogReading(WholeLog):
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
         self.damaged: set[Path] = set()
         self.overlaps = overlaps
-        self.overlap_finder = OverlapFinder(self._parser.formats)
+        self.overlap_finder = OverlapFinder()
         self.compose_services = defaultdict[str, list[NDArray[np.float64]]](list)
         """The names with which ``docker compose logs`` has prefixed requests, each with the intervals of its blocks."""
         self.former_route_times: list[NDArray[np.float64]] = []
@@ -158,8 +158,9 @@ class LogReading(WholeLog):
         for _, block, parsed in results:
             judged = reader.judge(parsed, valid)
             self.add(judged, path)
-            times = np.concatenate([np.empty(0), *(requests.ended_at for _, requests in judged.requests)])
-            self.overlap_finder.add(path, times)
+            if len(self.files.paths) > 1:
+                times = np.concatenate([np.empty(0), *(requests.ended_at for _, requests in judged.requests)])
+                self.overlap_finder.add(path, block, times)
             self._samples.append(block.text[: block.text.rfind("\n", 0, SAMPLE_CHARACTERS) + 1])
             for service in parsed.services - {""}:
                 self.compose_services[service] += [

@@ -11,5 +11,7 @@ MONITORING_PATHS = (
 )
 LOGGED_MONITORING_PATH = re.compile(rf"(?:[a-z]++://[^/]*+)?(?:{MONITORING_PATHS})(?:\?.*)?")
 """One of those as a log has it, which may be with an origin and a query."""
+MONITORING_WORDS = ("health", "livez", "ready", "ping", "metrics", "prometheus", "actuator")
+"""Each of those paths has one of these."""
 HEALTH_CHECKERS = ("kube-probe", "ELB-HealthChecker", "GoogleHC", "Envoy/HC", "Consul Health Check")
 """The beginnings of their user agents."""

@@ -37,6 +37,7 @@ ONLY_FAILURES_NOTE = "Five or more failed requests without any success in the wh
 UPTIME_NOTES = (
     "Uptime is 1 − downtime ÷ watched time. Time that was not watched is neither up nor down.",
     "A log file is watched even while it has no requests, except in a silence of over a week.",
+    "The health checks in a log are left out, unless its settings name them.",
     *DOWNTIME_NOTES,
     "Downtime that an operator has recorded counts like an outage of the checks, and is watched time.",
     (

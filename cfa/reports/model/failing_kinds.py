@@ -16,4 +16,4 @@ class FailingKind:
     failures: int
     successes: int
     successes_are_estimated: bool
-    has_most_successes: bool
+    success_share: float

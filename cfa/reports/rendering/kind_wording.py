@@ -32,8 +32,8 @@ def _deciding_kind(line: ServiceUptime, report: Report) -> Iterator[str]:
     # The shares are those of the whole service, and say nothing about one of several tenants.
     if line.uptime_verdict != "missed" or len(report.uptime) > 1:
         return
-    # A kind that also has most of the successes is simply the service's traffic, as the one route of a GraphQL API is.
-    kinds = [kind for kind in report.failing_kinds if kind.downtime_share > 0.5 and not kind.has_most_successes]
+    # A kind with a like share of the successes is simply the service's traffic, as the one route of a GraphQL API is.
+    kinds = [kind for kind in report.failing_kinds if kind.downtime_share > max(0.5, 2 * kind.success_share)]
     if kinds:
         # A dead host explains more than the route that is called there, which works elsewhere.
         yield f"the {min(kinds, key=lambda kind: kind.successes).name}"

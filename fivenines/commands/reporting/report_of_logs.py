@@ -198,7 +198,9 @@ def _with_kinds(report: Report, log: CountedLog, reading: LogReading) -> Report:
     """Print the hosts, routes and user agents with most of the downtime, and add them to the operator's report."""
     report = replace(report, failing_kinds=tuple(failing_kinds(log, reading.kinds, report.span)))
     if report.failing_kinds:
-        typer.echo("\n".join(["", *align_columns(kind_wording.table(report))]), err=True)
+        # The name goes last, or one long user agent would make every row too wide.
+        rows = [(*numbers, name) for name, *numbers in kind_wording.table(report)]
+        typer.echo("\n".join(["", *align_columns(rows)]), err=True)
     return report
 
 

@@ -91,6 +91,7 @@ def test_a_health_check_is_known_by_its_whole_path_or_the_start_of_its_user_agen
     ("settings", "expected"),
     [
         ({"good": 'path="/ping"'}, Verdict.FAILED),
+        ({"good": 'path=~"/(metrics|ping)"'}, Verdict.FAILED),
         ({"total": 'user_agent=~"GoogleHC.*"'}, Verdict.FAILED),
         ({"bad": 'path="/ping",status="503"'}, Verdict.FAILED),
         ({"good": 'path="/health"'}, Verdict.HEALTH_CHECK),

@@ -65,14 +65,14 @@ SWEEPS = [
             "user agent “Crawler/1.0 (it's a robot)”",
         ),
         (requests(NIGHTS_TOO, status=499, path="/export/17?key=secret"), "route /export/*"),
-        (SWEEPS, "3 routes that never worked"),
+        (SWEEPS, "3 routes that never worked (such as /.env)"),
     ],
     ids=["host", "address", "agent", "route", "routes"],
 )
 def test_the_result_rests_on_the_kind_with_most_downtime_and_not_most_failures(failures, name):
     messages = " ".join(run(OFFICE + BURST + failures, formats="html").stderr.split())
 
-    assert re.search(rf"Successes in all lines {re.escape(name)} about (99|100) % 48 0 ", messages)
+    assert re.search(rf"all lines Requests about (99|100) % 48 0 {re.escape(name)} ", messages)
     basis = f"result rests on the {name}, and on 32 failed requests, from which most of the downtime is estimated"
     assert messages.endswith(f"the service's {basis}")
     assert "--excluded" not in messages
@@ -96,8 +96,15 @@ def test_rarely_read_pages_beside_others_that_work_keep_their_own_rows():
 
 def test_an_outage_of_the_usual_traffic_is_listed_but_rests_on_nothing():
     _, messages = report(HEALTHY + requests(OUTAGE, status=503) + requests(OUTAGE, status=503, host="birch"))
-    assert "route /cart about 100 % 800 240 " in messages
-    assert "host birch about 50 % 400 120 " in messages
+    assert "about 100 % 800 240 route /cart " in messages
+    assert "about 50 % 400 120 host birch " in messages
+    assert "rests on" not in messages
+
+
+def test_an_outage_of_all_hosts_does_not_rest_on_the_one_that_happened_to_fail_most():
+    birch = requests(OUTAGE, status=503, host="birch") + requests(range(1000, 3000, 20), status=503, host="birch")
+    _, messages = report(HEALTHY + requests([0]) + requests(OUTAGE, status=503) + birch)
+    assert "missed" in messages
     assert "rests on" not in messages
 
 
@@ -132,16 +139,16 @@ def test_failures_are_those_of_the_period_and_successes_those_of_all_lines():
 @pytest.mark.usefixtures("_as_in_a_large_log")
 def test_a_large_log_estimates_the_successes_of_routes_and_calls_none_dead():
     _, messages = report(requests(range(4 * HOUR)) + SWEEPS[:2] + requests([77], status=500))
-    assert re.search(r"route /cart about \d+ % 1 about 14,400 ", messages)
-    assert re.search(r"route /.env about \d+ % 1 few or none ", messages)
-    assert re.search(r"host acme about 100 % 3 14,400 ", messages)
+    assert re.search(r"about \d+ % 1 about 14,400 route /cart ", messages)
+    assert re.search(r"about \d+ % 1 few or none route /.env ", messages)
+    assert re.search(r"about 100 % 3 14,400 host acme ", messages)
 
 
 def test_invented_user_agents_make_the_successes_an_estimate_and_do_not_hide_the_usual_one(monkeypatch):
     monkeypatch.setattr(kind_tally, "VALUES_MAX", 10)
     invented = [line(agent=f"agent {number}") for number in range(20)]
     _, messages = report([*invented, line(agent="usual") * 30, line(agent="usual", status=500)])
-    assert "user agent “usual” about 100 % 1 about 30 " in messages
+    assert "about 100 % 1 about 30 user agent “usual” " in messages
 
 
 @pytest.mark.slow
@@ -149,7 +156,7 @@ def test_invented_user_agents_make_the_successes_an_estimate_and_do_not_hide_the
 @pytest.mark.parametrize("name", FORMATS)
 def test_every_format_gives_the_routes_of_its_failures(name):
     lines = [line("caddy"), line("traefik"), line(name) * 50, line(name, path="/orders/7?a", status=500) * 16]
-    assert re.search(r"route /orders/\* +about 100 % +16 ", run(lines).stderr)
+    assert re.search(r"about 100 % +16 .* route /orders/\*", run(lines).stderr)
 
 
 @pytest.mark.usefixtures("_as_in_a_large_log")
@@ -165,7 +172,7 @@ def test_every_format_gives_the_routes_of_its_failures(name):
 )
 def test_failures_without_a_5xx_have_their_route_too(values, options):
     lines = [line() * 5, line(path="/pay", **values) * 3]
-    assert re.search(r"route /pay +about 100 % +3 ", run(lines, *options).stderr)
+    assert re.search(r"about 100 % +3 .* route /pay", run(lines, *options).stderr)
 
 
 def test_a_failure_that_only_another_file_proves_has_its_route():

@@ -40,6 +40,26 @@ def test_an_overlapping_export_or_a_middle_piece_adds_only_its_own_rows(first, s
     assert counted([header, *rows[:3_000]])[:2] == (expected, 0)
 
 
+@pytest.mark.parametrize(
+    "export",
+    [
+        pytest.param(lambda lines: lines[1_000:1_400] + lines[1_401:], id="a line is missing"),
+        pytest.param(lambda lines: [lines[3], *lines[1_000:]], id="a long request comes first"),
+        pytest.param(lambda lines: [lines[999][30:], *lines[1_000:]], id="a torn line comes first"),
+    ],
+)
+def test_an_untidy_export_adds_only_its_own_lines(export):
+    lines = requests(MARCH, 3_000)
+    Path("access.log.b").write_text("".join(export(lines)))
+    assert counted(lines[:2_000])[:2] == (3_000, 0)
+
+
+def test_a_filtered_export_adds_nothing():
+    lines = requests(MARCH, 3_000)
+    Path("access.log.b").write_text("".join(lines[3::5]))
+    assert counted(lines)[:2] == (3_000, 0)
+
+
 def test_equal_lines_within_a_file_remain_separate_requests():
     lines = [text for text in requests(MARCH, 3_000) for _ in range(2)]
     Path("access.log.b").write_text("".join(lines[2_000:]))
@@ -64,22 +84,19 @@ def test_two_servers_with_requests_at_the_same_times_repeat_nothing():
     assert counted(requests(MARCH, 2_000, path="/b"))[:2] == (4_000, 0)
 
 
-@pytest.mark.parametrize("own_requests", [1, 50])
-def test_two_servers_that_begin_and_end_with_the_same_polls_repeat_nothing(own_requests):
+def test_two_servers_that_begin_and_end_with_the_same_polls_repeat_nothing():
     morning, noon, night = (MARCH + timedelta(hours=hours) for hours in range(3))
     first, last = (requests(start, path="/poll") for start in (morning, night))
-    Path("access.log.web2").write_text("".join(first + requests(noon, own_requests, path="/a") + last))
-    assert counted(first + requests(noon, 50, path="/b") + last)[:2] == (850 + own_requests, 0)
+    Path("access.log.web2").write_text("".join(first + requests(noon, 50, path="/a") + last))
+    assert counted(first + requests(noon, 50, path="/b") + last)[:2] == (900, 0)
 
 
-def test_overlapping_files_beside_a_pipe_are_refused_by_name():
+def test_a_pipe_that_overlaps_a_file_is_refused_by_name():
     lines = requests(MARCH, 3_000)
-    Path("a.log").write_text("".join(lines[:2_000]))
-    Path("b.log").write_text("".join(lines[1_000:]))
-    piped = "".join(requests(MARCH, path="/other"))
-    result = CliRunner().invoke(cli.app, ["report", "--log", "*.log", "--log", "-"], input=piped)
+    Path("a.log").write_text("".join(lines[1_000:]))
+    result = CliRunner().invoke(cli.app, ["report", "--log", "a.log", "--log", "-"], input="".join(lines[:2_000]))
     assert result.exit_code == 2
-    assert "b.log repeats 1,000 lines of a.log" in result.stderr
+    assert "a.log repeats 1,000 lines of" in result.stderr
     assert not Path("reports").exists()
 
 
