@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import fcntl
 import os
+import tarfile
 import tempfile
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
@@ -20,6 +21,13 @@ TIMEOUT_SECONDS = 120.0
 def releases_with_folder(kind: str) -> list[str]:
     """Return the releases that wrote a state folder of this kind, such as `teams`."""
     return sorted(path.name.partition("-")[0] for path in FIXTURES.glob(f"*-{kind}.tar.xz"))
+
+
+def engine_file(folder: Path, fixture: str) -> Path:
+    """Unpack the alarm engine's database from a fixture such as `5a8cf96e-groups`, and return its path."""
+    with tarfile.open(FIXTURES / f"{fixture}.tar.xz") as archive:
+        archive.extractall(folder, [member for member in archive if "cfa.sqlite" in member.name])
+    return next(folder.rglob("cfa.sqlite"))
 
 
 def environment_at(at: float) -> dict[str, str]:

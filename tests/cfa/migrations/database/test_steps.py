@@ -5,10 +5,8 @@ import shutil
 import sqlite3
 import subprocess
 import sys
-import tarfile
 from contextlib import closing
 from functools import partial
-from pathlib import Path
 
 import pytest
 
@@ -19,10 +17,10 @@ from cfa.migrations.database.steps import migrate
 from cfa.state.database import EngineDatabase
 from cfa.state.replica_rows import ReplicaPosition
 from cfa.state.version import VERSION, set_version, version_of
+from tests.promises.support import FIXTURES, engine_file
 
 pytestmark = pytest.mark.slow
 
-FIXTURES = Path(__file__).parents[3] / "promises" / "fixtures"
 FOLDERS = sorted(path.name.removesuffix(".tar.xz") for path in FIXTURES.glob("*.tar.xz") if "numbers" not in path.name)
 STEPS = partial(migrate, config=CfaConfig())
 KILLED_AT_A_STATEMENT = """
@@ -35,12 +33,6 @@ statements = itertools.count(1)
 database.set_trace_callback(lambda _: next(statements) == int(sys.argv[2]) and os.kill(os.getpid(), 9))
 migrate(database, CfaConfig())
 """
-
-
-def engine_file(folder, fixture):
-    with tarfile.open(FIXTURES / f"{fixture}.tar.xz") as archive:
-        archive.extractall(folder, [member for member in archive if "cfa.sqlite" in member.name])
-    return next(folder.rglob("cfa.sqlite"))
 
 
 def rows(path, *tables):

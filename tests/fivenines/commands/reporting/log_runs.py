@@ -1,11 +1,19 @@
 """Run ``fivenines report --log`` on some lines, in the current folder."""
 
 import json
+from datetime import timedelta
 from pathlib import Path
 
 from typer.testing import CliRunner
 
 from fivenines import cli
+from tests.collector.logs.sample_lines import line
+
+
+def requests(start, count=200, **values):
+    """Return a line for each second."""
+    moments = (start + timedelta(seconds=number) for number in range(count))
+    return [line(time=f"{moment:%d/%b/%Y:%H:%M:%S %z}", **values) for moment in moments]
 
 
 def run(lines, *options, formats="json"):

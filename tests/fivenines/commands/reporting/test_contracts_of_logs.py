@@ -195,6 +195,6 @@ def test_the_page_of_an_unnamed_log_without_silence_reads_plainly():
     run(minutes(0, 30 * DAY, total=1)[::5] + OUTAGE, "--sla gold --part host --format html")
     page = "".join(map(text_of, Path().rglob("*.html")))
     assert "Availability under the SLA “gold”" in page
-    assert "This list covers all lines that were read" in page
+    assert "Successes in all lines" in page
     assert "<li>The logs have requests in every five-minute interval that counts.</li>" in page
     assert "Longest silence" not in page

@@ -9,7 +9,7 @@ import pytest
 from fivenines.commands.reporting import report_of_logs
 from fivenines.log_report import reading
 from tests.collector.logs.sample_lines import line
-from tests.fivenines.commands.reporting.log_runs import report, run
+from tests.fivenines.commands.reporting.log_runs import report, requests, run
 
 MARCH, APRIL = (datetime(2024, month, 4, 10, tzinfo=UTC) for month in (3, 4))
 NOISE = "noise\n"
@@ -18,12 +18,6 @@ NOISE = "noise\n"
 @pytest.fixture(autouse=True)
 def _in_an_empty_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-
-
-def requests(start, count=200, **values):
-    """Return a line for each second."""
-    moments = (start + timedelta(seconds=number) for number in range(count))
-    return [line(time=f"{moment:%d/%b/%Y:%H:%M:%S %z}", **values) for moment in moments]
 
 
 def said(lines, month, *options):

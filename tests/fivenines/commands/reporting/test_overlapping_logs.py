@@ -1,15 +1,16 @@
 """``fivenines report --log`` counts the lines that two files share once."""
 
 import gzip
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 from typer.testing import CliRunner
 
 from fivenines import cli
-from tests.fivenines.commands.reporting.log_runs import report
-from tests.fivenines.commands.reporting.test_notes_of_logs import MARCH, requests
+from tests.fivenines.commands.reporting.log_runs import report, requests
+
+MARCH = datetime(2024, 3, 4, 10, tzinfo=UTC)
 
 
 @pytest.fixture(autouse=True)

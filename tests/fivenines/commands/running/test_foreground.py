@@ -4,11 +4,13 @@ import asyncio
 import contextlib
 import logging
 
+from cfa.config import CfaConfig
 from cfa.migrations.database import rows
+from cfa.migrations.database.copying import migrated_file
 from fivenines.commands.running.foreground import run_in_foreground
 from fivenines.config import Config
 from fivenines.embedded.reloading import Reloader
-from tests.cfa.migrations.database.test_steps import engine_file, start
+from tests.promises.support import engine_file
 
 
 async def test_a_long_migration_shows_its_progress(tmp_path, monkeypatch, capsys):
@@ -17,7 +19,7 @@ async def test_a_long_migration_shows_its_progress(tmp_path, monkeypatch, capsys
 
     @contextlib.asynccontextmanager
     async def migrating():
-        start(engine_file(tmp_path, "5a8cf96e-groups"))
+        migrated_file(engine_file(tmp_path, "5a8cf96e-groups"), CfaConfig())
         yield
 
     def press_ctrl_c(_):
