@@ -5,6 +5,7 @@ background. Its *calculator* gives the uptime and the outages of any one part.
 """
 
 from collections.abc import Iterator
+from dataclasses import asdict
 
 import msgspec
 from aiohttp import web
@@ -171,7 +172,7 @@ def _with_outages(
     if fault == "failing":
         outages = [*uncounted_outages(calculator.failing_times_of(part), rows), *outages]
     return PartWithOutages(
-        **msgspec.to_builtins(calculator.uptime(part)),
+        **asdict(calculator.uptime(part)),
         at=end,
         counted_at=counted_at,
         time_zone=time_zone,

@@ -11,19 +11,21 @@ from cfa.contracts.figure import Figure
 from cfa.contracts.interval_exclusions import exclusion_rows
 from cfa.contracts.interval_outages import IntervalOutages
 from cfa.contracts.intervals import Grid
+from cfa.contracts.most_downtime import added_by, charged_in
 from cfa.contracts.own_figure import OwnFigure
 from cfa.contracts.proof import Proof, column, recorded_in
 from cfa.uptime.episodes import MAX_PAUSE_SECONDS
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
-from cfa.uptime.requests.downtime import overlap_seconds
 from cfa.uptime.rows import Seconds
 from cfa.uptime.stages import stages_of
-from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_of
+from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, most_of, verdict_of
 from cfa.uptime.whole_outages import WholeOutage
 from fivenines_core.model.contracts import Counting, allowed_seconds
 from fivenines_core.model.spans import Span, clip, insert, length, union
+from fivenines_core.model.unknown_wording import spans_of
 from fivenines_core.wire.part import ServiceOrPart, combined_name
+from fivenines_core.wire.progress import UnknownTime
 
 
 class CombinedFigure:
@@ -48,16 +50,21 @@ class CombinedFigure:
 
     def uptime_with(self, of_members: Sequence[Uptime], start: float, end: float, target: float) -> Uptime:
         """Return the same, given the members' own figures for that time."""
-        counted = length(clip(self.time.spans, start, end))
+        spans = clip(self.time.spans, start, end)
+        counted = length(spans)
         watched = length(clip(self.watched, start, end))
         allowed = allowed_seconds(target, counted)
+        unknown = tuple(dict.fromkeys(time for each in of_members for time in each.unknown))
         if not watched:
-            return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
+            return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed, unknown=unknown)
         rows = slice(*self._grid.start.searchsorted([start, end]))
         by_stage = [float(stage.seconds[rows].sum()) for stage in self._stages]
         down, planned_down, excluded_down = Seconds.of(by_stage, digits=3)
         uptime = max(0.0, 1.0 - down / (counted if self._counting.interval else watched))
-        verdict = verdict_of(down, allowed, min(each.watched_seconds for each in of_members) / counted)
+        most = most_of(down, self._added_by(unknown, spans), counted)
+        # A member without any figure, such as a misspelt tenant, leaves the verdict open too.
+        is_over = all(each.evidence.is_over(spans) and each.watched for each in self.members.values())
+        verdict = verdict_of(down, most, allowed, is_over=is_over)
         if any(each.has_only_failures for each in of_members):
             uptime = 0.0
             verdict = "missed"
@@ -74,12 +81,20 @@ class CombinedFigure:
             uptime_estimated=any(each.uptime_estimated for each in of_members),
             estimated_downtime_seconds=round(float(self._stages.unexcused.estimated[rows].sum()), 3),
             has_only_failures=all(each.has_only_failures for each in of_members),
+            most_downtime_seconds=most,
+            unknown=unknown,
+            restart_seconds=max(each.restart_seconds for each in of_members),
         )
+
+    def _added_by(self, unknown: Sequence[UnknownTime], spans: Sequence[Span]) -> float:
+        """Return the downtime that the members' unknown times could add."""
+        unread = spans_of(each for each in unknown if each.reason != "spread")
+        of_spread = sum(sum(member.spread_in(spans).values()) for member in self.members.values())
+        return added_by(unread, self._grid, self._stages.unexcused, self._counting, self.time) + of_spread
 
     def seconds_up_in(self, times: Sequence[Span]) -> float:
         """Return how much more downtime there would be if some counted times were wholly down."""
-        down_shares = self._stages.unexcused.seconds / self._grid.seconds
-        return round(length(times) - float(down_shares @ overlap_seconds(times, *self._grid)), 3)
+        return round(length(times) - charged_in(times, self._grid, self._stages.unexcused), 3)
 
     def outages(self) -> list[WholeOutage]:
         """Return the outages that count, in order. Those of different members are one if they are close together."""

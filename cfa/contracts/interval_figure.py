@@ -7,6 +7,7 @@ takes off the exclusions too. The last is the downtime that counts.
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 
 from cfa.contracts.counted_time import CountedTime
 from cfa.contracts.failing_times import failures_in
@@ -14,6 +15,7 @@ from cfa.contracts.interval_costs import IntervalCosts
 from cfa.contracts.interval_exclusions import exclusion_rows
 from cfa.contracts.interval_outages import IntervalOutages
 from cfa.contracts.intervals import FailedSeconds, Grid
+from cfa.contracts.most_downtime import added_by, charged_in, worst_arrangement
 from cfa.contracts.proof import Proof, column, excuses_in, recorded_in, requests_column
 from cfa.contracts.volumes import IntervalVolume
 from cfa.uptime.evidence import UptimeEvidence
@@ -22,13 +24,15 @@ from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.rows import Seconds
 from cfa.uptime.service_gaps import unexplained
 from cfa.uptime.source_requests import SourceRequests
+from cfa.uptime.spread import spread_times
 from cfa.uptime.stages import remembered, stages_of
-from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, verdict_of
+from cfa.uptime.timeline import ExclusionRow, Uptime, budget_remaining, most_of, verdict_of
 from cfa.uptime.whole_outages import WholeOutage
 from fivenines_core.model.contracts import Counting, allowed_seconds
 from fivenines_core.model.spans import Span, clip, intersect, length, union
 from fivenines_core.wire.api_customers import LongRun
 from fivenines_core.wire.part import Part, ServiceOrPart
+from fivenines_core.wire.progress import UnknownTime
 
 
 class IntervalFigure:
@@ -55,18 +59,23 @@ class IntervalFigure:
 
     def uptime(self, start: float, end: float, target: float) -> Uptime:
         """Return the figures of the period, or of some of it."""
-        counted = length(clip(self.time.spans, start, end))
+        spans = clip(self.time.spans, start, end)
+        counted = length(spans)
         watched = length(clip(self.watched, start, end))
         allowed = allowed_seconds(target, counted)
+        unknown = self.evidence.unknown_in(spans)
         if not watched:
-            return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
+            return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed, unknown=unknown.times)
         rows = slice(*self.grid.start.searchsorted([start, end]))
         by_stage = [float(stage.seconds[rows].sum()) for stage in self._stages]
         down, planned_down, excluded_down = Seconds.of(by_stage, digits=3)
         estimated = round(float(self._stages.unexcused.estimated[rows].sum()), 3)
+        spread = self.spread_in(spans)
+        of_unknown = added_by(unknown.spans, self.grid, self._stages.unexcused, self._counting, self.time)
+        most = most_of(down, of_unknown + sum(spread.values()), counted)
         return Uptime(
             uptime=max(0.0, 1.0 - down / counted),
-            uptime_verdict=verdict_of(down, allowed, watched / counted),
+            uptime_verdict=verdict_of(down, most, allowed, is_over=self.evidence.is_over(spans)),
             downtime_seconds=down,
             downtime_allowed_seconds=allowed,
             downtime_budget_remaining=budget_remaining(down, allowed),
@@ -77,7 +86,18 @@ class IntervalFigure:
             uptime_estimated=bool(estimated or clip(self.evidence.estimated.watched, start, end)),
             estimated_downtime_seconds=estimated,
             failed_requests=self._failed_in(rows),
+            most_downtime_seconds=most,
+            unknown=(*unknown.times, *spread),
+            restart_seconds=unknown.restart_seconds,
         )
+
+    def spread_in(self, spans: Sequence[Span]) -> dict[UnknownTime, float]:
+        """Return the late counts whose failures could cost more in some counted times, each with those seconds."""
+
+        def charged(span: Span) -> float:
+            return charged_in([span], self.grid, self._stages.unexcused)
+
+        return dict(spread_times(self.evidence, spans, partial(worst_arrangement, self._counting), charged))
 
     @property
     def period_requests(self) -> int | None:

@@ -96,7 +96,7 @@ def combined_rule(counting: Counting) -> Iterator[str]:
         )
     if counting.min_outage_seconds:
         yield "An outage lasts for as long as any of the services is down."
-    yield "Time is monitored if any service is, but the target is met only if each was monitored for long enough."
+    yield "Time is monitored if any service is, but it is unknown if it is unknown for any of them."
 
 
 def limits(counting: Counting, seconds: float, holidays: Sequence[dt.date], zone: str) -> Iterator[str]:

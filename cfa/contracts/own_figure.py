@@ -23,6 +23,7 @@ from cfa.uptime.timeline import ExclusionRow, Timeline, Uptime
 from cfa.uptime.whole_outages import WholeOutage, latest_outages
 from fivenines_core.model.spans import Span, clip, intersect
 from fivenines_core.wire.part import ServiceOrPart
+from fivenines_core.wire.progress import UnknownTime
 from fivenines_core.wire.slots import SLOT_SECONDS
 
 
@@ -42,6 +43,10 @@ class OwnFigure:
     def uptime(self, start: float, end: float, target: float) -> Uptime:
         """Return the figures of the period, or of some of it."""
         return self._timeline.uptime_in(clip(self.time.spans, start, end), target)
+
+    def spread_in(self, spans: Sequence[Span]) -> dict[UnknownTime, float]:
+        """Return the late counts whose failures could cost more in some counted times, each with those seconds."""
+        return self._timeline.spread_in(spans)
 
     def unexplained(self, gaps: Sequence[Span]) -> list[Span]:
         """Return the pieces of some gaps that are neither downtime nor excused."""

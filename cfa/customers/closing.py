@@ -1,6 +1,6 @@
 """At the end of a period, release the reports that go automatically, and count the drafts that wait (shell).
 
-A report goes by itself only once its counts are in. What has been read must have been stored, and what is unread must
+A report goes by itself only once its counts are in. What has been read must have been stored, and what is unknown must
 be unable to change the result. A report that stayed a draft is judged anew whenever further counts have arrived.
 """
 
@@ -14,12 +14,11 @@ from typing import NamedTuple
 
 from cfa.config import CfaConfig
 from cfa.customers.desk import Desk
-from cfa.customers.drafts import Computed
+from cfa.customers.drafts import Computed, sources_of
 from cfa.customers.releasing import needs_review
 from cfa.customers.sent import SentReports
 from cfa.feeds.port import FeedUnavailable
 from cfa.reports.contracts.periods import ContractPeriod, period_at
-from cfa.reports.contracts.unread import sources_of
 from cfa.reports.model.period import SEALED_SECONDS, Period
 from cfa.state.file import NotStoredError
 from cfa.uptime.terms import TermsHistory
@@ -152,7 +151,7 @@ class Closing:
     async def _release(self, computed: Computed, contracts: list[ContractPeriod]) -> None:
         if not contracts:
             return
-        unread = {draft.row.name for draft in computed.drafts if any(line.unread for line in draft.row.lines)}
+        unread = {draft.row.name for draft in computed.drafts if _is_owed_counts(draft.row)}
         # Even if unread requests can no longer change a credit, no report should go while they are coming in.
         with_unread = [contract for contract in contracts if contract.customer.name in unread]
         catching_up = {contract.customer.name for contract in with_unread if self._has_new_counts(computed, contract)}
@@ -198,6 +197,15 @@ class Closing:
         }
         self._found_at = now
         self._next_end = min((period_at(each, self._history, now, zone).period.end for each in customers), default=inf)
+
+
+def _is_owed_counts(row: CustomerRow) -> bool:
+    """Return whether a source owes a report more time than its allowed downtime, or any that could change its result."""
+    for line in row.lines:
+        owed_seconds = sum(each.seconds for each in line.unknown if each.reason == "owed")
+        if owed_seconds and (line.is_unknown_decisive or owed_seconds > line.downtime_allowed_seconds):
+            return True
+    return False
 
 
 def _goes_automatically(names: set[str], row: CustomerRow) -> bool:

@@ -13,7 +13,6 @@ from cfa.customers.documents import Draft
 from cfa.engine.engine import Engine
 from cfa.reports.contracts.periods import ContractPeriod, periods_for
 from cfa.reports.contracts.rows import worst_first
-from cfa.reports.contracts.unread import unread_sources
 from cfa.reports.generating.collectors import fetch_unstored
 from cfa.reports.generating.customers import CustomerFigures
 from cfa.reports.generating.job_process import run_in_child
@@ -21,13 +20,14 @@ from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
+from cfa.uptime.owed import ProgressByService, counted_sources, sources_that_owe
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
-from cfa.uptime.unread import ProgressByService
 from fivenines_core.io.handover import outlive_reloads
 from fivenines_core.io.tasks import cancel_and_wait
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.progress import Unstored
+from fivenines_core.wire.progress import ServiceSource, Unstored
 
 MIN_KEPT_SECONDS = 30.0
 KEPT_FACTOR = 10
@@ -114,9 +114,11 @@ class Drafts:
     def has_new_counts(self, computed: Computed, contract: ContractPeriod) -> bool:
         """Return whether a source has caught up with a contract's period, or late counts have come, since its draft."""
         inventory = self._engine.config.inventory
-        unread_then = unread_sources(contract, computed.progress, inventory)
-        unread_now = unread_sources(contract, self._engine.evaluator.recorder.watched.progress, inventory)
-        return unread_now != unread_then or self._uptime.counts_valid_until(computed.at) < contract.period.end
+        sources = sources_of(contract, inventory)
+        period = (contract.period.start, contract.period.end)
+        owed_then = sources_that_owe(computed.progress, inventory, sources, period)
+        owed_now = sources_that_owe(self._engine.evaluator.recorder.watched.progress, inventory, sources, period)
+        return owed_now != owed_then or self._uptime.counts_valid_until(computed.at) < contract.period.end
 
     def _forget_oldest(self) -> None:
         finished = [period for period, computation in self._computations.items() if computation.task.done()]
@@ -150,6 +152,12 @@ class Drafts:
         """Cancel the computations that are in progress."""
         tasks = [computation.task for computation in self._computations.values()]
         await cancel_and_wait(*tasks)
+
+
+def sources_of(contract: ContractPeriod, inventory: Inventory) -> set[ServiceSource]:
+    """Return the sources of requests that count for any of a contract's lines."""
+    services = {name.service for name in contract.customer.covered}
+    return counted_sources(inventory, services, contract.customer.sla.counting.uptime_from)
 
 
 async def _add_drafts(

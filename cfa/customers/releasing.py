@@ -83,7 +83,7 @@ def needs_review(row: CustomerRow) -> bool:
     singles = row.single_lines
     if any(line.lacks_requests or line.has_only_failures or line.estimated_downtime_seconds for line in singles):
         return True
-    if any(line.is_unread_decisive for line in row.lines):
+    if any(line.is_unknown_decisive for line in row.lines):
         return True
     if any(line.gaps or line.uncounted_run or line.has_open_run for line in singles):
         return True

@@ -19,7 +19,7 @@ from cfa.customers.releasing import Stated
 from cfa.state.database import EngineDatabase
 from fivenines_core.wire.api_customers import SentVersion
 
-RULES_VERSION = 1
+RULES_VERSION = 2
 """Raise this whenever a new version of fivenines gives past periods other figures. That renews all baselines."""
 
 

@@ -58,6 +58,8 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
             state.faults.run(f"service {service}", state.recorder.record_pushed, service, counted_by, since, until)
     if entry.tallies:
         state.lead_faults.run("leads", state.tallies.ingest, entry, at)
+    if entry.targets:
+        state.recorder.record_receiving(at)
     for target in entry.targets:
         if target.is_log:
             state.recorder.record_log(target.service, at, can_be_read=target.up)

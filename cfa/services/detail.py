@@ -29,7 +29,7 @@ from cfa.statistics.current_cells import current_cells
 from cfa.statistics.windows import BAD
 from cfa.uptime.burn_down import budget_spent_by_day
 from cfa.uptime.gap_edges import overlapping
-from cfa.uptime.service_gaps import could_miss, unexplained_gaps, unscraped_of
+from cfa.uptime.service_gaps import could_miss, unexplained_gaps
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 from fivenines_core.model.spans import length
 from fivenines_core.wire.api_services import Blip, Check, CheckResult, ServiceComponent, ServiceDetail
@@ -88,10 +88,7 @@ def service_detail(
 
 
 def _with_gaps(detail: ServiceDetail, board: ServiceBoard) -> ServiceDetail:
-    """Name all gaps if they could use up the budget, and otherwise those that are longer than all of it.
-
-    The times that lack one server's requests are always named.
-    """
+    """Name all gaps if they could use up the budget, and otherwise those that are longer than all of it."""
     calculator = board.calculator
     if detail.downtime_seconds is None or not calculator.counts_traffic(detail.name):
         return detail
@@ -102,8 +99,7 @@ def _with_gaps(detail: ServiceDetail, board: ServiceBoard) -> ServiceDetail:
     decisive = list(gaps.likely) if could_miss(figures, length(gaps.longest)) else []
     long = [] if decisive else gaps.longer_than(figures.downtime_allowed_seconds or 0.0)
     left_out = overlapping(decisive or long, gaps.left_out)
-    unscraped = unscraped_of(calculator, detail.name, period)
-    return msgspec.structs.replace(detail, gaps=decisive, long_gaps=long, left_out_gaps=left_out, unscraped=unscraped)
+    return msgspec.structs.replace(detail, gaps=decisive, long_gaps=long, left_out_gaps=left_out)
 
 
 def _blip(blip: Incident, inventory: Inventory) -> Blip:

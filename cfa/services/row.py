@@ -1,5 +1,7 @@
 """Put one service's state and figures together as the API lists them (pure)."""
 
+from dataclasses import asdict
+
 import msgspec
 
 from cfa.config import CfaConfig
@@ -49,7 +51,7 @@ def service_row(
         source=service.source(),
         objective=round(1 - service.allowed_failure_ratio, 15),
         has_uptime=service.has_uptime,
-        **msgspec.to_builtins(service.uptime()),
+        **asdict(service.uptime()),
         good=service.last_30_days.good,
         bad=service.last_30_days.bad,
         availability=service.last_30_days.availability,

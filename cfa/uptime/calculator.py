@@ -31,6 +31,7 @@ from cfa.uptime.terms import Terms
 from cfa.uptime.timeline import Timeline
 from cfa.uptime.traffic_calculator import TrafficCalculator, read_back_by
 from cfa.uptime.traffic_times import RequestTimes, traffic_times
+from cfa.uptime.unknown import UnknownTimes
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
@@ -205,7 +206,28 @@ class UptimeCalculator:
         """Return what these sources know about a service, with what operators have recorded for it."""
         about = WholeService(service)
         evidence = self._measured(service, sources).with_recorded(self.recorded_times(about, "downtime"))
-        return replace(evidence, explanations=self.recorded_times(about, "explanation"))
+        return replace(
+            evidence, explanations=self.recorded_times(about, "explanation"), unknown=self._unknown(evidence)
+        )
+
+    def _unknown(self, evidence: UptimeEvidence) -> UnknownTimes:
+        service = evidence.service
+        failures = [*self._outages(service), *self.failing_times(service)]
+        return UnknownTimes(
+            service=service,
+            sources=evidence.sources,
+            at=self.at,
+            inventory=self.inventory,
+            watched=self.record.watched,
+            measured=[evidence.probed_time, evidence.traffic_time, evidence.read_time],
+            counts=self.shares.services.get(service, {}),
+            failures=[(each.started_at, each.ended_at) for each in failures],
+            vouched=self.vouched_times(service),
+        )
+
+    def vouched_times(self, service: str) -> list[Span]:
+        """Return the times in which a service worked, by an operator's word."""
+        return union((each.start, each.end) for each in self.recorded_times(WholeService(service), "vouched"))
 
     def _measured(self, service: str, sources: Sequence[EvidenceSource]) -> UptimeEvidence:
         """Return what these sources have measured, without the downtime that operators have recorded."""

@@ -5,9 +5,11 @@ from dataclasses import dataclass, field, replace
 
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
-from cfa.uptime.masks import Mask, lone_client_masks, masks_of
+from cfa.uptime.masks import Mask, lone_client_masks, masks_of, times_masked_for_all
 from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.source_requests import SourceRequests
+from cfa.uptime.unknown import Unknown, UnknownTimes
+from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, Stretch, subtract, union
 from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource
@@ -38,6 +40,9 @@ class UptimeEvidence:
     """When the engine saw its requests fail."""
     explanations: Sequence[RecordedTime] = ()
     """The public reasons that operators have given for its outages in some times. No figure depends on them."""
+    unknown: UnknownTimes | None = None
+    """What the sources do not know. It is None if there is no figure either."""
+    part: str | None = None
 
     def with_recorded(self, downtime: Sequence[RecordedTime]) -> UptimeEvidence:
         """Return the evidence with some downtime that operators have recorded. It takes the place of any estimate."""
@@ -68,6 +73,19 @@ class UptimeEvidence:
         for excuse in excuses:
             masks += masks_of(excuse, self.outages, self.failing_times)
         return masks
+
+    def unknown_in(self, counted: Sequence[Span]) -> Unknown:
+        """Return what is unknown of some times. Planned work, exclusions and total outages never are."""
+        if self.unknown is None or not counted or not self.unknown.has_any(counted):
+            return Unknown()
+        excused = times_masked_for_all(self.masks_of(self.excuses))
+        down = (stretch.span for outage in self.outages for stretch in outage.stretches if stretch.share == 1)
+        return self.unknown.within(counted, self.part, explained=[*excused, *down])
+
+    def is_over(self, counted: Sequence[Span]) -> bool:
+        """Return whether some times have passed. The last 30 days have, although their end is rounded up."""
+        _, end = counted[-1]
+        return self.unknown is None or end <= self.unknown.at + LATE_SECONDS
 
     def common(self) -> UptimeEvidence | None:
         """Return a copy without the excuses of single parts, or None if there are no such excuses.

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from copy import replace
 from dataclasses import dataclass, fields
+from heapq import nlargest
 from math import inf
 
 from cfa.incidents.silence import matches
@@ -175,6 +176,7 @@ class PartCalculator:
         is_watched = bool(requests or is_recorded)
         evidence = replace(
             self._of_service,
+            part=part,
             excuses=list(self._excuses_of(part)),
             requests=requests,
             traffic_time=self._of_service.traffic_time if is_watched else (),
@@ -258,6 +260,8 @@ class PartCalculator:
     def _uptime_by(self, timeline: Timeline, part: str) -> PartUptime:
         settings = self._settings
         figures = timeline.uptime(*self.period, settings.objective)
+        # Thousands of parts would repeat their service's unknown times. One is enough to say why there is no verdict.
+        figures = replace(figures, unknown=tuple(nlargest(1, figures.unknown, key=lambda each: each.seconds)))
         counted = self._counts.sums_of(settings.name, part)
         bad, good = max(((own.bad, own.good) for own in counted.values()), default=(0, 0))
         return PartUptime(

@@ -6,9 +6,9 @@ from math import inf
 
 import msgspec
 
-from fivenines_core.model.spans import Span, Stretch, clip, intersect, subtract, union
+from fivenines_core.model.spans import Span, Stretch, clip, insert, intersect, subtract, union
 from fivenines_core.wire.marks import NEVER, ScopeMapping, ServiceName, Timestamp
-from fivenines_core.wire.progress import ReadProgress
+from fivenines_core.wire.progress import LossReason, LostTime, ReadProgress
 from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
@@ -81,6 +81,15 @@ class StoppedTime(msgspec.Struct):
     still_counting: tuple[EvidenceSource, ...] = ()
 
 
+class Loss(msgspec.Struct, omit_defaults=True):
+    """The times that a source will never deliver, for one reason. With a ``part``, they concern no other part."""
+
+    source: TrafficSource
+    reason: LossReason
+    part: str
+    spans: list[Span]
+
+
 class WatchedTime(msgspec.Struct):
     """The times in which each service was watched. Unwatched time counts neither as uptime nor as downtime.
 
@@ -120,14 +129,25 @@ class WatchedTime(msgspec.Struct):
     stops: dict[str, list[StoppedTime]] = {}
     """When each service's requests had stopped. Graphs and status pages show that, but no figure depends on it."""
     progress: dict[str, dict[str, ReadProgress]] = {}
-    """By service and target, how far the requests have been read (:mod:`cfa.uptime.unread`). Removed targets stay.
+    """By service and target, how far the requests have been read (:mod:`cfa.uptime.owed`).
 
     All that is pushed to a source has one entry, under the name of that source.
     """
-    skipped: dict[str, dict[str, list[Span]]] = {}
-    """By service and source, the spans that reading has passed over, because it began anew or their lines were unreadable."""
-    unscraped: dict[str, dict[str, list[Span]]] = {}
-    """By service and source, the spans of the past that lack the requests of a server that Prometheus could not scrape."""
+    receiving: list[Span] = []
+    """The times in which a collector reported on any source of requests. At other times, fivenines was off."""
+    lost: dict[str, list[Loss]] = {}
+    """By service, what its sources will never deliver (:mod:`cfa.uptime.unknown`)."""
+    idle_edges: list[Span] = []
+    """In a report from a finished log, the ordinary silences before its first line and after its last."""
+
+    def lose(self, service: str, source: TrafficSource, time: LostTime) -> None:
+        """Record that a source will never deliver a time."""
+        losses = self.lost.setdefault(service, [])
+        for loss in losses:
+            if (loss.source, loss.reason, loss.part) == (source, time.reason, time.part):
+                insert(loss.spans, time.start, time.end)
+                return
+        losses.append(Loss(source, time.reason, time.part, [(time.start, time.end)]))
 
     def follow_stops(self, service: str, current: Sequence[StoppedTime], now: float) -> None:
         """Record a service's ``current`` stops, which go on or have just ended. A stop is identified by its start.
@@ -178,6 +198,7 @@ class WatchedTime(msgspec.Struct):
     def keep(self, start: float, end: float) -> None:
         """Forget all times before ``start`` and after ``end``."""
         self.running = clip(self.running, start, end)
+        self.receiving = clip(self.receiving, start, end)
         self.services = _clipped(self.services, start, end)
         self.traffic = _clipped(self.traffic, start, end)
         self.unreadable = _clipped(self.unreadable, start, end)
@@ -191,10 +212,14 @@ class WatchedTime(msgspec.Struct):
         }
         self.late = _clipped(self.late, start, end)
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
-        self.skipped = {name: _clipped(sources, start, end) for name, sources in self.skipped.items()}
-        self.unscraped = {name: _clipped(sources, start, end) for name, sources in self.unscraped.items()}
+        self.lost = {name: _clipped_losses(losses, start, end) for name, losses in self.lost.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}
         self.progress = {name: _clipped_progress(targets, start, end) for name, targets in self.progress.items()}
+
+
+def _clipped_losses(losses: Sequence[Loss], start: float, end: float) -> list[Loss]:
+    clipped = (msgspec.structs.replace(loss, spans=clip(loss.spans, start, end)) for loss in losses)
+    return [loss for loss in clipped if loss.spans]
 
 
 def _clipped_progress(by_target: dict[str, ReadProgress], start: float, end: float) -> dict[str, ReadProgress]:

@@ -16,7 +16,7 @@ from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.progress import ReadProgress
+from fivenines_core.wire.progress import LostTime, ReadProgress
 from fivenines_core.wire.series import CutOff, Reading, TrafficTimes
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
 
@@ -54,6 +54,7 @@ class UptimeRecorder:
         self.earlier_downtime: dict[str, float] = {}
         """By failing service, its seconds of downtime in the 30 days before (:mod:`cfa.services.earlier_downtime`)."""
         self._unsaved_times: dict[str, FailingTime] = {}
+        self._has_closed_removed_sources = False
         self._changed_at: dict[float, float] = {}
         """Maps the start of a day to when the ledger last received old counts that reach back into that day."""
 
@@ -85,6 +86,25 @@ class UptimeRecorder:
             spans[-1] = (start, max(end, overdue_at))
         else:
             insert(spans, at, overdue_at, max_gap=BLIND_SECONDS)
+
+    def record_receiving(self, at: float) -> None:
+        """Record that a collector has reported on sources of requests, and close those that are configured no more."""
+        insert(self.watched.receiving, at - 1, at, max_gap=2 * BLIND_SECONDS)
+        if not self._has_closed_removed_sources:
+            self._has_closed_removed_sources = True
+            for service in self.watched.progress:
+                self._close_removed_sources(service, at)
+
+    def _close_removed_sources(self, service: str, at: float) -> None:
+        """Record as lost what a source still owed when it left the settings. It owes nothing from then on."""
+        settings = self._inventory.services.get(self._inventory.renames.name(service))
+        by_target = self.watched.progress[service]
+        for source in {each.source for each in by_target.values()}.difference(settings.part_labels if settings else ()):
+            if source not in by_target:  # the silence of a pushed source is no loss
+                self._note_skipped(service, source, at)
+            for target in [target for target, progress in by_target.items() if progress.source == source]:
+                for since, until in by_target.pop(target).owed:
+                    self.watched.lose(service, source, LostTime(since, until, "unreadable"))
 
     def record_traffic(self, service: str, since: float, until: float) -> None:
         """Count a service as watched in a time in which its servers or clients could be read."""
@@ -141,7 +161,7 @@ class UptimeRecorder:
         """Note if a source is read again from a later time than it had reached, as when another has replaced it."""
         read_until = self._read_until(service, source)
         if read_until and resumed_at - read_until > GAP_SECONDS:
-            insert(self.watched.skipped.setdefault(service, {}).setdefault(source, []), read_until, resumed_at)
+            self.watched.lose(service, source, LostTime(read_until, resumed_at, "unreadable"))
 
     def record_redated(self, service: str, since: float, until: float) -> None:
         """Note a time to which the alerts have moved the counts of a writer whose own times are behind."""
@@ -156,9 +176,12 @@ class UptimeRecorder:
             insert(by_source.setdefault(times.source, []), since, until, max_gap=BLIND_SECONDS)
         for since, until in times.unreadable:
             insert(self.watched.unreadable.setdefault(times.service, []), since, until)
+            self.watched.lose(times.service, times.source, LostTime(since, until, "unreadable"))
             self._note_skipped(times.service, times.source, until)
         for since, until in times.unscraped:
-            insert(self.watched.unscraped.setdefault(times.service, {}).setdefault(times.source, []), since, until)
+            self.watched.lose(times.service, times.source, LostTime(since, until, "unscraped"))
+        for lost in times.lost:
+            self.watched.lose(times.service, times.source, lost)
         if times.in_files_until is not None:
             followed_until = self.watched.followed_until.get(times.service, NEVER)
             self.watched.followed_until[times.service] = max(followed_until, times.in_files_until)

@@ -16,7 +16,6 @@ from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.requests.runs import REACH_SECONDS, SURROUNDING_SECONDS
 from cfa.uptime.timeline import Timeline, Uptime
-from cfa.uptime.unread import counted_sources, unscraped_times
 from cfa.uptime.usual_pauses import is_short, is_usual_pause, pauses_among
 from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -78,15 +77,9 @@ def gaps_of(
 
 
 def idle_times(calculator: UptimeCalculator, service: str) -> list[Span]:
-    """Return the times that operators have marked as idle."""
-    return union((each.start, each.end) for each in calculator.recorded_times(WholeService(service), "idle"))
-
-
-def unscraped_of(calculator: UptimeCalculator, service: str, period: Span) -> list[Span]:
-    """Return the times in which fivenines' own figure lacks a server's requests, unless they are marked as idle."""
-    sources = counted_sources(calculator.inventory, [service])
-    unscraped = unscraped_times(calculator.record.watched, calculator.inventory, sources, period)
-    return subtract(unscraped, idle_times(calculator, service))
+    """Return the times that operators have marked as idle, or have vouched for. Neither is a gap."""
+    idle = ((each.start, each.end) for each in calculator.recorded_times(WholeService(service), "idle"))
+    return union([*idle, *calculator.vouched_times(service)])
 
 
 def _times_with_lines(calculator: UptimeCalculator, service: str, sources: Sequence[EvidenceSource]) -> list[Span]:
@@ -99,9 +92,10 @@ def _times_with_lines(calculator: UptimeCalculator, service: str, sources: Seque
 
 
 def unexplained_gaps(calculator: UptimeCalculator, timeline: Timeline, period: Span, zone: str) -> Gaps:
-    """Return the gaps that remain for a service or part under fivenines' own figure."""
+    """Return the gaps that remain for a service or part under fivenines' own figure. What is unknown is no gap."""
     gaps = gaps_of(calculator, timeline.service, period, zone)
-    return gaps.within(unexplained_in(timeline, gaps.longest))
+    unknown = timeline.evidence.unknown_in([period]).spans
+    return gaps.within(subtract(unexplained_in(timeline, gaps.longest), unknown))
 
 
 def unexplained(gaps: Sequence[Span], evidence: UptimeEvidence, down: Iterable[Span]) -> list[Span]:
@@ -121,6 +115,6 @@ def unexplained_in(timeline: Timeline, gaps: Sequence[Span]) -> list[Span]:
 
 
 def could_miss(figures: Uptime, more_seconds: float) -> bool:
-    """Return whether so much more downtime would turn a verdict into a miss."""
-    down = (figures.downtime_seconds or 0.0) + more_seconds
+    """Return whether so much more downtime would be a miss, together with the unknown time."""
+    down = (figures.most_downtime_seconds or 0.0) + more_seconds
     return figures.uptime_verdict != "missed" and down > (figures.downtime_allowed_seconds or 0.0)

@@ -19,14 +19,14 @@ from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.requests.runs import LASTING_FAILURES
 from cfa.uptime.rows import DowntimeRow, Rows, Seconds
 from cfa.uptime.source_requests import SourceRequests
+from cfa.uptime.spread import spread_times
 from cfa.uptime.stages import stages_of
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.late_counts import LATE_SECONDS
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
+from fivenines_core.wire.progress import UnknownTime
 
-MIN_WATCHED = 0.9
-"""An objective counts as met only if at least this fraction of the period was watched."""
 SHORTEST_DAY_SECONDS = 23 * 3_600
 """A shorter time, such as a step of a graph, keeps its percentage even if all its requests failed."""
 OLDEST_COUNTS_SECONDS = 600
@@ -40,6 +40,8 @@ class Uptime:
     """A service's figures for one period, under their names in the API and the exports.
 
     The uptime, the downtime and the remaining budget are None if the service was not watched in the period.
+    The downtime is the least that it had, and ``most_downtime_seconds`` adds the ``unknown`` times so far.
+    ``restart_seconds`` are the short unwatched times that cast no doubt (:mod:`cfa.uptime.unknown`).
     ``downtime_allowed_seconds`` is for the whole period, and ``downtime_budget_remaining`` is the fraction of it left.
     ``planned_seconds`` is the length of planned work, and ``planned_downtime_seconds`` the downtime that it excuses.
     ``excluded_downtime_seconds`` is the downtime that operators have taken out afterwards.
@@ -62,6 +64,9 @@ class Uptime:
     """The failed requests that count, by the source with the most."""
     has_only_failures: bool = False
     """True if several requests failed and none succeeded. The uptime is then 0, whatever their downtime."""
+    most_downtime_seconds: float | None = None
+    unknown: tuple[UnknownTime, ...] = ()
+    restart_seconds: float = 0.0
 
 
 def worst_first(line: Uptime) -> tuple[bool, float]:
@@ -146,8 +151,9 @@ class Timeline:
         """Return the figures of several times together, such as the working hours of a month."""
         watched = length(intersect(spans, self.watched))
         allowed = allowed_seconds(objective, length(spans))
+        unknown = self.evidence.unknown_in(spans)
         if not watched:
-            return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed)
+            return Uptime(uptime_verdict="not_enough_watched", downtime_allowed_seconds=allowed, unknown=unknown.times)
         by_span = [self._seconds_by_stage(*span) for span in spans]
         by_stage = [sum(seconds) for seconds in zip(*by_span, strict=True)]
         pieces = (piece for span in spans for piece in self._between(*span))
@@ -155,9 +161,12 @@ class Timeline:
         estimated = round(sum(self.estimated_seconds(*span) for span in spans), 3)
         failed = sum(self.stages.unexcused.failed_in(*span) for span in spans)
         has_only_failures = failed >= LASTING_FAILURES and self._lacks_any_success(spans[0][0], spans[-1][1])
+        spread = self.spread_in(spans)
+        most = most_of(down, length(unknown.spans) + sum(spread.values()), length(spans))
+        verdict = verdict_of(down, most, allowed, is_over=self.evidence.is_over(spans))
         return Uptime(
             uptime=0.0 if has_only_failures else max(0.0, 1.0 - down / watched),
-            uptime_verdict="missed" if has_only_failures else verdict_of(down, allowed, watched / length(spans)),
+            uptime_verdict="missed" if has_only_failures else verdict,
             downtime_seconds=down,
             downtime_allowed_seconds=allowed,
             downtime_budget_remaining=budget_remaining(down, allowed),
@@ -169,7 +178,21 @@ class Timeline:
             estimated_downtime_seconds=estimated,
             failed_requests=failed,
             has_only_failures=has_only_failures,
+            most_downtime_seconds=most,
+            unknown=(*unknown.times, *spread),
+            restart_seconds=unknown.restart_seconds,
         )
+
+    def spread_in(self, spans: Sequence[Span]) -> dict[UnknownTime, float]:
+        """Return the late counts whose failures could cost more in some times, each with those seconds.
+
+        Under these rules, failures cost about the same however they are arranged. But all may lie within the times.
+        """
+
+        def charged(span: Span) -> float:
+            return sum(stretch.seconds for stretch in self.stretches(*span))
+
+        return dict(spread_times(self.evidence, spans, lambda seconds: seconds, charged))
 
     def _seconds_by_stage(self, start: float, end: float) -> list[float]:
         if self.stages.everything is self.stages.unexcused:  # there are no excuses
@@ -323,11 +346,16 @@ def _excluded_times(masked: Sequence[Span], before: Downtime, after: Downtime) -
     return union([*before.within(masked).spans(), *vanished.spans()])
 
 
-def verdict_of(down_seconds: float, budget_seconds: float, watched_fraction: float) -> Verdict:
-    """Too much downtime is a miss, however little was watched. Less proves nothing unless most of the period was."""
-    if down_seconds > budget_seconds:
+def most_of(down_seconds: float, unknown_seconds: float, counted_seconds: float) -> float:
+    """Return the most downtime that a line may have had."""
+    return round(max(down_seconds, min(counted_seconds, down_seconds + unknown_seconds)), 3)
+
+
+def verdict_of(least_seconds: float, most_seconds: float, allowed_seconds: float, *, is_over: bool) -> Verdict:
+    """Too much downtime is a miss, however little is known. Less proves nothing if more may have been, or may come."""
+    if least_seconds > allowed_seconds:
         return "missed"
-    return "met" if watched_fraction >= MIN_WATCHED else "not_enough_watched"
+    return "met" if is_over and most_seconds <= allowed_seconds else "not_enough_watched"
 
 
 def budget_remaining(down_seconds: float, budget_seconds: float) -> float:

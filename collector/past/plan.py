@@ -23,8 +23,8 @@ WATCHED_FRACTION = 0.85
 BUDGET_FRACTION = 0.5
 """A period is taken to have a verdict if this much of it was watched, or this much of its error budget was used.
 
-The alarm engine needs 90 % of the period, or the whole budget. These limits are lower, since counts show both only
-roughly.
+The alarm engine needs nearly all of the period, or the whole budget. These limits are lower, since counts show both
+only roughly.
 """
 PROBE_SECONDS = 3_600
 """A check may run this rarely, and still watch all the time."""

@@ -50,7 +50,6 @@ from fivenines_core.model import customer_wording, gap_wording, uptime_wording
 from fivenines_core.model.formatting import plural, sample_note
 from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.model.unbroken import with_unbroken_values
-from fivenines_core.model.unread import not_scraped
 from fivenines_core.wire.api_services import Services
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.part import parse_name, parse_part
@@ -127,7 +126,6 @@ class Renderer:
             "parse_outage_id": parse_outage_id,
             "parse_name": parse_name,
             "parse_part": parse_part,
-            "not_scraped": not_scraped,
         }
         templates.globals |= {"gaps": gaps, "gap_words": gap_wording, "incident_buttons": incident_buttons}
         templates.globals |= {"field_text": field_text, "recorded_together": recorded_together}

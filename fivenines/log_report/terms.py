@@ -5,12 +5,12 @@ from dataclasses import replace
 
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.period import Period
-from cfa.uptime.timeline import MIN_WATCHED
 from fivenines.log_report.counted_log import CountedLog
 from fivenines_core.model.contracts import Customer, Sla, SlaUnit
 from fivenines_core.model.spans import Span, clip, length
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
 
+WELL_COVERED = 0.9
 _DAYS: dict[SlaUnit, tuple[int, int]] = {"week": (7, 7), "month": (28, 31), "quarter": (89, 92), "year": (365, 366)}
 
 
@@ -30,12 +30,12 @@ def covered_share(watched: Sequence[Span], period: Period) -> float:
 
 
 def default_period(log: CountedLog, unit: SlaUnit, zone: str, now: float) -> Period:
-    """Return the latest finished period of which the log covers enough for a verdict, or else the best covered one."""
+    """Return the latest finished period of which the log covers nearly all, or else the best covered one."""
     periods = [Period.containing(log.sums.first_at, unit, zone)]
     for start in log.sums.starts():
         if start >= periods[-1].end:
             periods.append(Period.containing(start, unit, zone))
-    judgeable = [each for each in periods if each.end <= now and covered_share(log.watched, each) >= MIN_WATCHED]
+    judgeable = [each for each in periods if each.end <= now and covered_share(log.watched, each) >= WELL_COVERED]
     return judgeable[-1] if judgeable else max(periods, key=lambda period: covered_share(log.watched, period))
 
 

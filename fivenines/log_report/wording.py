@@ -57,8 +57,8 @@ ACCOUNTING = (
         "for a silence of over a week, which may be missing files."
     ),
     (
-        "The objective is missed if the downtime is longer than the whole period allows. Otherwise it is met, "
-        "provided that at least 90 % of the period was watched."
+        "The objective is missed if the downtime is longer than the whole period allows. It is met if that allowance "
+        "also covers the time that is unknown, as when the logs end early or a file is missing."
     ),
 )
 

@@ -5,7 +5,7 @@ from typing import Literal
 import msgspec
 
 from fivenines_core.wire.part import ServiceOrPart, parse_name
-from fivenines_core.wire.progress import UnreadTime
+from fivenines_core.wire.progress import UnknownTime
 
 ReportState = Literal["running", "draft", "no_address", "sending", "sent", "refused", "changed", "cancelled"]
 """The state of a customer's report for one period.
@@ -62,13 +62,12 @@ class MeasuredLine(msgspec.Struct, frozen=True, kw_only=True):
     """
     has_open_run: bool = False
     """True if no request has succeeded since a failure in the period, and more failures could change verdict or credit."""
-    unread: tuple[UnreadTime, ...] = ()
-    """The times of a finished period whose requests have not been read, as when a log is missing or has a backlog.
-
-    They are listed only if they are decisive, or longer than the allowed downtime.
-    """
-    is_unread_decisive: bool = False
-    """True if the unread requests could change the verdict or the credit."""
+    most_downtime_seconds: float | None = None
+    """The downtime if everything had failed in the ``unknown`` times."""
+    unknown: tuple[UnknownTime, ...] = ()
+    """The times of which nobody knows whether the service worked, as when it was not watched or a log is missing."""
+    is_unknown_decisive: bool = False
+    """True if those times could change the verdict or the credit."""
 
     @property
     def about(self) -> ServiceOrPart:
@@ -85,7 +84,7 @@ class CustomerLine(MeasuredLine, frozen=True, kw_only=True):
     """A line of a contract, with its verdict and its credit. Under a combined contract, the customer has only one.
 
     ``time_left_seconds`` is negative once the target is missed. ``credit_percent`` is None if the contract has no
-    credits. ``credit_is_minimum`` means that the period is not over, that too little of it was watched, or that
+    credits. ``credit_is_minimum`` means that the period is not over, that unknown time could earn more, or that
     the line ``has_only_failures``.
     """
 

@@ -2,6 +2,8 @@
 
 import msgspec
 
+from fivenines_core.wire.progress import UnknownTime
+
 
 class Part(msgspec.Struct, frozen=True, kw_only=True):
     """A tenant or a route, as its ``label`` says. Its figures cover 30 days, and mean the same as a ``Service``'s.
@@ -28,6 +30,10 @@ class Part(msgspec.Struct, frozen=True, kw_only=True):
     failed_requests: int = 0
     estimated_downtime_seconds: float = 0.0
     has_only_failures: bool = False
+    most_downtime_seconds: float | None = None
+    unknown: tuple[UnknownTime, ...] = ()
+    """Only the longest of its unknown times."""
+    restart_seconds: float = 0.0
 
     @property
     def is_below_objective(self) -> bool:

@@ -5,6 +5,7 @@ import msgspec
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_status import Cell, WindowCounts
+from fivenines_core.wire.progress import UnknownTime
 from fivenines_core.wire.scope import Scope, StoredScope
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.steps import TimedStep
@@ -138,6 +139,8 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
       ``counters``, which means the servers' counts, or the customers' if the servers have none.
     * ``has_uptime``: false for the store, ``dynamodb:`` services and jobs. ``uptime`` is null until it is watched.
     * ``uptime_verdict``: ``met``, ``missed`` or ``not_enough_watched``.
+    * ``unknown``: the times of which nobody knows whether it worked. ``most_downtime_seconds`` counts them as down.
+    * ``restart_seconds``: the short unwatched times that cast no doubt, and so are not ``unknown``.
     * ``downtime_allowed_seconds``, ``downtime_budget_remaining``: the error budget, and the fraction that is left.
     * ``planned_seconds``, ``planned_downtime_seconds``: the length of excluded work, and the downtime it took out.
     * ``uptime_estimated``: some of the time has no record of outages, or there are ``estimated_downtime_seconds``.
@@ -188,6 +191,9 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     estimated_downtime_seconds: float = 0.0
     failed_requests: int = 0
     has_only_failures: bool = False
+    most_downtime_seconds: float | None = None
+    unknown: list[UnknownTime] = []
+    restart_seconds: float = 0.0
     good: int = 0
     bad: int = 0
     availability: float | None = None
@@ -316,8 +322,6 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
     """If the budget is used up anyway, the gaps that may each be longer than all of it."""
     left_out_gaps: list[tuple[float, float]] = []
     """Those of ``gaps`` or ``long_gaps`` in which requests did arrive, but only left-out ones, such as with 403."""
-    unscraped: list[tuple[float, float]] = []
-    """The times in the last 30 days that lack the requests of a server, because Prometheus could not scrape it."""
 
 
 class ServiceGroup(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,7 +1,10 @@
-"""Say how far the requests of a source have been read, and which of them have yet to be stored (pure)."""
+"""Say how far the requests of a source have been read, which have yet to be stored, and what is unknown (pure)."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import Literal
+
+import msgspec
 
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import TrafficSource
@@ -41,10 +44,38 @@ class Unstored:
         return bool(self.problem) or not self.sources.isdisjoint(sources)
 
 
+LossReason = Literal["unreadable", "unscraped", "missing_lines", "damaged", "lost_route"]
+"""Why a source will never deliver a time.
+
+* ``unreadable``: a log's lines or a metrics page could not be read, or reading went on from a later time.
+* ``unscraped``: Prometheus could not scrape a server.
+* ``missing_lines``: one server's log lacks that time, although the others have it.
+* ``damaged``: a file has NUL bytes in place of its lines.
+* ``lost_route``: a proxy had lacked a route for over a day, and later had it again.
+"""
+UnknownReason = Literal[LossReason, "not_watched", "owed", "spread"]
+"""Apart from a loss: no source watched, a source has yet to deliver the time, or its failures came without theirs."""
+
+
 @dataclass(frozen=True, slots=True)
-class UnreadTime:
-    """A time for which a source of a service's requests has not been read."""
+class LostTime:
+    """A time that a source will never deliver. With a ``part``, it concerns no other part."""
+
+    start: Timestamp
+    end: Timestamp
+    reason: LossReason
+    part: str = ""
+
+
+class UnknownTime(msgspec.Struct, frozen=True):
+    """A time of which nobody knows whether a service worked."""
 
     service: str
     start: float
     end: float
+    reason: UnknownReason
+
+    @property
+    def seconds(self) -> float:
+        """Its length."""
+        return self.end - self.start

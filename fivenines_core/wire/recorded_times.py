@@ -10,10 +10,11 @@ import msgspec
 from fivenines_core.wire.marks import ServiceName, Timestamp
 from fivenines_core.wire.part import ServiceOrPart, parse_name
 
-RecordedKind = Literal["downtime", "idle", "explanation"]
+RecordedKind = Literal["downtime", "idle", "vouched", "explanation"]
 """``downtime`` counts like an outage of the checks. The others change no figure.
 
-``idle`` says that a time is no gap. An ``explanation`` gives its public reason to the outages in that time.
+``idle`` says that a time is no gap, and ``vouched`` that the service worked in a time that is unknown or a gap. An
+``explanation`` gives its public reason to the outages in that time.
 """
 
 

@@ -11,7 +11,7 @@ from fivenines_core.wire.leads import FieldTally
 from fivenines_core.wire.marks import Timestamp
 from fivenines_core.wire.observation import Observation
 from fivenines_core.wire.part import Part, parse_part
-from fivenines_core.wire.progress import ReadProgress
+from fivenines_core.wire.progress import LostTime, ReadProgress
 from fivenines_core.wire.status_counts import StatusCounts
 from fivenines_core.wire.traffic import TrafficSource
 
@@ -190,6 +190,8 @@ class TrafficTimes:
     """The times in which a log had lines that could not be counted, so that it may have had successes."""
     unscraped: tuple[tuple[float, float], ...] = ()
     """The times of the past in which Prometheus could not scrape a server, and that server's requests are lost."""
+    lost: tuple[LostTime, ...] = ()
+    """The further times that will never be counted in full."""
     in_files_until: float | None = None
     """If a piece of the past was read from log files, the end of that piece.
 

@@ -31,4 +31,7 @@ def in_todays_shape(document: bytes) -> dict[str, Any]:
     # Up to 0.6.0, a gap could cost no more than its own length.
     for line in report["uptime"]:
         line.setdefault("possible_gap_seconds", length(line.get("gaps", ())))
+        # Up to 0.7.0, a line had no most downtime, and its verdict went by the share that was watched.
+        line.setdefault("most_downtime_seconds", line["downtime_seconds"])
+        line.setdefault("is_unknown_decisive", line.get("is_unread_decisive", False))
     return report

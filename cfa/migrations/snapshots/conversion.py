@@ -60,6 +60,7 @@ def upgrade_snapshot(data: bytes, config: CfaConfig) -> tuple[bytes, list[Incide
         upgrade_incidents_in(state, has_entry_ids=version >= 17)
         if version <= 16:
             _note_log_files(state["checks"]["watched"], config.inventory)
+        _gather_losses(state["checks"]["watched"], config.inventory)
         data = msgspec.msgpack.encode(state | {"version": snapshots.VERSION})
         if version >= 14 and not has_part_incidents:
             return data, []
@@ -129,6 +130,25 @@ def _note_log_files(watched: dict[str, Any], inventory: Inventory) -> None:
         service = inventory.services.get(inventory.renames.name(name))
         if service and service.has_log_files:
             watched.setdefault("followed_until", {})[name] = at
+
+
+def _gather_losses(watched: dict[str, Any], inventory: Inventory) -> None:
+    """Convert the record of releases up to 0.7.0, which had a field for each way in which a source can lose time."""
+    lost = watched.setdefault("lost", {})
+    for field, reason in (("skipped", "unreadable"), ("unscraped", "unscraped")):
+        for name, by_source in watched.pop(field, {}).items():
+            for source, spans in by_source.items():
+                lost.setdefault(name, []).append({"source": source, "reason": reason, "part": "", "spans": spans})
+    # They did not say which of a service's logs was unreadable.
+    for name, spans in watched.get("unreadable", {}).items():
+        service = inventory.services.get(inventory.renames.name(name))
+        for source in sorted(service.logged_sources if service else ()):
+            lost.setdefault(name, []).append({"source": source, "reason": "unreadable", "part": "", "spans": spans})
+    # They kept the progress of a removed source, and not when it was removed.
+    for name, by_target in watched.get("progress", {}).items():
+        service = inventory.services.get(inventory.renames.name(name))
+        configured = service.part_labels if service else ()
+        watched["progress"][name] = {target: each for target, each in by_target.items() if each["source"] in configured}
 
 
 def _upgrade_from_v14(state: dict[str, Any], inventory: Inventory) -> None:

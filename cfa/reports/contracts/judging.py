@@ -10,10 +10,10 @@ from cfa.contracts.proof import Proof
 from cfa.reports.contracts.doubts import with_combined_doubts, with_doubts
 from cfa.reports.contracts.lines import Lines
 from cfa.reports.contracts.periods import ContractPeriod
-from cfa.reports.contracts.unread import unread_notes
 from cfa.reports.contracts.verdicts import judge_line, judge_together
 from cfa.reports.figures.named_parts import line_title, own_row
 from cfa.reports.figures.retention import late_parts, missing_records
+from cfa.reports.figures.unknown_notes import unknown_notes
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
 from cfa.reports.model.public_fields import PLACEHOLDERS
@@ -77,7 +77,7 @@ def judged_by_contract(
     missing = (
         *missing_records(lines.calculator, {name.service for name in names}, counted_period),
         *late_parts(lines.counts, parts_among(names), counted_period),
-        *unread_notes(uptime, inventory, contract.period.zone),
+        *dict.fromkeys(unknown_notes(uptime, lines.calculator, counted_period)),
     )
     terms = ContractTerms(
         customer=customer.title,

@@ -72,8 +72,9 @@ def _measured(line: ServiceUptime) -> MeasuredLine:
         left_out_gaps=line.left_out_gaps,
         uncounted_run=line.uncounted_run,
         has_open_run=line.has_open_run,
-        unread=line.unread,
-        is_unread_decisive=line.is_unread_decisive,
+        most_downtime_seconds=line.most_downtime_seconds,
+        unknown=line.unknown,
+        is_unknown_decisive=line.is_unknown_decisive,
     )
 
 

@@ -7,7 +7,7 @@ from cfa.contracts.figure import Figure
 from cfa.reports.contracts.lines import Figures, Lines, member_figures
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.model.report import ServiceUptime
-from cfa.uptime.timeline import MIN_WATCHED, Uptime
+from cfa.uptime.timeline import Uptime
 from fivenines_core.model.contracts import are_in_days
 from fivenines_core.model.spans import subtract, union
 from fivenines_core.wire.part import Part, ServiceOrPart
@@ -19,9 +19,9 @@ def judge_line(name: ServiceOrPart, figures: Figures[Figure], contract: Contract
     line = _measured(name, figures, contract, lines)
     # A report may also name services that the contract does not cover, or only some of those that it combines. They get
     # a verdict, but no credit.
-    if name not in contract.customer.covered or contract.customer.is_combined:
-        return line
-    return _with_credit(line, contract, lines.calculator.at)
+    if name in contract.customer.covered and not contract.customer.is_combined:
+        line = _with_credit(line, contract, lines.calculator.at)
+    return _with_decisive_unknown(line, contract)
 
 
 def judge_together(figures: Figures[CombinedFigure], contract: ContractPeriod, lines: Lines) -> ServiceUptime:
@@ -44,7 +44,8 @@ def judge_together(figures: Figures[CombinedFigure], contract: ContractPeriod, l
         unwatched=tuple(union(span for member in members for span in member.unwatched or ())),
         members=tuple(members),
     )
-    return _with_credit(replace(line, failed_requests=None), contract, lines.calculator.at)
+    line = _with_credit(replace(line, failed_requests=None), contract, lines.calculator.at)
+    return _with_decisive_unknown(line, contract)
 
 
 def _measured(name: ServiceOrPart, figures: Figures[Figure], contract: ContractPeriod, lines: Lines) -> ServiceUptime:
@@ -90,13 +91,29 @@ def _with_credit(line: ServiceUptime, contract: ContractPeriod, now: float) -> S
     counted_seconds = contract.time.seconds
     credit = sla.credit(downtime_seconds, counted_seconds)
     measured_credit = sla.credit(downtime_seconds - line.estimated_downtime_seconds, counted_seconds)
-    is_incomplete = any(each.watched_seconds < MIN_WATCHED * counted_seconds for each in line.single_lines)
+    is_unwatched = any(not each.watched_seconds for each in line.single_lines)
     # Without any success, nothing shows that the service worked between the failures.
     has_only_failures = any(each.has_only_failures for each in line.single_lines)
     return replace(
         line,
         credit_percent=None if are_in_days(sla.credits) else credit,
         credit_days=credit if are_in_days(sla.credits) else None,
-        credit_is_minimum=is_running or is_incomplete or has_only_failures,
+        credit_is_minimum=is_running or is_unwatched or has_only_failures or _most_credit(line, contract) > credit,
         credit_rests_on_estimate=measured_credit < credit,
     )
+
+
+def _most_credit(line: ServiceUptime, contract: ContractPeriod) -> float:
+    return contract.customer.sla.credit(line.most_downtime_seconds or 0.0, contract.time.seconds)
+
+
+def _with_decisive_unknown(line: ServiceUptime, contract: ContractPeriod) -> ServiceUptime:
+    """Note whether a line's unknown times could change its verdict or its credit."""
+    if not line.unknown:
+        return line
+    is_missed = line.uptime_verdict == "missed"
+    could_miss = line.most_downtime_seconds is None or line.most_downtime_seconds > (line.downtime_allowed_seconds or 0)
+    could_earn_more = line.credit is not None and _most_credit(line, contract) > line.credit
+    # Unknown successes would lower the failed share of a whole period.
+    could_improve = is_missed and contract.customer.sla.counting.interval == "period"
+    return replace(line, is_unknown_decisive=(could_miss and not is_missed) or could_earn_more or could_improve)

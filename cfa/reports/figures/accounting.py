@@ -41,8 +41,8 @@ UPTIME_NOTES = (
     *DOWNTIME_NOTES,
     "Downtime that an operator has recorded counts like an outage of the checks, and is watched time.",
     (
-        "A service missed its objective if it was down for longer than the whole period allows. Otherwise it met it, "
-        "provided that at least 90 % of the period was watched."
+        "A service missed its objective if it was down for longer than the whole period allows. It met it if that "
+        "allowance also covers the time that is unknown. Short restarts are left out of that time."
     ),
     ONLY_FAILURES_NOTE,
 )

@@ -10,7 +10,8 @@ from dataclasses import asdict, replace
 from cfa.reports.figures.accounting import UPTIME_NOTES
 from cfa.reports.figures.downtime import least_budget_first
 from cfa.reports.figures.named_gaps import with_own_gaps
-from cfa.reports.figures.retention import late_parts, missing_records, unscraped_servers
+from cfa.reports.figures.retention import late_parts, missing_records
+from cfa.reports.figures.unknown_notes import vouched_notes
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.period import SEALED_SECONDS
 from cfa.reports.model.report import Report, ReportedDowntime, ServiceUptime
@@ -56,7 +57,7 @@ def add_named_parts(
     missing = (
         *report.missing,
         *missing_records(calculator, counts.services, report.span),
-        *unscraped_servers(calculator, counts.services, report.span),
+        *vouched_notes(counts.services, calculator, report.span),
         *late_parts(counts, report.named_parts, report.span),
     )
     notes = UPTIME_NOTES if report.has_only_parts else (*UPTIME_NOTES, *report.accounting)

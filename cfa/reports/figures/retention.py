@@ -10,9 +10,7 @@ from cfa.reports.model.period import Period
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.record import RETENTION_SECONDS
-from cfa.uptime.service_gaps import unscraped_of
 from fivenines_core.model.spans import clip, length
-from fivenines_core.model.unread import not_scraped
 from fivenines_core.wire.part import Part
 
 MAX_IDLE_SECONDS = 7 * 86_400
@@ -40,13 +38,6 @@ def missing_records(calculator: UptimeCalculator, services: Iterable[str], perio
             f"Before {_date(max(late_starts), period)}, counts of requests have expired or there were none. "
             "The downtime may lack failed requests of that time."
         )
-
-
-def unscraped_servers(calculator: UptimeCalculator, services: Iterable[str], period: Period) -> Iterator[str]:
-    """Yield a note for each service whose past lacks the requests of a server."""
-    for service in services:
-        if spans := unscraped_of(calculator, service, (period.start, period.end)):
-            yield not_scraped(calculator.inventory.title_of(service), spans, period.zone)
 
 
 def late_parts(counts: PartCounts, parts: Iterable[Part], period: Period) -> Iterator[str]:

@@ -20,9 +20,10 @@ from cfa.reports.figures.aggregate import IntervalAggregator, ScopeKey
 from cfa.reports.figures.downtime import add_uptime
 from cfa.reports.figures.latency import latency_lines
 from cfa.reports.figures.over_time import daily_lines, interval_lines, worst_intervals
-from cfa.reports.figures.retention import missing_records, unscraped_servers
+from cfa.reports.figures.retention import missing_records
 from cfa.reports.figures.summary import ReportBins, build_summaries, total_lines
 from cfa.reports.figures.trends import build_trends
+from cfa.reports.figures.unknown_notes import vouched_notes
 from cfa.reports.model.incidents import ReportedIncident
 from cfa.reports.model.report import AvailabilityFigure, CoverageLine, JobRuns, Provenance, Report, View
 from cfa.reports.model.sla import (
@@ -127,7 +128,7 @@ def assemble_report(
         accounting=(*notes, *report.accounting) if counts_requests(report) else notes,
         missing=(
             *missing_records(calculator, services, bins.period),
-            *unscraped_servers(calculator, services, bins.period),
+            *vouched_notes(services, calculator, bins.period),
         ),
         trends=build_trends(
             bins.trends, incidents, terms.inventory, terms.objective_of, trended, calculator=calculator

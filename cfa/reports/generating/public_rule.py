@@ -52,7 +52,7 @@ def exact_rule(report: Report) -> Iterator[str]:
     goal = "target" if report.contract else "objective"
     yield (
         f"The {goal} is missed if the downtime exceeds the time that it allows in the whole period, and is "
-        "otherwise met, provided that at least 90 % of the period was monitored."
+        "met if it would not even if everything had failed in the time that is unknown. Otherwise there is no verdict."
     )
     if not counting.interval and counting.uptime_from != ("checks",):
         yield ONLY_FAILURES_NOTE

@@ -23,7 +23,6 @@ from cfa.uptime.timeline import ExclusionRow, Uptime
 from fivenines_core.model.contracts import Counting, CreditTier
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, LongRun
 from fivenines_core.wire.part import Part, ServiceOrPart, parse_name, parts_among
-from fivenines_core.wire.progress import UnreadTime
 from fivenines_core.wire.traffic import EvidenceSource
 
 View = Literal["sla", "requests", "customer"]
@@ -308,9 +307,8 @@ class ServiceUptime(Uptime):
     """Under a contract, the counted times that were not watched."""
     members: tuple[ServiceUptime, ...] = ()
     """Under a combined contract, its services and parts. Each has its own figures, but no verdict and no credit."""
-    unread: tuple[UnreadTime, ...] = ()
-    is_unread_decisive: bool = False
-    """This and ``unread`` are set only under a contract. ``CustomerLine`` explains both."""
+    is_unknown_decisive: bool = False
+    """Under a contract, true if the ``unknown`` times could change the verdict or the credit."""
 
     @property
     def about(self) -> ServiceOrPart:

@@ -8,7 +8,7 @@ from cfa.reports.generating.job_process import ReportFailed
 from cfa.reports.generating.order import ReadRecord
 from cfa.reports.generating.readers import audience_of
 from cfa.reports.model.period import Period
-from cfa.uptime.unread import counted_sources, unread_times
+from cfa.uptime.owed import counted_sources, sources_that_owe
 
 
 async def lacks_counts(config: CfaConfig, report: ReportConfig, period: Period, read_record: ReadRecord) -> bool:
@@ -19,7 +19,7 @@ async def lacks_counts(config: CfaConfig, report: ReportConfig, period: Period, 
     covered = audience_of(report, period, config, record).covered
     services = [inventory.renames.name(name.service) for name in covered] or inventory.services
     sources = counted_sources(inventory, services)
-    if unread_times(record.watched.progress, inventory, sources, (period.start, period.end)):
+    if sources_that_owe(record.watched.progress, inventory, sources, (period.start, period.end)):
         return True
     try:
         unstored = await fetch_unstored(config, period.start, period.end)

@@ -241,6 +241,9 @@ TABLES = {
             "possible_gap_seconds",
             "long_gaps_utc",
             "left_out_gaps_utc",
+            "most_downtime_seconds",
+            "unknown",
+            "restart_seconds",
         ),
     ),
     "runs": ExportedTable(
@@ -274,6 +277,7 @@ TABLES = {
             "credit_is_minimum",
             "credit_rests_on_estimate",
             "credit_days",
+            "most_downtime_seconds",
         ),
     ),
     "exclusions": ExportedTable(

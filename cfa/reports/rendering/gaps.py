@@ -38,7 +38,7 @@ def gaps_outcome(report: Report) -> str:
     """Return the clause on gaps for a headline or a subject, or "" if none could change a result."""
     lines = [line for line in report.uptime if line.gaps]
     if not lines:
-        return "unread requests could change a result" if any(line.is_unread_decisive for line in report.uptime) else ""
+        return "unknown time could change a result" if any(line.is_unknown_decisive for line in report.uptime) else ""
     requests = "counted requests" if any(line.left_out_gaps for line in lines) else "requests"
     return f"{gaps_in_brief(_gaps_of(lines))} without {requests} could change {_at_stake(lines, report)}"
 

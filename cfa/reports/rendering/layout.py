@@ -206,7 +206,7 @@ def _services_outcome(report: Report) -> str:
     if unjudged == count and awaiting:
         return f"{awaiting:,} of {count:,} services are within the allowed downtime so far"
     if unjudged == count:
-        return f"{count:,} services were not watched long enough for a verdict"
+        return f"{count:,} services have no verdict, because too much of the time is unknown"
     if not met:
         judged = f"{missed:,} of {count:,} services missed their {wording.goal(report)}"
     else:
@@ -224,7 +224,7 @@ def _outcome_of_only_service(line: ServiceUptime, report: Report) -> str:
     if wording.awaits_verdict(line, report):
         return f"{title} is {wording.why_no_verdict(line, report)}"
     if line.uptime_verdict == "not_enough_watched":
-        return f"{title} was {wording.why_no_verdict(line, report)}"
+        return f"{title} has no verdict, because {wording.why_no_verdict(line, report)}"
     if report.contract:
         return f"{title} {line.uptime_verdict} its target of {objective_percent(line.objective)}"
     if line.has_only_failures:

@@ -20,13 +20,13 @@ from cfa.reports.rendering.kind_wording import rests_on
 from cfa.reports.rendering.part_lines import basis_of_part, missed_parts_lines
 from cfa.reports.rendering.tables import Tone
 from cfa.reports.rendering.wording import MAX_PHRASES, some
-from cfa.uptime.service_gaps import could_miss
-from fivenines_core.model import uptime_wording
+from fivenines_core.model import unknown_wording, uptime_wording
 from fivenines_core.model.formatting import join_names, list_first, objective_percent, plural
+from fivenines_core.model.spans import length
 
 MAX_MISSED = 5
-NOTABLE_UNWATCHED_SECONDS = 60
-"""Every restart leaves a few seconds unwatched. They are named only if they could change a verdict."""
+NOTABLE_UNKNOWN_SECONDS = 60
+"""Less unknown time is named only if it leaves a verdict open."""
 
 
 class Answer(NamedTuple):
@@ -158,8 +158,7 @@ def _unknown(services: Sequence[ServiceUptime], report: Report) -> Iterator[tupl
     if not (services or report.totals or report.jobs):
         yield "Not watched", "there is no data on any service."
     yield from gap_lines(report)
-    if unwatched := list(_unwatched(services, report)):
-        yield "Not watched", f"{some(unwatched)}. That time is left out of the uptime."
+    yield from _unknown_times(services, report)
     if estimated := [_estimate(line, report) for line in services if line.uptime_estimated]:
         yield "Downtime that is not exact", f"{some(estimated)}."
     yield from customer_doubt_lines(report)
@@ -176,15 +175,19 @@ def _unknown(services: Sequence[ServiceUptime], report: Report) -> Iterator[tupl
         yield "Provisional", "the figures may still change."
 
 
-def _unwatched(services: Sequence[ServiceUptime], report: Report) -> Iterator[str]:
-    """Yield a phrase for each service with a notable time without measurements, the longest first."""
-    for line in sorted(services, key=lambda line: line.watched_seconds):
-        title = report.title_of(line.service)
-        seconds = round(report.until - report.start - line.watched_seconds)
-        if not line.watched_seconds:
-            yield f"{title} (the whole time)"
-        elif seconds >= NOTABLE_UNWATCHED_SECONDS or (seconds > 0 and could_miss(line, seconds)):
-            yield f"{title} ({wording.duration(seconds)})"
+def _unknown_times(services: Sequence[ServiceUptime], report: Report) -> Iterator[tuple[str, str]]:
+    """Yield the notable times without measurements, beginning with the service that has most."""
+    notable = [line for line in services if line.unknown and _is_notable(line)]
+    notable.sort(key=lambda line: -length(unknown_wording.spans_of(line.unknown)))
+    for line in notable[:MAX_PHRASES]:
+        yield "", " ".join(unknown_wording.sentences(report.title_of(line.service), line.unknown, report.time_zone))
+    if others := [report.title_of(line.service) for line in notable[MAX_PHRASES:]]:
+        yield "Other services with unknown time", f"{some(others)}."
+
+
+def _is_notable(line: ServiceUptime) -> bool:
+    is_long = length(unknown_wording.spans_of(line.unknown)) >= NOTABLE_UNKNOWN_SECONDS
+    return is_long or line.uptime_verdict == "not_enough_watched"
 
 
 def _estimate(line: ServiceUptime, report: Report) -> str:

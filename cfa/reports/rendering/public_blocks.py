@@ -98,8 +98,7 @@ def is_running(report: Report) -> bool:
 def _verdict(report: Report, tone: Tone) -> str:
     if tone == "open":
         return "No verdict yet" if is_running(report) else "No verdict"
-    verdict = f"{wording.goal(report).capitalize()} {tone}"
-    return f"{verdict} so far" if tone == "met" and is_running(report) else verdict
+    return f"{wording.goal(report).capitalize()} {tone}"
 
 
 def _figures(report: Report, line: ServiceUptime, durations: DurationFormat) -> Iterator[Figure]:

@@ -12,9 +12,11 @@ from cfa.contracts.intervals import Grid
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering.wording import exact
-from cfa.uptime.timeline import MIN_WATCHED
-from fivenines_core.model.spans import Span, clip, length, subtract
+from fivenines_core.model.spans import Span, clip, length, subtract, union
+from fivenines_core.model.unknown_wording import spans_of
 
+WELL_WATCHED = 0.9
+"""A day is drawn as up only if so much of it was watched."""
 LONG_SECONDS = 300
 DAYS_OF_A_MONTH = range(1, 32)
 DayState = Literal["up", "short", "long", "unknown", "not_counted", "future"]
@@ -94,6 +96,7 @@ def _state(day: Period, seconds: float, counted: list[Span], report: Report, lin
     if seconds >= LONG_SECONDS:
         return "long"
     watched = subtract(elapsed, line.unwatched or ())
-    if clip(line.gaps or line.long_gaps, day.start, day.end) or length(watched) < MIN_WATCHED * length(elapsed):
+    doubtful = union([*(line.gaps or line.long_gaps), *spans_of(line.unknown)])
+    if clip(doubtful, day.start, day.end) or length(watched) < WELL_WATCHED * length(elapsed):
         return "unknown"
     return "short" if seconds else "up"

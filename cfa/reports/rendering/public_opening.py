@@ -23,8 +23,7 @@ def _verdicts(report: Report) -> Iterator[str]:
     if missed:
         yield f"{_names(missed, report)} missed {target}."
     if met:
-        so_far = " so far" if is_running(report) else ""
-        yield f"{_names(met, report)} met {'it' if missed else target}{so_far}."
+        yield f"{_names(met, report)} met {'it' if missed else target}."
     if unjudged and is_running(report):
         yield f"For {_names(unjudged, report)}, it is too early to say whether {target} will be met."
     elif unjudged:
@@ -38,7 +37,7 @@ def _credits(report: Report) -> Iterator[str]:
     elif owed:
         yield f"You are owed a credit of {join_names([_credit(line, report) for line in owed])}."
     elif any(line.credit is not None for line in report.uptime):
-        is_certain = not any(line.credit_is_minimum or line.gaps or line.is_unread_decisive for line in report.uptime)
+        is_certain = not any(line.credit_is_minimum or line.gaps or line.is_unknown_decisive for line in report.uptime)
         yield "No credit is due." if is_certain else "By what we have measured, no credit is due."
 
 
@@ -51,7 +50,7 @@ def _credit(line: ServiceUptime, report: Report) -> str:
 def _doubts(report: Report) -> Iterator[str]:
     if idle := [line for line in report.single_lines if line.has_requests is False]:
         yield f"We counted no requests from you to {_names(idle, report)}."
-    if any(line.gaps or line.is_unread_decisive for line in report.uptime):
+    if any(line.gaps or line.is_unknown_decisive for line in report.uptime):
         yield "For some of the time we have no record, which could change this result."
 
 

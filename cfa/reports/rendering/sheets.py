@@ -16,6 +16,7 @@ from cfa.reports.model.public_fields import PUBLIC_COLUMNS
 from cfa.reports.model.report import Report
 from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX, tables_of
 from cfa.reports.rendering.workbook_file import StyledColumn, WorkbookFile
+from fivenines_core.wire.progress import UnknownTime
 
 RATIO_COLUMNS = (
     "ratio",
@@ -91,7 +92,9 @@ def _build_column(name: str, kind: type, values: list[Any]) -> SheetColumn:
 def _to_text(value: Any) -> Any:
     if isinstance(value, dict):
         return " ".join(f"{key}={item}" for key, item in value.items())
-    return " ".join(str(item) for item in value) if isinstance(value, tuple) else value
+    if isinstance(value, UnknownTime):
+        return f"{_to_utc(((value.start, value.end),))}={value.reason}"
+    return " ".join(str(_to_text(item)) for item in value) if isinstance(value, tuple) else value
 
 
 def _to_utc(at: Any) -> Any:

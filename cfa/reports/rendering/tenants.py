@@ -76,9 +76,9 @@ def recorded_lines(report: Report) -> Iterator[tuple[str, str]]:
 
 
 def _verdict(line: ServiceUptime, report: Report) -> str:
-    if line.uptime_verdict == "met":
-        return "met so far" if report.until < report.end else "met"
-    return "missed" if line.uptime_verdict == "missed" else wording.NO_VERDICT
+    if wording.awaits_verdict(line, report):
+        return "met so far"
+    return str(line.uptime_verdict) if line.uptime_verdict in ("met", "missed") else wording.NO_VERDICT
 
 
 def _downtime(line: ServiceUptime, durations: DurationFormat) -> str:

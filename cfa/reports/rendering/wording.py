@@ -15,8 +15,8 @@ from cfa.reports.model.report import (
     ServiceUptime,
     TotalLine,
 )
-from cfa.uptime.timeline import MIN_WATCHED, Uptime
-from fivenines_core.model import formatting, uptime_wording
+from cfa.uptime.timeline import Uptime
+from fivenines_core.model import formatting, unknown_wording, uptime_wording
 from fivenines_core.model.customer_wording import NOTHING
 from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_customers import CustomerLine
@@ -159,16 +159,14 @@ def awaits_verdict(line: Uptime, report: Report) -> bool:
     """Return whether a line lacks a verdict only because the period is still running."""
     if line.uptime_verdict != "not_enough_watched" or line.uptime is None or report.until >= report.end:
         return False
-    return _is_well_watched(line, report)
+    return (line.most_downtime_seconds or 0.0) <= (line.downtime_allowed_seconds or 0.0)
 
 
 def why_no_verdict(line: Uptime, report: Report) -> str:
-    """Return ``within the allowed downtime so far``, or text such as ``watched for only 2 days``."""
-    return "within the allowed downtime so far" if awaits_verdict(line, report) else _watched(line)
-
-
-def _is_well_watched(line: Uptime, report: Report) -> bool:
-    return line.watched_seconds >= MIN_WATCHED * (report.until - report.start)
+    """Return ``within the allowed downtime so far``, or the longest unknown time with its reason."""
+    if awaits_verdict(line, report):
+        return "within the allowed downtime so far"
+    return unknown_wording.in_brief(line.unknown, report.time_zone) if line.unknown else "it was not monitored"
 
 
 def uptime_verdict(line: ServiceUptime, report: Report) -> str:
@@ -195,13 +193,6 @@ def has_recorded_downtime(line: ServiceUptime, report: Report) -> bool:
 def rests_on_checks_alone(line: ServiceUptime, report: Report) -> bool:
     """Return whether a tenant or a route has the figures of its service's checks, because it had no requests."""
     return line.has_requests is False and counts_checks(line) and not has_recorded_downtime(line, report)
-
-
-def _watched(line: Uptime) -> str:
-    for size, unit in ((86_400, "day"), (3_600, "hour"), (60, "minute"), (1, "second")):
-        if line.watched_seconds >= size:
-            return f"watched for only {formatting.plural(int(line.watched_seconds // size), unit)}"
-    return "not watched"
 
 
 def allowed(line: ServiceUptime) -> str:

@@ -7,7 +7,6 @@ from cfa.reports.rendering.public_blocks import NO_DATA
 from cfa.reports.rendering.wording import NO_VERDICT
 from cfa.reports.rendering.workbook_cells import MINUTES, SHARE, Formula, SummaryRow, in_minutes
 from cfa.reports.rendering.workbook_rows import LineSheets
-from cfa.uptime.timeline import MIN_WATCHED
 from fivenines_core.model.contracts import CREDIT_DIGITS, Counting, are_in_days
 
 
@@ -53,6 +52,9 @@ def line_entries(number: int, line: ServiceUptime, sheets: LineSheets, contract:
         yield SummaryRow("Verdict", f"Verdict_{number}", "missed", remark="whatever the downtime")
     else:
         yield _uptime(number, line, contract.counting)
+        unknown_seconds = (line.most_downtime_seconds or 0.0) - (line.downtime_seconds or 0.0)
+        remark = "the downtime that the times without a measurement could add"
+        yield SummaryRow("Unknown (min)", f"Unknown_{number}", unknown_seconds / 60, MINUTES, remark)
         yield _verdict(number, line)
     if line.credit is not None:
         formula = Formula(_credit(number, contract), line.credit)
@@ -83,14 +85,17 @@ def _uptime(number: int, line: ServiceUptime, counting: Counting) -> SummaryRow:
 
 
 def _verdict(number: int, line: ServiceUptime) -> SummaryRow:
-    watched = f"Watched_{number}"
-    if line.members:  # each must have been watched for long enough
-        watched = f"MIN({','.join(f'Watched_{number + 1 + index}' for index in range(len(line.members)))})"
-    if_within = f'IF({watched}/Counted_minutes>={MIN_WATCHED},"met","{NO_VERDICT}")'
+    most = f"ROUND((Downtime_{number}+Unknown_{number})*60,3)/60"
+    if_within = f'IF({most}<=Allowed_{number},"met","{NO_VERDICT}")'
+    if line.uptime_verdict != "met" and (line.most_downtime_seconds or 0.0) <= (line.downtime_allowed_seconds or 0.0):
+        if_within = f'"{NO_VERDICT}"'  # the period is not over, or one of several services has no figure
     text = f'IF(Watched_{number}=0,"{NO_VERDICT}",IF(Downtime_{number}>Allowed_{number},"missed",{if_within}))'
     stated = str(line.uptime_verdict) if line.uptime_verdict in ("met", "missed") else NO_VERDICT
     return SummaryRow(
-        "Verdict", f"Verdict_{number}", Formula(text, stated), remark="missed if the downtime exceeds what is allowed"
+        "Verdict",
+        f"Verdict_{number}",
+        Formula(text, stated),
+        remark="missed if the downtime exceeds what is allowed, and met if it does not with the unknown",
     )
 
 

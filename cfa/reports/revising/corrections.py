@@ -25,7 +25,7 @@ type Corrections = list[tuple[str, list[Span]]]
 
 def corrections_of(record: UptimeRecord, exclusions: Iterable[LedgerExclusion], renames: Renames) -> Corrections:
     """Return the corrections of all periods."""
-    recorded = (each for each in record.recorded_times if each.kind == "downtime")
+    recorded = (each for each in record.recorded_times if each.kind in ("downtime", "vouched"))
     corrections = [(f"recorded {each.service}", [(each.start, each.end)]) for each in recorded]
 
     excuses = excused_times(record.windows, exclusions, renames, at=inf)

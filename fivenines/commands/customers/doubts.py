@@ -9,7 +9,7 @@ from fivenines.commands.display.run_notes import run_notes
 from fivenines.commands.shared.gap_commands import events_with_commands
 from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines_core.model.gap_wording import left_out_by_service
-from fivenines_core.model.unread import unread_warnings
+from fivenines_core.model.unknown_wording import decisive_sentences
 from fivenines_core.wire.api_customers import CustomerList, CustomerRow
 from fivenines_core.wire.recorded_times import RecordedTime
 
@@ -20,7 +20,7 @@ def doubt_lines(listed: CustomerList, client: AlarmEngineClient) -> Iterator[str
     # What is unread looks like a gap.
     lines = [line for row in rows for line in row.single_lines if line.about.service not in listed.reading_past]
     yield from events_with_commands(gaps_by_service(lines), left_out_by_service(lines), listed.time_zone)
-    for note in (*unread_warnings(rows, listed.time_zone, listed.reading_past), *run_notes(rows)):
+    for note in (*decisive_sentences(rows, listed.time_zone, listed.reading_past), *run_notes(rows)):
         yield from wrapped(note)
     recorded = client.recorded_between(min(row.start for row in rows), max(row.end for row in rows))
     theirs = [each for each in recorded if any(_concerns(each, row) for row in rows)]

@@ -24,9 +24,9 @@ from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.gap_commands import events_with_commands
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
 from fivenines.embedded.dynamodb_wiring import RENDER_DEMO_REGIONS
+from fivenines_core.model import unknown_wording
 from fivenines_core.model.gap_wording import MAX_NAMED, named_gaps
 from fivenines_core.model.inventory import BUDGET_SECONDS
-from fivenines_core.model.unread import not_scraped
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_services import ServiceDetail
 from fivenines_core.wire.part import parse_part
@@ -147,10 +147,10 @@ def render_screen(
 
 def _gaps_and_records(client: AlarmEngineClient, row: ServiceDetail) -> list[Text]:
     gaps = events_with_commands({row.name: named_gaps(row)}, {row.name: row.left_out_gaps}, row.time_zone, MAX_NAMED)
-    unscraped = [not_scraped(row.name, row.unscraped, row.time_zone)] if row.unscraped else []
+    unknown = unknown_wording.sentences(row.name, row.unknown, row.time_zone)
     recorded = client.recorded_between(row.at - BUDGET_SECONDS, row.at, row.name)
     return [
-        *(Text(line, "yellow") for line in (*gaps, *unscraped)),
+        *(Text(line, "yellow") for line in (*gaps, *unknown)),
         *map(Text, recorded_in_short(recorded, row.time_zone)),
     ]
 

@@ -44,8 +44,7 @@ class Office:
         self.outages = []
         self.readings = []
         self.progress = {}
-        self.skipped = {}
-        self.unscraped = {}
+        self.lost = {}
         self.late_counts_at = 0
         self.unstored = Unstored()
 
@@ -85,8 +84,7 @@ class Office:
                 dict.fromkeys(self.config.inventory.services, watched),
                 counted,
                 progress=self.progress,
-                skipped=self.skipped,
-                unscraped=self.unscraped,
+                lost=self.lost,
             ),
             terms=self.database.terms(),
         )
