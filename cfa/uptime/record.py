@@ -137,8 +137,8 @@ class WatchedTime(msgspec.Struct):
     """The times in which a collector reported on any source of requests. At other times, fivenines was off."""
     lost: dict[str, list[Loss]] = {}
     """By service, what its sources will never deliver (:mod:`cfa.uptime.unknown`)."""
-    idle_edges: list[Span] = []
-    """In a report from a finished log, the ordinary silences before its first line and after its last."""
+    outside_log: list[Span] = []
+    """In a report from a finished log, the time before and after it. Only what is ``lost`` of that is unknown."""
 
     def lose(self, service: str, source: TrafficSource, time: LostTime) -> None:
         """Record that a source will never deliver a time."""

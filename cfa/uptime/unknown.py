@@ -140,7 +140,7 @@ class UnknownTimes:
     @cached_property
     def _unwatched(self) -> list[Span]:
         """The times that no source has watched. A pushed source's silence is left to the search for gaps."""
-        unwatched = subtract([(-inf, self.at)], union(chain(*self.measured, self.watched.idle_edges)))
+        unwatched = subtract([(-inf, self.at)], union(chain(*self.measured, self.watched.outside_log)))
         sources = self._pushed.intersection(self.sources)
         pushed = (counts for number, counts in self.counts.items() if TRAFFIC_SOURCES.get(number) in sources)
         pushed_since = min((counts.watched[0][0] for counts in pushed if counts.watched), default=inf)

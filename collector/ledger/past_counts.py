@@ -15,6 +15,7 @@ from fivenines_core.model.time_units import HOUR_SECONDS
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.progress import LostTime
 from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.totals import Totals
 
@@ -44,6 +45,8 @@ class PastCounts:
     """
     unscraped: Sequence[Span] = ()
     """The times in which a server could not be scraped and its requests are lost. They may reach beyond ``span``."""
+    lost: Sequence[LostTime] = ()
+    """The times that a log's files lack. They may reach beyond ``span`` too."""
 
     def pieces(self, rows_max: int) -> Iterator[PastCounts]:
         """Divide the time into pieces of about so many rows, the newest first."""
@@ -63,6 +66,13 @@ class PastCounts:
             rows = self.rows[is_inside]
             yield replace(self, span=(cut, until), watched=watched, rows=rows, slots=slots, samples=samples)
             until = cut
+
+    def lost_within(self) -> Iterator[LostTime]:
+        """Yield what is ``lost`` of this time."""
+        for time in self.lost:
+            yield from (
+                replace(time, start=start, end=end) for start, end in clip([(time.start, time.end)], *self.span)
+            )
 
     def tables(self) -> Iterator[tuple[int, Table]]:
         """Yield each interval's start and counts. In place of a series' id, the table has its index."""

@@ -7,6 +7,7 @@ from typing import NamedTuple
 import msgspec
 
 from collector.ingest.batch import FUTURE_SECONDS
+from collector.logs.shippers import Run
 from collector.logs.tally import are_too_many_unreadable
 from fivenines_core.model.formatting import duration, failed_percent
 from fivenines_core.model.late_counts import FRESH_SECONDS
@@ -109,6 +110,7 @@ class Condition(msgspec.Struct):
     uncounted_lines: int = 0
     uncounted_at: float = 0.0
     """The number of unreadable lines, and when the latest arrived. It starts again after ``UNCOUNTED_SECONDS`` with none."""
+    shippers: dict[str, Run] = {}
 
     @property
     def is_unreadable(self) -> bool:

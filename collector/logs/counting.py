@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
 from collector.ingest.submission import Bookmark, ScrapeSubmission
-from collector.logs import leads, served_routes
+from collector.logs import leads, served_routes, shippers
 from collector.logs.absent_fields import AbsentFields
 from collector.logs.condition import Condition, Problem
 from collector.logs.judging import NO_TIME_LIMIT, Judge, Requests, TimeLimit
@@ -36,6 +36,7 @@ from fivenines_core.model.spans import Span, clip
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.leads import FieldTally
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.progress import LostTime
 from fivenines_core.wire.series import PartReadings, TrafficTimes
 from fivenines_core.wire.status_counts import StatusCounts
 
@@ -277,13 +278,24 @@ class LineCounter:
         if real_count := len(service_times) - probe_count:
             self.condition.note_requests(real_count, now)
         watched = self.condition.watch(seconds_with_lines, now)
-        times = TrafficTimes(service=self._log.service, source=self._log.counted_by, watched=tuple(watched))
+        lost = tuple(self._lost_times(by_writer, watched, now))
+        times = TrafficTimes(service=self._log.service, source=self._log.counted_by, watched=tuple(watched), lost=lost)
         # Lines that are too old to page still change the figures, so the engine is told to read those counts again.
         oldest = seconds_with_lines[0]
         if now - oldest > FRESH_SECONDS:
             self._old_lines_at = now
             times = replace(times, read_back=tuple(clip(watched, -inf, now - FRESH_SECONDS)), changed_since=oldest)
         return ScrapeSubmission(zone="", by_part=tuple(by_part), traffic_times=times)
+
+    def _lost_times(self, by_writer: Mapping[str, Requests], watched: Iterable[Span], now: float) -> Iterator[LostTime]:
+        yield from self._judge.routes.take_returned()
+        if self.condition.hides_failures:
+            yield from (LostTime(start, end, "unreadable") for start, end in watched)
+        if not self._log.files:  # a file that can be read has lost nothing
+            for writer, requests in by_writer.items():
+                lines = shippers.Run(float(requests.ended_at.min()), float(requests.ended_at.max()))
+                yield from shippers.note_lines(self.condition.shippers, writer, lines)
+            self.condition.shippers = shippers.without_old(self.condition.shippers, now)
 
     def _bookmarks(self, now: float) -> Iterator[Bookmark]:
         """Yield the condition, and each other bookmark that is due, which then counts as saved."""

@@ -26,7 +26,7 @@ from collector.logs.lines.notes import looks_like_a_failed_request
 from collector.logs.lines.wrappers import Unwrapped
 from collector.logs.meanings import common_status, no_requests_among
 from collector.logs.part_places import PartPlaces
-from collector.logs.served_routes import ServedRoutes
+from collector.logs.served_routes import ServedRoutes, places_of
 from collector.logs.verdicts import COUNTED, NO_RESPONSE, PATIENCE_SECONDS, Verdict, have_verdict, verdict_of
 from fivenines_core.wire.traffic import OTHER, UNSPLIT
 
@@ -126,8 +126,8 @@ class Judge:
         verdict = np.where(verdict == Verdict.FAILED, self.backends.judge(lines), verdict)
         # Traefik and Envoy answer 404 if they have no route. That may be an outage if the route has been served before.
         if routing := lines.conventions.routing:
-            tenants = self._tenants_in_paths(lines)
-            for index, without_route in self.routes.judge(lines, routing, status, ended_at, tenants).items():
+            routes = places_of(lines, routing, self._tenants_in_paths(lines))
+            for index, without_route in self.routes.judge(lines, routing, routes, status, ended_at).items():
                 if verdict[index] in (Verdict.CALLERS_FAULT, Verdict.GOOD):  # no setting has left it out or failed it
                     verdict[index] = without_route
         gave_up = verdict == Verdict.GAVE_UP
@@ -140,7 +140,17 @@ class Judge:
             is_ours = lines.columns[USER_AGENT].converted(lambda agent: agent == OWN_USER_AGENT)
             verdict[is_ours & (verdict != Verdict.OTHER_SERVICE)] = Verdict.OWN_PROBE
         verdict[np.isnan(ended_at)] = Verdict.UNREADABLE
-        return Requests(ended_at, verdict, self._parts_of(lines, have_verdict(verdict, COUNTED), now), status, seconds)
+        requests = Requests(
+            ended_at, verdict, self._parts_of(lines, have_verdict(verdict, COUNTED), now), status, seconds
+        )
+        if routing and (is_former := verdict == Verdict.FORMER_ROUTE).any():
+            self._note_former_routes(routes[is_former], requests.where(is_former))
+        return requests
+
+    def _note_former_routes(self, routes: NDArray[np.int64], requests: Requests) -> None:
+        names = list(self.parts)
+        parts = [names[number] if self._settings.part else "" for number in requests.part.tolist()]
+        self.routes.note_refusals(routes.tolist(), parts, requests.ended_at.tolist())
 
     def _tenants_in_paths(self, lines: ParsedLines) -> Column | None:
         """Return each line's tenant if the settings cut it out of the path, as in ``/t/acme``, and otherwise None."""

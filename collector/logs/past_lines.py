@@ -3,7 +3,8 @@
 import time
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import closing
-from functools import cached_property
+from functools import cached_property, partial
+from pathlib import PurePath
 
 import numpy as np
 from msgspec import structs
@@ -18,6 +19,7 @@ from collector.logs.following import positions_in
 from collector.logs.interval_sums import Sums
 from collector.logs.judging import Judge
 from collector.logs.lines.parsing import LogParser
+from collector.logs.lines.streams import Block
 from collector.logs.listing import Listing
 from collector.logs.open_file import Lines, OpenFile
 from collector.logs.part_places import PartPlaces
@@ -125,6 +127,7 @@ class PastLines:
         reader = StreamReader(self._parser, self._judge)
         time_of_pushed_lines = None if self._cut is None else (self._cut, now + FUTURE_SECONDS)
         valid = ValidTimes(now, counted_elsewhere=time_of_pushed_lines)
+        add = partial(self._add, file.listed_as, reader, valid)
         tally = Tally()
         lines = Lines(b"", offset=0, has_more=True)
         while lines.has_more:
@@ -133,12 +136,11 @@ class PastLines:
                 raise LogFileError(f"{file.path} was rotated while it was read; reading begins again")
             lines = further
             self._time_limit.begin_block()
-            for block in reader.read(decoded(lines.data), valid):
-                self._whole.add(block, file.listed_as)
-                tally.add(block.tally)
+            for data in self._whole.damage.cut(file.listed_as, lines.data):
+                for block in reader.stream.blocks(decoded(data)):
+                    tally.add(add(block))
             yield file.fraction_before(lines.offset)
-        unfinished_lines = self._parser.parse(reader.stream.finish())
-        self._whole.add(reader.judge(unfinished_lines, valid), file.listed_as)
+        add(reader.stream.finish())
         if reader.has_line_counted_elsewhere:
             self._reaching_the_cut.add(seen)
         if tally.is_unreadable:
@@ -146,6 +148,11 @@ class PastLines:
                 f"too many lines of {file.path} are not understood ({tally.unreadable:,}); set format or skip, or move "
                 "that file away"
             )
+
+    def _add(self, file: PurePath, reader: StreamReader, valid: ValidTimes, block: Block) -> Tally:
+        judged = reader.judge(self._parser.parse(block), valid)
+        self._whole.add(block, judged, self._whole.damage.piece_of(file))
+        return judged.tally
 
     def unreadable_lines(self) -> int:
         """Return how many lines could not be read."""
@@ -167,7 +174,8 @@ class PastLines:
         numbers, indexes = np.unique(self._stored_numbers[sums.part], return_inverse=True)
         series = [self._series[number] for number in numbers]
         rows = np.column_stack([sums.start, indexes, sums.good, sums.failed])
-        return PastCounts((since, until), clip(self._watched, since, until), series, rows, self._slots(sums, until))
+        watched = clip(self._watched, since, until)
+        return PastCounts((since, until), watched, series, rows, self._slots(sums, until), lost=self._whole.lost)
 
     def _slots(self, sums: Sums, until: float) -> Totals:
         """Return the slots that are worth keeping. Only an interval that has a failure, or may get one, has such."""

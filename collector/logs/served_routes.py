@@ -7,8 +7,10 @@ points, because a host may be served only under ``/api``, or only with TLS.
 
 import hashlib
 import re
+from collections.abc import Sequence
 from functools import lru_cache, partial
 from http import HTTPStatus
+from math import inf
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,11 +20,15 @@ from collector.logs.lines.columns import Column, ParsedLines
 from collector.logs.lines.log_format import HOST, PATH, Routing
 from collector.logs.verdicts import Verdict
 from fivenines_core.model.time_units import DAY_SECONDS
+from fivenines_core.wire.progress import LostTime
 
 LOST_SECONDS = DAY_SECONDS
-"""A place without a route fails for this long after its last success. Then it is taken to have been removed."""
+"""A place without a route fails for this long after its last success. Then it is taken to have been removed.
+
+If it returns, it was not, and the further time is unknown.
+"""
 REMEMBERED_SECONDS = 8 * DAY_SECONDS
-"""A running log points a removed place out for a further week."""
+"""A running log points a removed place out, and expects its return, for a further week."""
 PLACES_MAX = 200_000
 """Further places are not learned. An application that answers every path with 200 has no end of them."""
 _CACHED_VALUES = 30_000
@@ -42,29 +48,44 @@ class ServedRoutes:
 
     def __init__(self) -> None:
         self.successes: Successes = {}
+        self._refusals: dict[tuple[int, str, int], float] = {}
+        """By place, part and day, the last request for a place that seemed to have been removed."""
 
     def judge(
         self,
         lines: ParsedLines,
         routing: Routing,
+        places: NDArray[np.int64],
         status: NDArray[np.int64],
         ended_at: NDArray[np.float64],
-        tenants: Column | None,
     ) -> dict[int, Verdict]:
-        """Learn from some lines, and return a verdict for each of the proxy's own 404s, by its index.
-
-        ``tenants`` are given if they are a piece of the path, as in ``/t/acme``. Each may then have a route of its own.
-        """
+        """Learn from some lines, and return a verdict for each of the proxy's own 404s, by its index."""
         no_route = re.compile(routing.none)  # what this proxy logs in place of a route
         has_no_route = lines.columns[routing.route].converted(lambda route: no_route.fullmatch(route) is not None)
         is_dated = ~np.isnan(ended_at)
         is_served = is_dated & ~has_no_route & (status > 0) & (status < HTTPStatus.BAD_REQUEST)
-        places = _places_of(lines, routing)
-        if tenants is not None:
-            places ^= tenants.converted(lambda name: _checksum("tenant", name))
         self._learn(places[is_served], ended_at[is_served])
         refused = np.flatnonzero(is_dated & has_no_route & (status == HTTPStatus.NOT_FOUND)).tolist()
         return {index: self._verdict(int(places[index]), float(ended_at[index])) for index in refused}
+
+    def note_refusals(self, places: Sequence[int], parts: Sequence[str], times: Sequence[float]) -> None:
+        """Remember some requests for places that seem to have been removed."""
+        for place, part, at in zip(places, parts, times, strict=True):
+            key = place, part, int(at // DAY_SECONDS)
+            self._refusals[key] = max(at, self._refusals.get(key, at))
+
+    def take_returned(self) -> set[LostTime]:
+        """Return the times after the first day without a route, of the places that have been served again since."""
+        returned = set()
+        for (place, part, day), at in list(self._refusals.items()):
+            days = self.successes.get(place, {}).values()
+            removed_at = max((last for first, last in days if first <= at), default=inf) + LOST_SECONDS
+            back_at = min((first for first, _ in days if first > at), default=None)
+            if back_at is not None and removed_at < at:
+                returned.add(LostTime(removed_at, back_at, "lost_route", part))
+            if back_at is not None or not days:
+                del self._refusals[place, part, day]
+        return returned
 
     def add(self, successes: Successes) -> None:
         """Take in what the reading of the log's past has learned."""
@@ -109,10 +130,11 @@ class ServedRoutes:
         return Verdict.LOST_ROUTE if at - max(lasts) <= LOST_SECONDS else Verdict.FORMER_ROUTE
 
 
-def _places_of(lines: ParsedLines, routing: Routing) -> NDArray[np.int64]:
+def places_of(lines: ParsedLines, routing: Routing, tenants: Column | None) -> NDArray[np.int64]:
     """Return the checksum of each line's place, which is the XOR of those of its path's start, host and entry point.
 
-    Strangers choose hosts and paths, so they are not kept.
+    Strangers choose hosts and paths, so they are not kept. ``tenants`` are given if they are a piece of the path, as in
+    ``/t/acme``. Each may then have a route of its own.
     """
     paths = lines.columns[PATH]
     # One search through all paths is far faster than one for each.
@@ -122,6 +144,8 @@ def _places_of(lines: ParsedLines, routing: Routing) -> NDArray[np.int64]:
     # Envoy logs the address at which it listened. Its replicas share only the port.
     of_entries = lines.columns[routing.entry_point].converted(lambda entry: _checksum("entry", entry.split(":")[-1]))
     places: NDArray[np.int64] = of_paths ^ of_hosts ^ of_entries
+    if tenants is not None:
+        places ^= tenants.converted(lambda name: _checksum("tenant", name))
     return places
 
 

@@ -1,6 +1,6 @@
 """Find the times for which one server's lines are missing, although the other servers have theirs (pure).
 
-The sums of all servers do not show that. Such a gap changes no figure, and is only a note of the reading.
+The sums of all servers do not show that. Such a time is unknown, since that server may have failed in it.
 """
 
 from collections import defaultdict
@@ -113,10 +113,7 @@ def describe_gaps(gaps: Iterable[ServerGap], period: Span, time_zone: str) -> It
     """Yield a note on each of the longest gaps in a period, and one that counts the rest."""
     inside = sorted((gap for gap in gaps if clip([gap.span], *period)), key=lambda gap: -length([gap.span]))
     for server, span in inside[:MAX_NAMED]:
-        yield (
-            f"{one_line(server)} has no lines from {time_range(span, time_zone)}, although other files have. "
-            "If a file is missing, its failures are not counted."
-        )
+        yield f"{one_line(server)} has no lines from {time_range(span, time_zone)}, although other files have."
     if rest := inside[MAX_NAMED:]:
         yield f"Further gaps of single servers: {len(rest):,}, of {_some_servers(rest)}."
 

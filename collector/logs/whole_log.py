@@ -1,35 +1,43 @@
 """Sum the requests of whole files, which may come in any order, for the past and for a report (pure)."""
 
-from pathlib import PurePath
-
 import numpy as np
 from numpy.typing import NDArray
 
+from collector.logs.damage import Damage, Piece
 from collector.logs.interval_sums import IntervalSums
 from collector.logs.judging import Judge, Requests
 from collector.logs.lines.columns import ParsedLines
+from collector.logs.lines.streams import Block
 from collector.logs.reader import JudgedBlock
 from collector.logs.server_gaps import ServerLines
 from collector.logs.tally import Tally
+from collector.logs.unreadable_times import UnreadableTimes
 from collector.logs.verdicts import NOT_SERVED, have_verdict
+from fivenines_core.model.spans import Span, clip, union
+from fivenines_core.wire.progress import LossReason, LostTime
 
 
 class WholeLog:
-    """The ``sums`` and the ``tally`` are complete after :meth:`finish`."""
+    """The ``sums``, the ``tally`` and the times that are ``lost`` are complete after :meth:`finish`."""
 
     def __init__(self, judge: Judge) -> None:
         self.judge = judge
         self.sums = IntervalSums()
         self.tally = Tally()
         self.servers = ServerLines()
+        self.damage = Damage()
+        self.unreadable = UnreadableTimes()
+        self.lost: list[LostTime] = []
         self._undecided: list[tuple[ParsedLines, NDArray[np.float64]]] = []
 
-    def add(self, block: JudgedBlock, file: PurePath) -> None:
-        """Add a block of a file."""
-        self.tally.add(block.tally)
-        for lines, requests in block.requests:
+    def add(self, block: Block, judged: JudgedBlock, piece: Piece) -> None:
+        """Add a file's next block."""
+        self.tally.add(judged.tally)
+        self.unreadable.add(block, judged, piece.file)
+        for lines, requests in judged.requests:
             self.count(lines, requests)
-            self.servers.add(file, requests.ended_at)
+            self.servers.add(piece.file, requests.ended_at)
+            self.damage.add(piece, requests.ended_at)
             is_undecided = have_verdict(requests.verdict, NOT_SERVED)
             if is_undecided.any():
                 self._undecided.append((lines.where(is_undecided), requests.ended_at[is_undecided]))
@@ -47,3 +55,18 @@ class WholeLog:
             self.tally.add_verdicts(requests.verdict)
             self.count(lines, requests)
         self._undecided = []
+        self.lost = self._lost_times()
+
+    def _lost_times(self) -> list[LostTime]:
+        by_reason: dict[LossReason, list[Span]] = {
+            "damaged": union(self.damage.spans()),
+            "missing_lines": union(gap.span for gap in self.servers.gaps()),
+            # A line takes no time, but its neighbours may be of the same second.
+            "unreadable": union((since, until + 1) for since, until in self.unreadable.of_failures),
+        }
+        of_lines = [
+            LostTime(start, end, reason)
+            for reason, spans in by_reason.items()
+            for start, end in clip(spans, self.sums.first_at, self.sums.last_at)
+        ]
+        return [*of_lines, *self.judge.routes.take_returned()]

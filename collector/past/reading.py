@@ -340,6 +340,7 @@ class PastReading:
             changed_since=since if piece.rows.size else None,
             past=tuple(piece.hourly_sums()),
             unscraped=tuple(piece.unscraped),
+            lost=tuple(piece.lost_within()),
             in_files_until=until if self._source.is_log else None,
             missed=tuple(piece.samples) if is_gap else (),
         )

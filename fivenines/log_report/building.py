@@ -23,6 +23,7 @@ from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.interval import BAD_MINUTE_SHARE
 from fivenines_core.wire.part import Part
+from fivenines_core.wire.progress import LostTime
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import Totals, key_of, merge_totals
 from fivenines_core.wire.traffic import TrafficSource
@@ -144,12 +145,13 @@ async def build_report(
     period: Period,
     now: float,
     *,
+    lost: Sequence[LostTime] = (),
     given: Sequence[GivenTime] = (),
 ) -> Report:
-    """Compute the report of the configuration's only service. ``given`` has the times of --downtime and --idle."""
+    """Compute the report of the configuration's only service. ``given`` has the operator's own times."""
     (service,) = config.inventory.services
     (failure_rule,) = config.inventory.services[service].failure_rules.values()
-    record = record_of(service, sums, given)
+    record = record_of(service, sums, lost, given)
     order = Order(config, config.default_report, period, computed_as_of(period, sums, now), record=record)
     report = await order.compute(LogLedger(service, parts, sums))
     span = (period.start, period.end)

@@ -9,11 +9,12 @@ import numpy as np
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from collector.logs.interval_sums import IntervalSums
+from collector.logs.unreadable_times import UnreadableTimes
 from fivenines.log_report.record import GivenTime, given_downtime
-from fivenines.log_report.unreadable_times import UnreadableTimes
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.part import Part, ServiceOrPart
+from fivenines_core.wire.progress import LostTime
 
 WHOLE_LOG = "all"
 """The name of the single part as which a log without tenants is judged.
@@ -41,8 +42,9 @@ class CountedLog:
     unreadable: UnreadableTimes
     watched: Sequence[Span]
     """The time that the log itself has watched."""
+    lost: Sequence[LostTime]
     given: Sequence[GivenTime]
-    """The times that the operator has given with ``--downtime`` and ``--idle``."""
+    """The times that the operator has given with ``--downtime``, ``--idle`` and ``--vouch``."""
     real_parts: Collection[int]
     """The numbers of the parts with a success or a failure. A host that only got 4xx responses is a scanner's."""
 

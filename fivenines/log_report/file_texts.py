@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from collector.logs.blocks import Blocks
+from collector.logs.damage import Damage
 from collector.logs.files import STANDARD_INPUT, LogFileError, read_chunks
 from collector.logs.positions import PACKED_SUFFIXES
 
@@ -11,24 +12,16 @@ SMALL_BYTES = 200_000_000
 """About a million lines."""
 USUAL_COMPRESSION = 10
 _TAR_MARK_OFFSET = 257
-_LOST_SECTOR = bytes(512)
-"""What a crash or a bad disk leaves in place of lines. Fewer NUL bytes may be part of a line."""
 
 
-def noting_damage(path: Path, damaged: set[Path]) -> Iterator[tuple[bytes, int]]:
-    """Yield a file's chunks with their positions, and add it to ``damaged`` if it has lost lines."""
-    has_text = False
+def noting_damage(path: Path, damage: Damage) -> Iterator[tuple[bytes, int]]:
+    """Yield a file's chunks with their positions, cut at its damaged places."""
     position = 0
     for chunk, position in read_chunks(path):
-        # After logrotate's copytruncate, a sound file begins with NUL bytes.
-        content = chunk if has_text else chunk.lstrip(b"\0")
-        has_text = has_text or bool(content)
-        if _LOST_SECTOR in content:
-            damaged.add(path)
-        yield chunk, position
+        yield from ((part, position) for part in damage.cut(path, chunk))
     is_empty_archive = path.suffix in PACKED_SUFFIXES and not path.stat().st_size  # even one of nothing has a header
-    if not has_text and (position or is_empty_archive):
-        damaged.add(path)
+    if position or is_empty_archive:
+        damage.require_text(path)
 
 
 def read_text(path: Path, chunks: Iterator[tuple[bytes, int]]) -> Iterator[tuple[str, int]]:

@@ -96,13 +96,10 @@ def _left_out_by_time(reading: LogReading, period: Period, now: float) -> Iterat
 def caveats(reading: LogReading, period: Period) -> Iterator[str]:
     """Yield what the reader should know before trusting the figures."""
     span = period.start, period.end
-    for note in unreadable_lines(reading.unreadable.count_in(period)):
-        yield f"{note} One is in {reading.unreadable.place_in(period)}."
-    if damaged := sorted(map(str, reading.damaged)):
-        yield (
-            f"Damaged files, with NUL bytes or nothing in place of lines: {join_first_names(damaged)}. "
-            "Any failures in the lost lines are not counted."
-        )
+    for note in unreadable_lines(reading.unreadable.count_in(span)):
+        yield f"{note} One is in {reading.unreadable.place_in(span)}."
+    if damaged := sorted(map(str, reading.damage.places)):
+        yield f"Damaged files, with NUL bytes or nothing in place of lines: {join_first_names(damaged)}."
     yield from describe_gaps(reading.servers.gaps(), span, period.zone)
     services = [name for name, times in reading.compose_services.items() if _count_in(period, times)]
     if len(services) > 1:
@@ -112,8 +109,8 @@ def caveats(reading: LogReading, period: Period) -> Iterator[str]:
         )
     if former := _count_in(period, reading.former_route_times):
         yield (
-            f"Requests for a route that the proxy had lacked for over a day are left out, as if it had been removed: "
-            f"{former:,}. If a service was dead for longer, give that time with --downtime."
+            f"Requests for a route that the proxy had lacked for over a day are left out: {former:,}. "
+            "Unless it came back, it is taken to have been removed."
         )
     if reading.unnamed_seconds and period.start <= reading.sums.first_at:
         yield (

@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
+from collector.logs.damage import Piece
 from collector.logs.files import FoundFiles, LogFileError
 from collector.logs.judging import Judge, Requests
 from collector.logs.lines.columns import ParsedLines
@@ -29,7 +30,6 @@ from fivenines.log_report.possible_failures import PossibleFailures
 from fivenines.log_report.refusal.excerpt import Excerpt
 from fivenines.log_report.refusal.explaining import as_options, explain
 from fivenines.log_report.remedies import describe_absent, describe_unreadable
-from fivenines.log_report.unreadable_times import UnreadableTimes
 from fivenines_core.model.formatting import join_first_names
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.traffic import OTHER
@@ -60,7 +60,6 @@ class LogReading(WholeLog):
         self._parser = LogParser(self.judge.fields, log.format)
         self.files = files
         self.kinds = KindTally()
-        self.unreadable = UnreadableTimes()
         self.real_parts: set[int] = set()
         """The numbers of the parts that have a failure, or a success that is no 4xx.
 
@@ -70,7 +69,6 @@ class LogReading(WholeLog):
         """Some lines of each of the latest blocks, on which a refusal tries its proposals."""
         self._excerpt: Excerpt | None = None
         """The lines that a refusal would quote. They are from the latest file with an unreadable line."""
-        self.damaged: set[Path] = set()
         self.overlaps = overlaps
         self.overlap_finder = OverlapFinder()
         self.compose_services = defaultdict[str, list[NDArray[np.float64]]](list)
@@ -112,7 +110,7 @@ class LogReading(WholeLog):
             is_other = have_verdict(requests.verdict, COUNTED) & (requests.part == self.judge.parts.get(OTHER))
             self.unprintable_part_times.append(requests.ended_at[is_other & ~is_printable])
 
-    def _blocks(self, show_progress: Callable[[float], None]) -> Iterator[tuple[Path, Block]]:
+    def _blocks(self, show_progress: Callable[[float], None]) -> Iterator[tuple[Piece, Block]]:
         sizes = {path: path.stat().st_size for path in self.files.paths}
         all_bytes = max(1, sum(sizes.values()))
         has_pipe = not all(path.is_file() for path in sizes)  # its length is unknown
@@ -120,20 +118,20 @@ class LogReading(WholeLog):
         for path, size in sizes.items():
             stream = Stream(self._parser.formats)
             overlaps = [each for each in self.overlaps if each.path == path]
-            for text, position in read_text(path, noting_damage(path, self.damaged)):
+            for text, position in read_text(path, noting_damage(path, self.damage)):
                 for block in stream.blocks(text):
-                    yield path, without_repeats(block, overlaps)
+                    yield self.damage.piece_of(path), without_repeats(block, overlaps)
                 if not has_pipe:
                     show_progress((done_bytes + position) / all_bytes)
-            yield path, stream.finish()
+            yield self.damage.piece_of(path), stream.finish()
             done_bytes += size
 
-    def _judge_files(self, results: Iterable[tuple[Path, Block, ParsedBlock]], valid: ValidTimes) -> None:
+    def _judge_files(self, results: Iterable[tuple[Piece, Block, ParsedBlock]], valid: ValidTimes) -> None:
         """Go on after a file that cannot be read, so that its refusal can say whether the others can."""
         refusal = ""
         refused = []
         others = Tally()
-        for path, results_of_file in groupby(results, key=lambda result: result[0]):
+        for path, results_of_file in groupby(results, key=lambda result: Path(result[0].file)):
             tally, excerpt = self._judge_file(path, results_of_file, valid)
             if tally.is_unreadable:
                 refusal = refusal or f"{path}: {self._refusal(tally, excerpt)}"
@@ -149,15 +147,14 @@ class LogReading(WholeLog):
             raise LogFileError(refusal)
 
     def _judge_file(
-        self, path: Path, results: Iterable[tuple[Path, Block, ParsedBlock]], valid: ValidTimes
+        self, path: Path, results: Iterable[tuple[Piece, Block, ParsedBlock]], valid: ValidTimes
     ) -> tuple[Tally, Excerpt]:
         reader = StreamReader(self._parser, self.judge, self._zone)
         tally = Tally()
         excerpt = Excerpt(str(path), valid, self._zone)
-        lines_before = 0
-        for _, block, parsed in results:
+        for piece, block, parsed in results:
             judged = reader.judge(parsed, valid)
-            self.add(judged, path)
+            self.add(block, judged, piece)
             if len(self.files.paths) > 1:
                 times = np.concatenate([np.empty(0), *(requests.ended_at for _, requests in judged.requests)])
                 self.overlap_finder.add(path, block, times)
@@ -167,8 +164,6 @@ class LogReading(WholeLog):
                     np.unique(np.floor(requests.ended_at / INTERVAL_SECONDS)) * INTERVAL_SECONDS
                     for _, requests in judged.requests
                 ]
-            self.unreadable.add(block, judged, str(path), lines_before)
-            lines_before += parsed.all_lines
             tally.add(judged.tally)
             excerpt.offer(block, parsed, judged.tally)
             is_all_unreadable = tally.unreadable == tally.possible_requests

@@ -12,6 +12,7 @@ from cfa.reports.model.report import Report
 from fivenines.config import parse
 from fivenines.log_report.building import LogLedger, computed_as_of
 from fivenines.log_report.counted_log import CountedLog, Statement
+from fivenines.log_report.edges import missing_edges
 from fivenines.log_report.record import record_of
 from fivenines.log_report.terms import source_for
 from fivenines.log_report.wording import ONLY_THE_LOG, origin, uncovered_time, unreadable_lines
@@ -26,11 +27,11 @@ async def statements_of(
     log: CountedLog, contracts: Sequence[ContractPeriod], settings: CfaConfig, now: float
 ) -> list[Statement]:
     """Return a statement for each contract. The ``settings`` give the supplier and the title."""
-    record = record_of(log.service, log.sums, log.given)
     share = kept_share({contract.customer.sla for contract in contracts})
     statements = []
     for source, period in dict.fromkeys(map(_source_and_period, contracts)):
         alike = [contract for contract in contracts if _source_and_period(contract) == (source, period)]
+        record = record_of(log.service, log.sums, [*log.lost, *missing_edges(log.sums, period, now)], log.given)
         figures = CustomerFigures(_config_of(log, source, settings), record, computed_as_of(period, log.sums, now))
         ledger = LogLedger(log.service, log.parts, log.sums, source, share)
         async for row, report in figures.reports(ledger, alike):
@@ -52,7 +53,11 @@ def _with_notes(report: Report, log: CountedLog) -> Report:
         report,
         accounting=(source, ONLY_THE_LOG, *report.accounting),
         contract=replace(report.contract, failure_rules=(*report.contract.failure_rules, source)),
-        missing=(*unreadable_lines(log.unreadable.count_in(report.span)), *uncovered, *report.missing),
+        missing=(
+            *unreadable_lines(log.unreadable.count_in((report.span.start, report.span.end))),
+            *uncovered,
+            *report.missing,
+        ),
     )
 
 

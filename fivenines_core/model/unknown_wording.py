@@ -17,6 +17,7 @@ REASONS: dict[UnknownReason, str] = {
     "missing_lines": "the log of one of its servers is missing",
     "damaged": "one of its log files is damaged",
     "lost_route": "the proxy had no route for some of its requests",
+    "outside_logs": "the logs do not cover that time",
     "spread": "its failures were counted late, without their times",
 }
 

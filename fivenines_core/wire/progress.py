@@ -44,7 +44,7 @@ class Unstored:
         return bool(self.problem) or not self.sources.isdisjoint(sources)
 
 
-LossReason = Literal["unreadable", "unscraped", "missing_lines", "damaged", "lost_route"]
+LossReason = Literal["unreadable", "unscraped", "missing_lines", "damaged", "lost_route", "outside_logs"]
 """Why a source will never deliver a time.
 
 * ``unreadable``: a log's lines or a metrics page could not be read, or reading went on from a later time.
@@ -52,6 +52,7 @@ LossReason = Literal["unreadable", "unscraped", "missing_lines", "damaged", "los
 * ``missing_lines``: one server's log lacks that time, although the others have it.
 * ``damaged``: a file has NUL bytes in place of its lines.
 * ``lost_route``: a proxy had lacked a route for over a day, and later had it again.
+* ``outside_logs``: the logs that a report is made from begin late or end early.
 """
 UnknownReason = Literal[LossReason, "not_watched", "owed", "spread"]
 """Apart from a loss: no source watched, a source has yet to deliver the time, or its failures came without theirs."""

@@ -1,21 +1,25 @@
-"""The options ``--downtime`` and ``--idle`` of ``fivenines report --log``, and the gaps that they settle (shell)."""
+"""The options ``--downtime``, ``--idle`` and ``--vouch`` of ``report --log``, and the times that they settle (shell)."""
 
 import re
 import shlex
 import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from functools import partial
 from zoneinfo import ZoneInfo
 
 from cfa.reports.model.period import Period
+from fivenines.commands.display.plain_lines import wrapped
 from fivenines.commands.reporting.log_options import LogOptions
 from fivenines.commands.shared.flag_kinds import Time
-from fivenines.commands.shared.gap_lines import MAX_LISTED, gap_lines
+from fivenines.commands.shared.gap_lines import MAX_LISTED, gap_lines, longest_times
 from fivenines.commands.shared.times import format_time, read_past_range
 from fivenines.log_report.record import GivenTime
 from fivenines_core.model.gap_wording import time_range
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import Span, clip
+from fivenines_core.model.unknown_wording import sentences, spans_of
+from fivenines_core.wire.progress import UnknownTime
 from fivenines_core.wire.recorded_times import RecordedKind
 lazy from fivenines.commands.shared.name_checks import suggest_names
 lazy from fivenines.commands.shared.options_operators import escape_invalid_utf8
@@ -25,24 +29,30 @@ _REMEDY = (
     "A gap does not count as downtime. If the service was down, run this again with the option below. "
     "If it was only idle, write --idle instead of --downtime."
 )
+_UNKNOWN_REMEDY = (
+    "If you have more logs of that time, name them too. If you know that the service worked, run this again with the "
+    "option below. If it was down, write --downtime instead of --vouch."
+)
+_FLAGS: dict[RecordedKind, str] = {"downtime": "--downtime", "idle": "--idle", "vouched": "--vouch"}
 
 
 def read_given_times(options: LogOptions, zone: str) -> list[GivenTime]:
-    """Return the times of both options, which are in ``zone`` unless they name another. Raises ``ValueError``."""
+    """Return the times of these options, which are in ``zone`` unless they name another. Raises ``ValueError``."""
     given = [_read("downtime", text, zone) for text in options.downtime or ()]
     given += [_read("idle", text, zone) for text in options.idle or ()]
+    given += [_read("vouched", text, zone) for text in options.vouch or ()]
     if not options.part and any(each.part for each in given):
         raise ValueError("--downtime for a tenant needs --part, which says where the logs have the tenant")
     return list(dict.fromkeys(given))
 
 
 def _read(kind: RecordedKind, text: str, zone: str) -> GivenTime:
-    flag = f"--{kind}"
+    flag = _FLAGS[kind]
     match = _VALUE.fullmatch(text.strip())
     if match is None:
         raise ValueError(f"{flag}: {text!r} needs a start and an end; write it like '2026-12-22 10:15 to 11:40'")
-    if match["part"] and kind == "idle":
-        raise ValueError(f"--idle: a gap is a silence of the whole service; leave out {'for ' + match['part']!r}")
+    if match["part"] and kind != "downtime":
+        raise ValueError(f"{flag} is for the whole service; leave out {'for ' + match['part']!r}")
     start, end = read_past_range(
         Time(f"the start of {flag}", match["start"]), Time(f"the end of {flag}", match["end"]), ZoneInfo(zone)
     )
@@ -70,9 +80,19 @@ def describe_given(given: Iterable[GivenTime], period: Period) -> Iterator[str]:
 
 def gaps_with_options(service: str, gaps: Sequence[Span], zone: str, left_out: Sequence[Span]) -> Iterator[str]:
     """Yield the lines that name a log's gaps, each with the option that counts it as downtime."""
-
-    def option(gap: Span) -> str:
-        start, end = (format_time(at, ZoneInfo(zone)) for at in gap)
-        return shlex.join(["--downtime", f"{start} to {end}"])
-
+    option = partial(_option, "downtime", zone)
     return gap_lines(service, gaps, zone, remedy=_REMEDY, words_for=option, most=MAX_LISTED, left_out=left_out)
+
+
+def unknown_with_options(service: str, unknown: Sequence[UnknownTime], zone: str) -> Iterator[str]:
+    """Yield the lines that name the unknown times which leave a result open, each with the option that vouches for it."""
+    if not unknown:
+        return
+    for paragraph in (*sentences(service, unknown, zone), _UNKNOWN_REMEDY):
+        yield from wrapped(paragraph)
+    yield from longest_times(spans_of(unknown), partial(_option, "vouched", zone), MAX_LISTED)
+
+
+def _option(kind: RecordedKind, zone: str, span: Span) -> str:
+    start, end = (format_time(at, ZoneInfo(zone)) for at in span)
+    return shlex.join([_FLAGS[kind], f"{start} to {end}"])

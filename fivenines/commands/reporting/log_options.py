@@ -80,6 +80,14 @@ IdleOption = Annotated[
     list[str] | None,
     _option("--idle", metavar="'START to END'", help="Do not name this time as a gap, as for a holiday. Repeatable."),
 ]
+VouchOption = Annotated[
+    list[str] | None,
+    _option(
+        "--vouch",
+        metavar="'START to END'",
+        help="State that the service worked in a time that the logs lack. Repeatable.",
+    ),
+]
 TimeZoneOption = Annotated[
     str | None, _option("--time-zone", help="The zone of the report, and of times without an offset. Default: UTC.")
 ]
@@ -103,4 +111,5 @@ class LogOptions:
     sla: str | None
     downtime: list[str] | None
     idle: list[str] | None
+    vouch: list[str] | None
     time_zone: str | None

@@ -107,6 +107,7 @@ def report(
     sla: log_options.SlaOption = None,
     downtime: log_options.DowntimeOption = None,
     idle: log_options.IdleOption = None,
+    vouch: log_options.VouchOption = None,
     time_zone: log_options.TimeZoneOption = None,
 ) -> None:
     """Write an availability report for a week, a month or a day.
@@ -146,6 +147,7 @@ def report(
         sla=sla,
         downtime=downtime,
         idle=idle,
+        vouch=vouch,
         time_zone=time_zone,
     )
     if group is not None and any((services, public, choice, send, log)):
@@ -214,7 +216,7 @@ def _refuse_options_of_logs(options: log_options.LogOptions) -> None:
             f"fivenines report: unexpected argument {options.files[0]}; write --week before a period, or --log before a log"
         )
     for name, value in asdict(options).items():
-        if name in ("downtime", "idle") and value:
+        if name in ("downtime", "idle", "vouch") and value:
             fail(f"fivenines report: --{name} needs --log. Otherwise, record the time first: fivenines downtime --help")
         if value:
             fail(f"fivenines report: --{name.replace('_', '-')} needs --log")

@@ -2,7 +2,7 @@
 
 The options are first turned into a made-up configuration with one service, which is called ``config`` here, so that the
 lines are judged as the collector would judge them. ``settings`` is the user's real configuration, which supplies the
-customers and their contracts. ``given`` has the times of ``--downtime`` and ``--idle``.
+customers and their contracts. ``given`` has the times of ``--downtime``, ``--idle`` and ``--vouch``.
 
 Each ``_with_…`` function prints notes on standard error, and returns the report with the same notes added. The report
 keeps notes on its method in ``accounting``, and warnings about its figures in ``missing``. It is for managers too, so
@@ -35,6 +35,7 @@ from fivenines.commands.reporting.given_times import (
     gaps_with_options,
     read_given_times,
     require_known_parts,
+    unknown_with_options,
 )
 from fivenines.commands.reporting.log_options import LogOptions
 from fivenines.commands.shared.output import align_columns
@@ -44,6 +45,7 @@ from fivenines.config.customers import names_of
 from fivenines.log_report import wording
 from fivenines.log_report.building import build_report, covered_period
 from fivenines.log_report.counted_log import WHOLE_LOG, CountedLog, Statement
+from fivenines.log_report.edges import missing_edges
 from fivenines.log_report.failure_costs import failing_kinds
 from fivenines.log_report.file_texts import can_be_read_again
 from fivenines.log_report.line_account import account_in_sentences, account_of_lines, caveats, remarks
@@ -52,7 +54,7 @@ from fivenines.log_report.reading import LogReading
 from fivenines.log_report.record import GivenTime, watched_time
 from fivenines.log_report.statements import statements_of
 from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
-from fivenines.log_report.terms import default_period
+from fivenines.log_report.terms import WELL_COVERED, covered_share, default_period
 from fivenines_core.model.contracts import Customer, Sla
 from fivenines_core.model.formatting import join_first_names
 from fivenines_core.model.gap_wording import named_gaps
@@ -82,8 +84,12 @@ def report_of_logs(options: LogOptions, settings: CfaConfig, period_in: PeriodIn
     log = _counted(reading, config, given, settings.customers)
     period = chosen or covered_period(reading.sums, zone)
     _require_requests_in(period, reading)
+    # Unless a period is chosen, the report is of the log's own time, which is only rounded up to whole days.
+    is_own_time = chosen is None and covered_share(log.watched, period) >= WELL_COVERED
+    lost = log.lost if is_own_time else [*log.lost, *missing_edges(log.sums, period, now)]
     with spinner("Computing the report"):
-        report = asyncio.run(build_report(config.cfa, reading.judge.parts, reading.sums, period, now, given=given))
+        building = build_report(config.cfa, reading.judge.parts, log.sums, period, now, lost=lost, given=given)
+        report = asyncio.run(building)
     report = _with_notes(report, reading, config, given, now)
     report = _with_kinds(report, log, reading)
     print_table(wording.worst_parts(report))
@@ -94,7 +100,7 @@ def report_of_logs(options: LogOptions, settings: CfaConfig, period_in: PeriodIn
             log, settings, name=options.name, chosen=chosen, zone=zone_of_contracts, now=now
         )
     report = _with_runs(report, statements)
-    _print_gaps(report, statements)
+    _print_doubts(report, statements)
     return LogReports(report, statements)
 
 
@@ -125,7 +131,7 @@ def report_under_sla(options: LogOptions, settings: CfaConfig, sla: Sla, period_
     print_table(wording.worst_tenants(report))
     statements = [each for each in statements if each.row.name != OTHER]
     report = _with_runs(report, statements)
-    _print_gaps(report, statements=())  # the report has the tenants' own lines
+    _print_doubts(report, statements=())  # the report has the tenants' own lines
     return LogReports(report, statements)
 
 
@@ -145,6 +151,7 @@ def _counted(
         failure_rule=rule,
         unreadable=reading.unreadable,
         watched=watched,
+        lost=reading.lost,
         given=given,
         real_parts=reading.real_parts,
     )
@@ -177,12 +184,17 @@ def _with_notes(report: Report, reading: LogReading, config: Config, given: Sequ
     return replace(report, accounting=accounting, missing=tuple(map(wording.without_options, missing)))
 
 
-def _print_gaps(report: Report, statements: Sequence[Statement]) -> None:
-    """Print each gap once, although the customers' statements may have another name for the service."""
+def _print_doubts(report: Report, statements: Sequence[Statement]) -> None:
+    """Print each gap and each unknown time once, although the customers' statements may have another name for the service."""
     lines = [*report.uptime, *(line for each in statements for line in each.report.single_lines)]
     gaps = union(gap for line in lines for gap in named_gaps(line))
     left_out = union(gap for line in lines for gap in line.left_out_gaps)
     for text in gaps_with_options(lines[-1].about.service, gaps, report.time_zone, left_out):
+        typer.echo(text, err=True)
+    undecided = (line for line in (*report.uptime, *report.parts) if line.uptime_verdict == "not_enough_watched")
+    open_lines = (*undecided, *(line for line in lines if line.is_unknown_decisive))
+    unknown = list({time for line in open_lines for time in line.unknown})
+    for text in unknown_with_options(lines[-1].about.service, unknown, report.time_zone):
         typer.echo(text, err=True)
 
 

@@ -34,8 +34,13 @@ def gap_lines(
     if not gaps:
         return
     yield from wrapped(f"{no_requests(service, gaps, zone, left_out)} {remedy}")
-    longest_first = sorted(gaps, key=lambda gap: -length([gap]))
-    for gap in sorted(longest_first[:most]):
-        yield f"  {words_for(gap)}"
+    yield from longest_times(gaps, words_for, most)
+
+
+def longest_times(spans: Sequence[Span], words_for: Callable[[Span], str], most: int) -> Iterator[str]:
+    """Yield what to type for each of the ``most`` longest times, and count the rest."""
+    longest_first = sorted(spans, key=lambda span: -length([span]))
+    for span in sorted(longest_first[:most]):
+        yield f"  {words_for(span)}"
     if rest := longest_first[most:]:
         yield f"  and {len(rest):,} more, of {duration(length(rest))} in all"
