@@ -18,8 +18,7 @@ from cfa.uptime.excuses import Excuse
 from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.pieces import Piece
 from cfa.uptime.requests.counts import Requests, are_among, rows_of
-from cfa.uptime.requests.downtime import Array, Downtime, merged, slot_times
-from cfa.uptime.requests.rules import intervals_between
+from cfa.uptime.requests.downtime import Array, Downtime, intervals_cut_at, merged, slot_times, steps_between
 from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import Span, Stretch, added_up, subtract
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -120,7 +119,7 @@ def grid_of(sources: Sequence[Requests], down: Sequence[Downtime], seconds: int,
 
 def intervals_with(down: Iterable[Downtime]) -> Array:
     """Return the starts of the five-minute intervals that have any of this downtime."""
-    return merged(np.zeros(0), *(intervals_between(downtime.start, downtime.end) for downtime in down))
+    return merged(np.zeros(0), *(steps_between(each.start, each.end, INTERVAL_SECONDS) for each in down))
 
 
 def joint_grid(grids: Sequence[Grid], seconds: int, midnight: int) -> Grid:
@@ -161,11 +160,12 @@ def counts_in(
     grid: Grid, requests: Requests, readable: Sequence[Span], volume: IntervalVolume | None = None
 ) -> RowCounts:
     """Sum one source's requests in each row. A row of over five minutes needs the ``volume`` of the healthy intervals."""
-    minutes = grid.start[grid.seconds < INTERVAL_SECONDS]
-    # These are the starts of the five minutes that the grid divides. All their requests are needed by slot.
-    divided = minutes[minutes % INTERVAL_SECONDS == 0]
-    slots = requests.by_slot(divided, readable) if divided.size else requests.slots
-    sums = rows_of(requests.sums, ~are_among(requests.sums.starts, divided))
+    # All requests of the five minutes that the grid divides are needed by slot.
+    slots = requests.slots
+    sums = requests.sums
+    if (divided := intervals_cut_at(np.concatenate(grid))).size:
+        slots = requests.by_slot(merged(divided, slots.starts), readable)
+        sums = rows_of(sums, ~are_among(sums.starts, slots.starts))
     times = np.concatenate([slot_times(slots.starts).ravel(), sums.starts])
     failed = grid.sums(times, np.concatenate([slots.failed.ravel(), sums.failed]))
     good = grid.sums(times, np.concatenate([slots.good.ravel(), sums.good]))

@@ -87,7 +87,7 @@ class OwnFigure:
         return [row for span in self.time.spans for row in self._timeline.exclusions(*span)]
 
     def proof(self, about: ServiceOrPart) -> Proof:
-        """Return the five minutes with a failure, for the service or part of this name."""
+        """Return the sections of time with a failure, for the service or part of this name."""
         return own_proof(about, self.evidence, self._timeline.stages, self.time)
 
 

@@ -1,21 +1,21 @@
-"""List what fivenines' own figure is made of: each source's seconds in five minutes, and the slots behind them (pure)."""
+"""List what fivenines' own figure is made of: each source's seconds in each section, and the slots behind them (pure)."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 
 import numpy as np
 
 from cfa.contracts.counted_time import CountedTime
-from cfa.contracts.intervals import Grid, counts_in, downtime_for_everybody, grid_of
+from cfa.contracts.intervals import Grid, counts_in, downtime_for_everybody, intervals_with
 from cfa.contracts.proof import Proof, ProofSlots, column, excuses_in, recorded_in, requests_column
 from cfa.uptime.charges import Charges
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.pieces import pieces_of
 from cfa.uptime.requests.counts import are_among
-from cfa.uptime.requests.downtime import Array, slot_times
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, merged, slot_times, steps_between
+from cfa.uptime.requests.sections import Sections
 from cfa.uptime.stages import Stages
-from fivenines_core.model.spans import union
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.part import Part, ServiceOrPart
 from fivenines_core.wire.slots import SLOT_SECONDS
@@ -23,7 +23,7 @@ from fivenines_core.wire.traffic import TrafficSource
 
 
 def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages[Charges], time: CountedTime) -> Proof:
-    """Return a row for each five minutes with downtime, excused or not. It costs the seconds of its worst source.
+    """Return a row for each section with downtime, excused or not. It costs the seconds of its worst source.
 
     ``stages.everything`` has the downtime of requests before any excuse, and ``stages.unexcused`` what is left of it.
     """
@@ -31,54 +31,66 @@ def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages[Cha
     of_checks = downtime_for_everybody(evidence, pieces, evidence.excuses).of_checks
     unexcused = [of_checks, *(each.downtime for each in stages.unexcused.by_source)]
     before_excuses = [downtime_for_everybody(evidence, pieces, []).of_checks, stages.everything.of_requests]
-    grid = grid_of([], [*unexcused, *before_excuses], INTERVAL_SECONDS, time.start)
+    sections = stages.everything.sections
+    grid = _grid_of(intervals_with([*unexcused, *before_excuses]), sections, time)
 
     excuses = excuses_in(grid, evidence)
-    has_failure = np.any([each.seconds_in(*grid) for each in unexcused], axis=0) | (excuses != "")
-    rows = has_failure & are_inside(grid.start, [(time.start, time.end)])
+    has_failure = np.any([each.seconds_in(*grid) for each in unexcused], axis=0)
+    had_failure = np.any([each.seconds_in(*grid) for each in before_excuses], axis=0)
+    rows = has_failure | (had_failure & (excuses != ""))
     grid = Grid(grid.start[rows], grid.end[rows])
     checks_seconds = of_checks.seconds_in(*grid)
     # ``of_requests`` is only what the worst source of requests has beyond the checks, so the sum is the worst of all.
     seconds = checks_seconds + stages.unexcused.of_requests.seconds_in(*grid)
-    by_source = _seconds_by_source(grid, evidence, stages, seconds)
+    counting = {each.source for each in evidence.requests}
+    by_source = {source: column(_seconds_of(source, grid, stages, seconds)) for source in counting}
     is_counted = are_inside(grid.start, time.spans)
     proof = Proof(
         service=str(about),
         start=grid.start.astype(int).tolist(),
         seconds=grid.seconds.astype(int).tolist(),
         checks_seconds=column(checks_seconds),
-        servers_seconds=_seconds_of("servers", evidence, by_source),
-        clients_seconds=_seconds_of("clients", evidence, by_source),
+        servers_seconds=by_source.get("servers", []),
+        clients_seconds=by_source.get("clients", []),
         excuse=excuses[rows].tolist(),
         recorded=recorded_in(grid, evidence),
         is_counted=is_counted.tolist(),
         downtime_seconds=column(seconds * is_counted),
     )
     if isinstance(about, Part) and by_source:
-        return _with_counts(proof, grid, evidence, stages, by_source)
+        return _with_counts(proof, grid, evidence, stages)
     return proof
 
 
-def _seconds_by_source(grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges], worst: Array) -> list[Array]:
-    """Return each row's seconds by each source of requests. ``worst`` has the seconds that each row costs."""
-    # Where a late count was spread over several rows, the figure compares the sources over all that time, and not row
-    # by row. A source that failed in such a row shows the row's cost, so that no column is higher than that cost.
-    is_late = are_inside(grid.start, union(span for each in evidence.requests for span in each.requests.late_time))
-    by_source = [each.downtime.seconds_in(*grid) for each in stages.unexcused.by_source]
-    return [np.where(is_late & (seconds > 0), worst, seconds) for seconds in by_source]
+def _grid_of(intervals: Array, sections: Sections, time: CountedTime) -> Grid:
+    """Return rows that cover those of some intervals that lie in the period. Each is a section, or a piece of one.
+
+    An event is cut where the time that counts begins or ends, and a late count has a row for each of its intervals.
+    """
+    dated = Sections(sections.event_edges)
+    cuts = merged(np.array([time.start, time.end]), np.ravel(time.spans))
+    starts, _ = dated.around(merged(intervals, sections.event_edges))
+    starts = merged(starts, cuts)
+    starts = starts[(time.start <= starts) & (starts < time.end)]
+    _, ends = dated.around(starts)
+    next_cuts = cuts[cuts.searchsorted(starts, "right")]
+    return Grid(starts, np.minimum(ends, next_cuts))
 
 
-def _seconds_of(source: TrafficSource, evidence: UptimeEvidence, by_source: Sequence[Array]) -> list[float]:
-    """Return the column of the servers or the clients. If clients count both attempts and calls, it has the worse."""
-    own = [seconds for each, seconds in zip(evidence.requests, by_source, strict=True) if each.source == source]
-    return column(np.max(own, axis=0)) if own else []
+def _seconds_of(source: TrafficSource, grid: Grid, stages: Stages[Charges], worst: Array) -> Array:
+    """Return each row's seconds by the servers or the clients. ``worst`` has the seconds that each row costs."""
+    seconds = stages.unexcused.compared.get(source, NO_DOWNTIME).seconds_in(*grid)
+    # Where a section has several rows, the figure compares the sources over all that time, and not row by row. A source
+    # that failed in such a row shows the row's cost, so that no column is higher than that cost.
+    since, until = stages.everything.sections.around(grid.start)
+    is_piece = grid.seconds < until - since
+    return np.where(is_piece & (seconds > 0), worst, seconds)
 
 
-def _with_counts(
-    proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges], seconds: Sequence[Array]
-) -> Proof:
-    """Add a part's counts of requests to its proof. ``seconds`` has each source's seconds in each row."""
-    readable = evidence.requests[0].readable  # any source's will do, as it only matters to rows under five minutes
+def _with_counts(proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges]) -> Proof:
+    """Add a part's counts of requests to its proof."""
+    seconds = [each.downtime.seconds_in(*grid) for each in stages.unexcused.by_source]
+    readable = evidence.requests[0].readable  # any source's will do, as it only matters where rows divide an interval
     counts = [counts_in(grid, each.requests, readable) for each in stages.everything.by_source]
     unexcused = [counts_in(grid, each.requests, readable).failed for each in stages.unexcused.by_source]
     # Each row shows the source with the most seconds. Among equals, it is the one with the most failed requests.
@@ -95,8 +107,9 @@ def _with_counts(
 
 
 def _slots(grid: Grid, evidence: UptimeEvidence, stages: Stages[Charges]) -> Iterator[ProofSlots]:
+    of_rows = steps_between(*grid, INTERVAL_SECONDS)
     for source, charged in zip(evidence.requests, stages.unexcused.by_source, strict=True):
-        intervals = grid.start[are_among(grid.start, charged.requests.slots.starts)]
+        intervals = of_rows[are_among(of_rows, charged.requests.slots.starts)]
         slots = charged.requests.by_slot(intervals, source.readable)
         starts = slot_times(intervals)
         requests = slots.good + slots.failed

@@ -4,6 +4,7 @@ A month may have thousands, so they are stored as columns. Only a part, such as 
 service would tell one customer how busy the others are, so its failures appear as seconds.
 """
 
+from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from itertools import zip_longest
@@ -22,7 +23,7 @@ DIGITS = 9
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProofRow:
-    """An interval with a failure. A value that the contract's rule does not use is None."""
+    """An interval or an event with a failure. A value that the contract's rule does not use is None."""
 
     service: str
     start: int
@@ -81,6 +82,11 @@ class Proof:
     """For several lines that are combined, the failed time of each. ``checks_seconds`` has the highest of all."""
     united_seconds: Sequence[float] = ()
     """If they are combined by intervals, the time in which any line's checks failed or its downtime was recorded."""
+
+    def row_at(self, time: int) -> int | None:
+        """Return the index of the row in which a time lies, if there is one."""
+        index = bisect_right(self.start, time) - 1
+        return index if index >= 0 and time < self.start[index] + self.seconds[index] else None
 
     def rows(self) -> Iterator[ProofRow]:
         """Yield the rows one by one."""

@@ -105,7 +105,7 @@ class Rows:
     def __init__(self, evidence: UptimeEvidence, stages: Stages[Charges]) -> None:
         self._evidence = evidence
         self._stages = stages
-        requests = worst_source([each.downtime for each in stages.everything.by_source])
+        requests = worst_source(stages.everything.compared.values(), stages.everything.sections)
         self._episodes = episodes_of(evidence.outages, evidence.failing_times, requests, stages.everything.failed_in)
         self.outage_times = union(span for episode in self._episodes for span in episode.spans)
 

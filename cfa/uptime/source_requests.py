@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from cfa.incidents.silence import lies_inside
 from cfa.uptime.masks import Mask
-from cfa.uptime.requests.counts import PartAtHost, Requests
+from cfa.uptime.requests.counts import PartAtHost, Requests, are_among
 from cfa.uptime.requests.downtime import Downtime, spans_of
 from cfa.uptime.requests.end_to_end import DowntimeInputs, downtimes_of
 from cfa.uptime.requests.masking import without_places, without_times
@@ -30,7 +30,7 @@ from fivenines_core.wire.categories import OperationClass
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.scope import Scope
-from fivenines_core.wire.slots import whole_slots
+from fivenines_core.wire.slots import has_bad_minute, whole_slots
 from fivenines_core.wire.traffic import SOURCE_BY_NAME, TrafficSource
 
 
@@ -54,6 +54,17 @@ class Charged(NamedTuple):
         counts = [self.requests.counted_in(*span) for span in subtract([(start, end)], self.masked)]
         failures = sum(failed for _, failed in counts)
         return failures / sum(good + failed for good, failed in counts) if failures else 0.0
+
+    def without_scattered(self) -> Downtime:
+        """Return the downtime without the scattered failures of intervals that have slots, although they are not bad.
+
+        The ledger keeps such slots for a while, or for another part's sake. No event may depend on that.
+        """
+        slots = self.requests.slots
+        not_bad = slots.starts[~has_bad_minute(slots.good, slots.failed)]
+        if not not_bad.size:
+            return self.downtime
+        return self.downtime.take(~are_among(self.downtime.intervals, not_bad) | (self.downtime.estimated > 0))
 
     def open_run(self, readable: Sequence[Span], now: float) -> Span | None:
         """Return the run that one more failure would prolong, until ``now``."""

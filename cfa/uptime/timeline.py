@@ -123,6 +123,7 @@ class Timeline:
         self.planned = evidence.planned_time
         self.evidence = evidence
         self.pieces = pieces_of(evidence) if pieces is None else pieces
+        self._without_excuses = charge(evidence, self.pieces, [])
         self.stages = stages_of(evidence, self.charges)
 
         self.watched = evidence.watched_time
@@ -134,7 +135,9 @@ class Timeline:
 
     def charges(self, excuses: Sequence[Excuse]) -> Charges:
         """Return what the ledger's counts add to the pieces, if only these excuses apply."""
-        return charge(self.evidence, self.pieces, excuses)
+        if not excuses:
+            return self._without_excuses
+        return charge(self.evidence, self.pieces, excuses, self._without_excuses.sections)
 
     def _between(self, start: float, end: float) -> Iterator[Piece]:
         """Yield the recorded pieces in a period, cut off at its edges."""

@@ -10,6 +10,7 @@ from cfa.uptime.recorded_traffic import RecordedTraffic
 from cfa.uptime.requests.counts import PartAtHost, Requests
 from cfa.uptime.requests.downtime import Downtime
 from cfa.uptime.requests.everybody import lost_downtime
+from cfa.uptime.requests.sections import BY_INTERVAL
 from cfa.uptime.requests.worst import worst_source
 from cfa.uptime.source_requests import SourceRequests
 from fivenines_core.model.spans import Span, clip, union
@@ -96,7 +97,8 @@ class TrafficCalculator:
         if until != inf:
             until -= until % SLOT_SECONDS
         compared = clip(self.readable, -inf, until)
-        return worst_source([lost_downtime(each.charged(masks).requests, servers, compared) for each in balancers])
+        lost = [lost_downtime(each.charged(masks).requests, servers, compared) for each in balancers]
+        return worst_source(lost, BY_INTERVAL)  # several balancers are the attempts and the calls of the same clients
 
     def _places(self, number: int) -> dict[PartAtHost, Requests]:
         """Return the failures that an excuse can take off a source: those of each part, and of each part at each host.

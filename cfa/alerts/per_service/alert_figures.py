@@ -7,10 +7,11 @@ from cfa.alerts.model.alert import Alert
 from cfa.alerts.per_service import extent
 from cfa.alerts.per_service.monitor import ServiceMonitor
 from cfa.alerts.per_service.outage_end import outage_end
+from cfa.alerts.traffic.cost import added_to_checks
 from cfa.detectors.checks.results import StillHealthy
 from cfa.detectors.traffic.model.report import WHOLE
 from cfa.uptime.recorder import UptimeRecorder
-from fivenines_core.model.spans import Stretch, clip, length, seconds_between, union, worst_of
+from fivenines_core.model.spans import Stretch, clip, length, union, worst_of
 from fivenines_core.wire.incident import Worsening
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import FailingTraffic
@@ -87,12 +88,7 @@ def _downtime_seconds(
     part = None if part_or_whole == WHOLE else part_or_whole
     stretches += recorder.downtime_in(alert.incident_id or "", alert.service, part, since)
     recorded = [piece for _, piece in worst_of(stretches)]  # where stretches overlap, only the worst counts
-    # In each five minutes the worst source counts, so requests add only what they have beyond the record. If the checks
-    # show 60 s and the requests 80 s, the requests add 20 s.
-    added_by_requests = sum(
-        max(0.0, each.seconds - seconds_between(recorded, *each.span)) for each in alert.cost_in_incident(part_or_whole)
-    )
-    return sum(each.seconds for each in recorded) + round(added_by_requests, 6)
+    return sum(each.seconds for each in recorded) + added_to_checks(alert.cost_in_incident(part_or_whole), recorded)
 
 
 def _open_stretches(alert: Alert, monitor: ServiceMonitor | None, now: float) -> list[Stretch]:

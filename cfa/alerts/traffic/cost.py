@@ -12,14 +12,17 @@ import msgspec
 import numpy as np
 
 from cfa.detectors.traffic.model.report import Samples
-from cfa.uptime.requests.counts import Requests, Slots
-from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime
+from cfa.uptime.requests.counts import IntervalSums, Requests, Slots, rows_of
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, merged, spans_of
 from cfa.uptime.requests.rules import downtime_of
 from cfa.uptime.requests.runs import LASTING_UNITS, SURROUNDING_SECONDS
+from cfa.uptime.requests.sections import Sections, event_edges_of
 from cfa.uptime.requests.worst import worst_source
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.spans import Span, Stretch, clip, union
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.marks import Timestamp
+from fivenines_core.wire.slots import has_bad_minute
 from fivenines_core.wire.traffic import TrafficSource
 
 OPEN_INTERVALS = 2
@@ -59,7 +62,11 @@ class _SourceSlots(msgspec.Struct):
         if not failed.any():
             return NO_DOWNTIME
         slots = Slots(np.array(starts, float), good, failed, is_late=np.zeros(len(starts), bool))
-        return downtime_of(Requests(slots=slots), readable)
+        # Like the ledger, keep the slots only of bad intervals. Scattered failures would otherwise make other events.
+        is_bad = has_bad_minute(good, failed)
+        sums = IntervalSums(slots.starts, good.sum(axis=1), failed.sum(axis=1))
+        worked = spans_of(sums.starts[sums.good > 0])
+        return downtime_of(Requests(rows_of(sums, ~is_bad), rows_of(slots, is_bad), worked), readable)
 
     def forget_old_intervals(self) -> None:
         self.intervals = dict(sorted(self.intervals.items())[-KEPT_INTERVALS:])
@@ -74,7 +81,10 @@ class CostMeter(msgspec.Struct):
     origin: Timestamp
     sources: dict[TrafficSource, _SourceSlots] = {}
     seconds: dict[int, float] = {}
-    """The downtime of each interval that is not yet settled, by the interval's start. The worst source counts."""
+    """The downtime that is not yet settled, by the worst source. Each key is the start of a piece of an interval.
+
+    Intervals are cut where an event begins or ends, so that the outages of checks can be compared with each event.
+    """
     readable: list[tuple[float, float]] = []
     """The times in which counts could be read. They are copied from the uptime record, to be relative to ``origin``."""
     settled_end: int = 0
@@ -90,15 +100,26 @@ class CostMeter(msgspec.Struct):
             self.sources.setdefault(name, _SourceSlots(start=float(relative.since.min()))).add(relative)
         relative_readable = [(start - self.origin, end - self.origin) for start, end in readable]
         self.readable = clip(union([*self.readable, *relative_readable]), self.settled_end, inf)
-        downtime = worst_source([source.downtime(self.readable) for source in self.sources.values()])
+        by_source = [source.downtime(self.readable) for source in self.sources.values()]
+        edges = event_edges_of(by_source)
+        starts = merged(edges, *(each.intervals for each in by_source))
+        seconds = worst_source(by_source, Sections(edges)).seconds_in(starts, _ends_of_pieces(starts))
 
         latest = interval_of(max(source.end for source in self.sources.values()))
-        starts = np.unique(downtime.intervals)
-        by_interval = downtime.seconds_in(starts, starts + INTERVAL_SECONDS)
-        for start, seconds in zip(map(int, starts), by_interval, strict=True):
-            is_open = start > latest - OPEN_INTERVALS * INTERVAL_SECONDS
-            self.seconds[start] = float(seconds if is_open else max(seconds, self.seconds.get(start, 0.0)))
+        self._update(dict(zip(map(int, starts), seconds.tolist(), strict=True)), latest)
         self._settle(latest - REACH_SECONDS)
+
+    def _update(self, seconds: Mapping[int, float], latest: int) -> None:
+        """Replace the pieces of each interval that is still open, or whose downtime has risen."""
+        earlier_starts = group_by(self.seconds, interval_of)
+        for interval, starts in group_by(seconds, interval_of).items():
+            earlier = earlier_starts.get(interval, [])
+            is_open = interval > latest - OPEN_INTERVALS * INTERVAL_SECONDS
+            has_risen = sum(seconds[start] for start in starts) > sum(self.seconds[start] for start in earlier)
+            if is_open or has_risen:
+                for start in earlier:
+                    del self.seconds[start]
+                self.seconds |= {start: seconds[start] for start in starts}
 
     def _settle(self, until: int) -> None:
         self.settled_end = max(self.settled_end, until)
@@ -108,14 +129,32 @@ class CostMeter(msgspec.Struct):
             source.forget_old_intervals()
 
     def stretches(self) -> list[Stretch]:
-        """Return the downtime, with a stretch for each interval, and one for all that are settled."""
+        """Return the downtime, with a stretch for each piece of an interval, and one for all that are settled."""
         stretches = []
         if self.settled_seconds:
             stretches.append(self._stretch(0, self.settled_end, self.settled_seconds))
-        for start, seconds in sorted(self.seconds.items()):
-            stretches.append(self._stretch(start, INTERVAL_SECONDS, seconds))
+        starts = sorted(self.seconds)
+        for start, end in zip(starts, _ends_of_pieces(np.array(starts)).tolist(), strict=True):
+            if self.seconds[start]:
+                stretches.append(self._stretch(start, end - start, self.seconds[start]))
         return stretches
 
     def _stretch(self, start: float, length: float, seconds: float) -> Stretch:
         """Return a stretch in absolute time, over whose ``length`` the ``seconds`` of downtime are spread evenly."""
         return Stretch(self.origin + start, self.origin + start + length, seconds / length)
+
+
+def added_to_checks(of_requests: Sequence[Stretch], of_checks: Sequence[Stretch]) -> float:
+    """Return the seconds that a meter's stretches add to those of checks. Neither may have overlaps."""
+    requests = Downtime.of_stretches(of_requests)
+    checks = Downtime.of_stretches(of_checks)
+    # Like a late count, the settled downtime is spread over many intervals.
+    settled = [each.span for each in of_requests if each.end - each.start > INTERVAL_SECONDS]
+    sections = Sections(event_edges_of([checks, requests], undated=settled), late=settled)
+    return round(worst_source([requests], sections, checks).total_seconds, 6)
+
+
+def _ends_of_pieces(starts: Array) -> Array:
+    """Return where each piece ends: at the start of the next, or with its interval."""
+    interval_ends = starts - starts % INTERVAL_SECONDS + INTERVAL_SECONDS
+    return np.asarray(np.minimum(np.append(starts, inf)[1:], interval_ends))

@@ -26,9 +26,13 @@ REQUEST_NOTES = (
 )
 DOWNTIME_NOTES = (
     (
-        "Downtime comes from the outages of checks, and from failed requests where those are counted. In each five "
-        "minutes, the worst of checks, servers and clients counts. A partial outage counts with the share that failed. "
-        "Planned work, exclusions and slow responses do not count."
+        "Downtime comes from the outages of checks, and from failed requests where those are counted. A partial outage "
+        "counts with the share that failed. Planned work, exclusions and slow responses do not count."
+    ),
+    (
+        "Consecutive slots of ten seconds in which checks, servers or clients have at least 5 % of downtime are one "
+        "event. Each event costs what the worst of them says, and events add up. All other time, and an event of over "
+        "ten minutes, is cut every five minutes, and the worst counts in each piece."
     ),
     *REQUEST_NOTES,
     "An outage that hits everybody also counts for those who sent no request during it.",

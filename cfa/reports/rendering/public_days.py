@@ -12,6 +12,7 @@ from cfa.contracts.intervals import Grid
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering.wording import exact
+from cfa.uptime.requests.downtime import Downtime
 from fivenines_core.model.spans import Span, clip, length, subtract, union
 from fivenines_core.model.unknown_wording import spans_of
 
@@ -72,7 +73,10 @@ def picture_of(report: Report, line: ServiceUptime) -> Picture | None:
 def _downtime_of(days: Sequence[Period], report: Report, line: ServiceUptime) -> list[float]:
     (proof,) = (each for each in report.proof if each.service == line.service)
     grid = Grid(np.array([day.start for day in days]), np.array([day.end for day in days]))
-    seconds: list[float] = grid.sums(np.array(proof.start), np.array(proof.downtime_seconds)).tolist()
+    # The row of an event may reach across midnight.
+    starts = np.array(proof.start, float)
+    rows = Downtime(starts, starts + proof.seconds, np.array(proof.downtime_seconds), estimated=np.zeros(len(starts)))
+    seconds: list[float] = rows.seconds_in(*grid).tolist()
     return seconds
 
 

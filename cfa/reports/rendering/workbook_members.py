@@ -1,6 +1,5 @@
 """Lead from the sheet of one service or part to its column on the sheet that combines several (pure)."""
 
-from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator
 
@@ -31,11 +30,11 @@ class Member:
         if slots:
             for index in self._slots_at.get(start, ()):
                 yield Formula(slots.cell("cost", index), value_of(slots.columns["cost"].cells[index]))
-        index = bisect_right(self._proof.start, start) - 1
-        if index < 0 or start >= self._proof.start[index] + self._proof.seconds[index]:
+        row = self._proof.row_at(start)
+        if row is None:
             return
         if shares := rows.columns.get("share"):
-            yield Formula(rows.cell("share", index) + "*{length}", value_of(shares.cells[index]) * seconds)
+            yield Formula(rows.cell("share", row) + "*{length}", value_of(shares.cells[row]) * seconds)
         else:
-            text = f"{rows.cell('cost', index)}*{{length}}/{rows.cell('length', index)}"
-            yield Formula(text, self._proof.downtime_seconds[index] * seconds / self._proof.seconds[index])
+            text = f"{rows.cell('cost', row)}*{{length}}/{rows.cell('length', row)}"
+            yield Formula(text, self._proof.downtime_seconds[row] * seconds / self._proof.seconds[row])

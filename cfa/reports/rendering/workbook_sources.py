@@ -15,7 +15,7 @@ from cfa.contracts.proof import Proof
 from cfa.reports.model.period import Period
 from cfa.reports.rendering.workbook_cells import SECONDS, Cell, Column, ColumnSheet, Formula, explained, local_times
 from cfa.uptime.requests.rules import MIN_REQUESTS
-from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import SLOT_SECONDS
 
 MAX_SLOTS = 50_000
@@ -40,7 +40,7 @@ class Sources:
         slots = list(islice(_slots_of(proof), MAX_SLOTS))
         self.slots = _slots_table(sheet_name, slots, period) if slots else None
         self.slot_starts = [slot.start for slot in slots]
-        self._sums = _sums_by_interval(slots, self.slots) if self.slots else {}
+        self._sums = _sums_by_row(slots, self.slots, proof) if self.slots else {}
 
     def columns(self) -> dict[str, Column]:
         """Return a column of seconds for each source."""
@@ -57,6 +57,8 @@ class Sources:
         """Return the text above the columns."""
         cause = cause_of_rows(self._proof)
         text = f"Each row is five minutes with {cause}, and costs the seconds that count at its worst source."
+        if set(self._proof.seconds) != {INTERVAL_SECONDS}:
+            text += " Each event has a row of its own, and so has the time before or after it in those five minutes."
         if self._proof.requests:
             text += " The requests are those of the worst source that counts any."
         if self.slots:
@@ -66,7 +68,7 @@ class Sources:
     def _formulas(self, source: str, row: int) -> Iterator[Formula]:
         """Yield the formulas that may explain a source's seconds in a row: sums of its slots, then the failed share."""
         proof = self._proof
-        yield from self._sums.get((source, proof.start[row]), ())
+        yield from self._sums.get((source, row), ())
         if proof.requests:
             unexcused = proof.failed_requests[row] - proof.excused_requests[row]
             seconds = unexcused / max(proof.requests[row] or 0, MIN_REQUESTS) * proof.seconds[row]
@@ -106,15 +108,15 @@ def _cost_of(slot: _Slot) -> Cell:
     return explained(slot.seconds, [Formula(f"{{failed}}/MAX({{requests}},1)*{SLOT_SECONDS}", seconds)])
 
 
-def _sums_by_interval(slots: list[_Slot], table: ColumnSheet) -> dict[tuple[str, int], list[Formula]]:
-    """Return the sums of the slots, by source and start of their five minutes."""
+def _sums_by_row(slots: list[_Slot], table: ColumnSheet, proof: Proof) -> dict[tuple[str, int | None], list[Formula]]:
+    """Return the sums of the slots, by source and index of their row in the proof."""
     sums = defaultdict(list)
     first = 0
-    for (_, source, start), group in groupby(
-        slots, lambda slot: (slot.source_number, slot.source, interval_of(slot.start))
+    for (_, source, row), group in groupby(
+        slots, lambda slot: (slot.source_number, slot.source, proof.row_at(slot.start))
     ):
         seconds = [slot.seconds for slot in group]
         cells = table.cells_of("cost", first, first + len(seconds) - 1)
-        sums[source, start].append(Formula(f"SUM({cells})", sum(seconds)))
+        sums[source, row].append(Formula(f"SUM({cells})", sum(seconds)))
         first += len(seconds)
     return sums

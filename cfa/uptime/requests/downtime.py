@@ -50,6 +50,16 @@ class Downtime:
         """Return the stretches, each with its seconds multiplied by a factor."""
         return Downtime(self.start, self.end, self.seconds * factors, self.estimated * factors)
 
+    def cut_at(self, times: Array) -> Downtime:
+        """Return the same downtime, with each stretch divided at those of some sorted times that lie inside it."""
+        cuts = times[self.end.searchsorted(times, "right") < self.start.searchsorted(times)]
+        if not cuts.size:
+            return self
+        start = merged(self.start, cuts)
+        end = merged(self.end, cuts)
+        whole = self.take(self.start.searchsorted(start, "right") - 1)
+        return Downtime(start, end, whole.seconds, whole.estimated).scaled((end - start) / (whole.end - whole.start))
+
     def between(self, start: float, end: float) -> Downtime:
         """Return the downtime of a period, cut off at its edges."""
         if not self or end <= start:
@@ -103,8 +113,7 @@ class Downtime:
         """Return the starts of the intervals within which the share changes, in order."""
         is_alike = (self.end[:-1] == self.start[1:]) & (np.diff(self.shares) == 0)
         changes = np.concatenate([self.start[:1], self.start[1:][~is_alike], self.end[:-1][~is_alike], self.end[-1:]])
-        offsets = changes % INTERVAL_SECONDS
-        return merged((changes - offsets)[offsets > 0])
+        return intervals_cut_at(changes)
 
     def seconds_in(self, starts: Array, ends: Array) -> Array:
         """Return the downtime of many periods at once."""
@@ -126,6 +135,21 @@ def merged(*several: Array) -> Array:
     is_first = np.ones(len(values), bool)
     is_first[1:] = values[1:] != values[:-1]
     return np.asarray(values[is_first])
+
+
+def steps_between(starts: Array, ends: Array, step_seconds: int) -> Array:
+    """Return the starts of the intervals, or of the slots, that some times touch, in order."""
+    firsts = starts // step_seconds * step_seconds
+    counts = np.ceil((ends - firsts) / step_seconds).clip(0).astype(int)
+    # For two spans of 3 and 2 steps, this is 0, 1, 2, 0, 1.
+    places_in_own_span = np.arange(counts.sum()) - np.repeat(counts.cumsum() - counts, counts)
+    return merged(np.repeat(firsts, counts) + places_in_own_span * step_seconds)
+
+
+def intervals_cut_at(times: Array) -> Array:
+    """Return the starts of the intervals that have one of these times between their edges, in order."""
+    offsets = times % INTERVAL_SECONDS
+    return merged((times - offsets)[offsets > 0])
 
 
 def spans_of(intervals: Array) -> list[Span]:

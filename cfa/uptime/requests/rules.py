@@ -18,7 +18,15 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.uptime.requests.counts import Requests, Slots, are_among, divided, rows_of
-from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, merged, overlap_seconds, slot_times
+from cfa.uptime.requests.downtime import (
+    NO_DOWNTIME,
+    Array,
+    Downtime,
+    merged,
+    overlap_seconds,
+    slot_times,
+    steps_between,
+)
 from cfa.uptime.requests.runs import failed_slots
 from fivenines_core.model.spans import Span, subtract
 from fivenines_core.wire.interval import BAD_MINUTE_PERCENT, INTERVAL_SECONDS
@@ -66,16 +74,8 @@ def downtime_of(
 
 def intervals_of(spans: Iterable[Span]) -> Array:
     """Return the starts of the intervals that some times touch, in order."""
-    return intervals_between(*np.array(list(spans), float).reshape(-1, 2).T)
-
-
-def intervals_between(starts: Array, ends: Array) -> Array:
-    """Return the same for times that are given as two arrays."""
-    firsts = starts // INTERVAL_SECONDS * INTERVAL_SECONDS
-    counts = np.ceil((ends - firsts) / INTERVAL_SECONDS).clip(0).astype(int)
-    # For two spans of 3 and 2 intervals, this is 0, 1, 2, 0, 1.
-    places_in_own_span = np.arange(counts.sum()) - np.repeat(counts.cumsum() - counts, counts)
-    return merged(np.repeat(firsts, counts) + places_in_own_span * INTERVAL_SECONDS)
+    starts, ends = np.array(list(spans), float).reshape(-1, 2).T
+    return steps_between(starts, ends, INTERVAL_SECONDS)
 
 
 def _failed_share(good: Array, failed: Array) -> Array:

@@ -1,16 +1,20 @@
 """A page's cost is the downtime that the ledger's counts give."""
 
 import msgspec
+import numpy as np
 import pytest
 
 from cfa.alerts.traffic.cost import CostMeter
+from cfa.detectors.traffic.model.report import Samples
 from cfa.engine import handover
 from cfa.services.part_reading import read_part_counts
 from cfa.services.reading import read_shares
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.part_calculator import PartCalculator
 from fivenines_core.wire.interval import interval_of
+from tests.cfa.detectors.checks.story import down
 from tests.cfa.detectors.traffic.busy_service import BALANCER, HOUR, PER_SECOND, BusyService
+from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
 from tests.cfa.uptime.counted_ledger import CountedLedger
 from tests.cfa.world import START
 
@@ -57,6 +61,37 @@ async def test_a_general_failure_that_two_sources_see(share, sample_seconds):
     story.serve(900, share)
     story.serve(300)
     assert story.cost() == pytest.approx(await story.figures(), abs=2)
+
+
+def test_separate_outages_of_servers_and_clients_add_up():
+    def samples(failing_from, failing_until):
+        since = START + np.arange(0.0, 200.0, 10.0)
+        failed = 100.0 * ((START + failing_from <= since) & (since < START + failing_until))
+        return Samples(since, since + 10, 100 - failed, failed)
+
+    meter = CostMeter(origin=float(interval_of(START)))
+    meter.add({"servers": samples(10, 40), "clients": samples(80, 120)}, [(START, START + 200)])
+    assert meter.stretches() == [(START + 10, START + 40, 1), (START + 80, START + 120, 1)]
+
+
+def test_an_outage_of_the_checks_and_a_later_one_of_the_servers_add_up():
+    story = TrafficStory({"api": {"counters": COUNTED}})
+    story.play(20)
+    story.play(30, checks=down("api"))
+    story.play(30)
+    story.play(40, failing(1.0))
+    story.play(10)
+    assert story.downtime() == pytest.approx(70, abs=2)
+
+
+def test_probes_that_are_counted_under_a_tenant_dilute_no_failures():
+    story = TrafficStory({"api": {"counters": COUNTED}}, every=10)
+    story.hosts = {"az1": 1}
+    story.per_second = {"acme": 2, "anonymous": 1}
+    story.play(60)
+    story.play(60, failing(1.0, part="acme"))
+    story.play(20)
+    assert story.downtime() == pytest.approx(60, abs=3)
 
 
 async def test_a_tenant_that_has_recovered_keeps_its_cost_through_restarts():

@@ -202,6 +202,28 @@ async def test_the_summary_has_no_seconds():
         assert [label for label in labels if label.endswith("(s)")] == []
 
 
+@pytest.mark.parametrize(
+    ("counting", "rows"),
+    [
+        (OWN, [(3_310, 30, 30, 0, 30), (3_380, 40, 0, 40, 40), (3_560, 90, 50, 60, 60)]),
+        (Counting(hours="09:00-12:00"), [(3_560, 40, 40, 40, 0), (3_600, 50, 10, 20, 20)]),
+    ],
+    ids=["whole", "cut where the hours begin"],
+)
+async def test_each_event_is_a_row_that_costs_its_worst_source(counting, rows):
+    outages = [outage("checks", 3_310, 3_340), outage("checks", 3_560, 3_610)]
+    report = await report_under(sla(counting), down_in((3_380, 3_420), (3_590, 3_650)), outages=outages)
+    (proof,) = report.proof
+    starts = [start - START for start in proof.start]
+    columns = zip(
+        starts, proof.seconds, proof.checks_seconds, proof.servers_seconds, proof.downtime_seconds, strict=True
+    )
+    assert list(columns)[-len(rows) :] == rows
+    assert sum(proof.downtime_seconds) == report.uptime[0].downtime_seconds
+    assert sum(proof.failed_requests) == 10
+    assert figures_in(cells_of(workbook_bytes(report))) == pytest.approx(figures_of(report))
+
+
 async def test_a_repeated_hour_is_told_apart():
     report = await report_under(sla(), down_in((600, 720)))
     first = int(dt.datetime(2026, 10, 25, 0, 30, tzinfo=dt.UTC).timestamp())
