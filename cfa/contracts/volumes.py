@@ -40,6 +40,7 @@ class Volumes:
 
     def __init__(self, names: Collection[ServiceOrPart], renames: Renames) -> None:
         self.names = frozenset(names)
+        self.has_services = any(isinstance(name, WholeService) for name in names)
         self._renames = renames
         self._rows: dict[ServiceOrPart, dict[int, int]] = defaultdict(dict)
         """By name and source, the row in the grids."""
@@ -48,19 +49,19 @@ class Volumes:
         self._chunks: list[tuple[Array, Array]] = []
         """The starts of some intervals, and a grid with a column for each."""
 
-    def add(self, totals: Totals) -> None:
-        """Add all counts of some intervals."""
+    def add(self, of_services: Totals, totals: Totals) -> None:
+        """Add all counts of some intervals. ``of_services`` has the same rows, but may lack more of our own probes."""
         if not len(totals.start):
             return
         self._rows_of_key |= {key: self._rows_for(key) for key in totals.keys if key not in self._rows_of_key}
         starts = np.arange(totals.start.min(), totals.start.max() + 1, INTERVAL_SECONDS)
         columns = (totals.start - starts[0]) // INTERVAL_SECONDS
-        good, bad = good_and_bad(totals)
         grid = np.zeros((self._row_count + 1, len(starts)), np.int64)  # the last row takes what is unused
         # Each count is added twice: to the row of its service, and to that of its part. ``totals.key`` has each count's
         # index into ``totals.keys``.
         service_row_of_key, part_row_of_key = np.array([self._rows_of_key[key] for key in totals.keys]).T
-        for row_of_key in (service_row_of_key, part_row_of_key):
+        for row_of_key, counted in ((service_row_of_key, of_services), (part_row_of_key, totals)):
+            good, bad = good_and_bad(counted)
             np.add.at(grid, (row_of_key[totals.key], columns), good + bad)
         self._chunks.append((starts, grid[:_UNUSED].astype(np.min_scalar_type(grid.max()))))
 

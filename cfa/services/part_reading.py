@@ -84,7 +84,7 @@ async def add_volumes(
     """Add all requests of the intervals that a period touches, if any contract needs them."""
     if volumes.names:
         for chunk in split(*whole_intervals(start, end), DETAILED_CHUNK_SECONDS):
-            volumes.add(await read_all_requests(calculator, ledger, *chunk))
+            volumes.add(*await read_all_requests(calculator, ledger, *chunk, needs_services=volumes.has_services))
 
 
 async def _find_total_outages(

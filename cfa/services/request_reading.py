@@ -8,7 +8,7 @@ import numpy as np
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
 from cfa.uptime.calculator import UptimeCalculator
-from cfa.uptime.ledger.own_probes import has_own_probes, without_own_probes
+from cfa.uptime.ledger.own_probes import has_own_probes, may_have_probes_as_a_tenant, without_own_probes
 from cfa.uptime.ledger.request_rows import Counted
 from cfa.uptime.masks import Mask
 from fivenines_core.model.spans import clip, union
@@ -27,11 +27,11 @@ async def add_requests(
         return
     for since, until in split(start, end, chunk_seconds(calculator.inventory, "checks")):
         totals = resources.take((since <= resources.start) & (resources.start < until))
-        if has_own_probes(totals, calculator.inventory):
+        if has_own_probes(totals, calculator.inventory) or may_have_probes_as_a_tenant(totals, calculator.inventory):
             # Servers count our probes as requests. Only the larger totals by check say how many to take off each route.
             totals = await ledger.totals("checks", since, until, "large")
         slots = await ledger.totals("slots", since, until, "large")
-        calculator.shares.add_requests(Counted(totals, _real_requests(calculator, totals), slots))
+        calculator.shares.add_requests(Counted(totals, _real_requests(calculator, totals, of_services=True), slots))
     await add_excused_places(calculator, ledger, start, end)
 
 
@@ -62,12 +62,17 @@ async def read_failing_parts(calculator: UptimeCalculator, ledger: LedgerSource,
     return Counted(failing, _real_requests(calculator, failing), await ledger.totals("slots", start, end, "all"))
 
 
-async def read_all_requests(calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int) -> Totals:
-    """Return every interval of every part, which is a lot."""
+async def read_all_requests(
+    calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int, *, needs_services: bool
+) -> tuple[Totals, Totals]:
+    """Return every interval of every part, which is a lot: once to be summed by service, and once by part."""
     totals = await ledger.totals("tables", start, end, "all")
-    if has_own_probes(totals, calculator.inventory):
+    do_they_differ = needs_services and may_have_probes_as_a_tenant(totals, calculator.inventory)
+    if do_they_differ or has_own_probes(totals, calculator.inventory):
         totals = await ledger.totals("checks", start, end, "all")
-    return _real_requests(calculator, totals)
+    of_parts = _real_requests(calculator, totals)
+    of_services = _real_requests(calculator, totals, of_services=True) if do_they_differ else of_parts
+    return of_services, of_parts
 
 
 def _with_probes(failing: Totals, by_check: Totals) -> Totals:
@@ -79,10 +84,10 @@ def _with_probes(failing: Totals, by_check: Totals) -> Totals:
     return merge_totals([replace(failing, kind="checks"), by_check.take(is_of_canary[by_check.key])])
 
 
-def _real_requests(calculator: UptimeCalculator, totals: Totals) -> Totals:
+def _real_requests(calculator: UptimeCalculator, totals: Totals, *, of_services: bool = False) -> Totals:
     """Return totals without our own probes, which servers count as requests."""
     if totals.kind == "checks":
-        totals = without_own_probes(totals, calculator.inventory, calculator.refused_times)
+        totals = without_own_probes(totals, calculator.inventory, calculator.refused_times, of_services=of_services)
     if calculator.exclusions or not any(key.excluded for key in totals.keys):
         return totals
 

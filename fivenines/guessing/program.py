@@ -12,7 +12,6 @@ Metrics = Mapping[str, Samples]
 """The counters that were found at an address, by name."""
 
 USUAL_ROUTES = "/metrics|/healthz?|/livez|/readyz?"
-ROUTE_LABELS = ("route", "handler", "path", "uri", "endpoint", "http_route", "http_target")
 
 
 class Failures(NamedTuple):

@@ -3,7 +3,8 @@
 import re
 
 from collector.ingest.status_labels import is_status_label
-from fivenines.guessing.program import ROUTE_LABELS, Failures, Program, Samples, grpc_codes, http_codes
+from fivenines.guessing.program import Failures, Program, Samples, grpc_codes, http_codes
+from fivenines_core.wire.traffic import ROUTE_LABELS
 
 UNKNOWN = "an unknown program"
 _SUCCESS = re.compile("ok|success(ful)?|succeeded", re.IGNORECASE)

@@ -11,7 +11,7 @@ from fivenines_core.model.groups import unknown_group
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.resources import STORE
-from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource, WhenTrafficStops
+from fivenines_core.wire.traffic import ALL_SOURCES, ROUTE_LABELS, EvidenceSource, TrafficSource, WhenTrafficStops
 
 BUDGET_SECONDS = 30 * 86_400.0
 DEFAULT_REMIND_SECONDS = 3_600.0
@@ -110,6 +110,14 @@ class MonitoredService:
     """False if no destination gets its pages and tickets. It still has alerts, incidents and downtime."""
     recipients: frozenset[str] = field(default=frozenset(), compare=False)  # canaries do not use it
     """The addresses of the destinations whose routes name this service: its own, and those of its team."""
+
+    @property
+    def may_count_probes_as_a_tenant(self) -> bool:
+        """True if the servers may count our probes under a part whose name is unknown, such as ``anonymous``.
+
+        Servers that count by route do not: if they have no route for a probe, they have not counted it.
+        """
+        return bool(self.probed_parts) and self.part_labels.get("servers", "") not in ("", *ROUTE_LABELS)
 
     @property
     def has_log_files(self) -> bool:

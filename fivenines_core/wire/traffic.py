@@ -31,6 +31,10 @@ UNSPLIT = "requests"
 """The only part of a service that has no ``part`` setting."""
 OTHER = "other"
 """The part of the requests that have no value for that label, and of all parts beyond the limit."""
+ROUTE_LABELS = ("route", "handler", "path", "uri", "endpoint", "http_route", "http_target")
+"""The usual names of a counter's label for the route."""
+MIN_FRACTION_OF_PROBES = 0.8
+"""Servers are taken to count our probes under a tenant if it has this fraction of them. The two are dated differently."""
 NUMBER_SIGN = "#"
 """The further servers behind one host name are numbered, as in ``api/pods:9090#2``."""
 DEFAULT_PARTS_MAX = 200

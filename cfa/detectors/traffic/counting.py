@@ -8,17 +8,19 @@ from collections.abc import Iterable
 from typing import Literal, NamedTuple
 
 from cfa.detectors.traffic.counts.clock import WriterClock
+from cfa.detectors.traffic.counts.own_probes import OwnProbes
 from cfa.detectors.traffic.counts.sample_counts import SampleCounts
 from cfa.detectors.traffic.counts.writers import Writer, Writers
 from cfa.detectors.traffic.failures.source import SourceTraffic
 from cfa.detectors.traffic.model.count_table import Origin
 from cfa.detectors.traffic.model.thresholds import MAX_LATE_SECONDS
 from cfa.detectors.traffic.service import ServiceTraffic
+from fivenines_core.model.inventory import MonitoredService
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import PartReadings
-from fivenines_core.wire.traffic import TrafficSource
+from fivenines_core.wire.traffic import MIN_FRACTION_OF_PROBES, OTHER, TrafficSource
 
 
 class ReadTime(NamedTuple):
@@ -51,7 +53,7 @@ class CountingWriter(NamedTuple):
 
 
 def count_batch(
-    traffic: ServiceTraffic, sender: CountingWriter, batch: list[PartReadings], at: float
+    traffic: ServiceTraffic, service: MonitoredService, sender: CountingWriter, batch: list[PartReadings], at: float
 ) -> list[ReadTime]:
     """Take in one writer's counts. If they were late or had to be moved, return the times at which they now stand."""
     source = traffic.source(sender.source)
@@ -65,12 +67,14 @@ def count_batch(
         # A log is reported as unreadable as soon as one file is. Fresh counts show that the others are still read.
         source.writers.record_reading(at)
 
+    # Which tenant has our probes is a guess, so it is made only while they dilute failures.
+    guesses_tenant = service.may_count_probes_as_a_tenant and any(map(_has_failures, batch))
     moved_seconds = []  # how far each count with failures was moved from its own time
     for parts, own_time, time in zip(batch, own_times, times, strict=True):
         own_since, own_until = own_time
         # A late count is not moved to the present, but is still corrected for its writer's clock.
         covered = time or (own_since + writer.shift, own_until + writer.shift)
-        counts = _real_counts(traffic, sender, parts, covered)
+        counts = _real_counts(traffic, sender, parts, covered, guesses_tenant=guesses_tenant)
         if not counts.requests and not counts.refusals:
             continue
         origin = _origin_of(sender, parts, counts)
@@ -132,13 +136,36 @@ def _with_timeouts_apart(
     return [piece for piece in counts.split_off_failures(logged) if piece.requests or piece.refusals]
 
 
-def _real_counts(traffic: ServiceTraffic, sender: CountingWriter, parts: PartReadings, covered: Span) -> SampleCounts:
+def _has_failures(parts: PartReadings) -> bool:
+    return any(outcome.is_bad and by_part for outcome, by_part in parts.counts.items())
+
+
+def _real_counts(
+    traffic: ServiceTraffic, sender: CountingWriter, parts: PartReadings, covered: Span, *, guesses_tenant: bool
+) -> SampleCounts:
     """Return a sample without our own probes."""
     counts = SampleCounts.of(parts, covered)
     if sender.source == "servers":
         for part in traffic.probes.keys() & counts.requests.keys():
             counts.subtract_probes(part, traffic.probes[part])
+        if guesses_tenant and OTHER in traffic.probes:
+            _subtract_from_a_tenant(counts, traffic.probes[OTHER], traffic.source("servers"))
     return counts
+
+
+def _subtract_from_a_tenant(counts: SampleCounts, probes: OwnProbes, servers: SourceTraffic) -> None:
+    """Take probes off the healthy tenant whose requests are most like them, such as ``anonymous``.
+
+    A tenant that fails keeps its successes, so that a wrong guess makes no tenant look worse.
+    """
+    tracked = servers.tracked
+    expected = probes.good_in(counts.covered) / len(servers.writers.by_name)
+    if not expected or OTHER in tracked.history.columns:
+        return
+    failing = {*counts.failures, *tracked.suspects, *tracked.failures}
+    large_enough = [part for part, count in counts.requests.items() if count >= MIN_FRACTION_OF_PROBES * expected]
+    if healthy := [part for part in large_enough if part not in failing]:
+        counts.subtract_probes(min(healthy, key=lambda part: abs(counts.requests[part] - expected)), probes)
 
 
 def _origin_of(sender: CountingWriter, parts: PartReadings, counts: SampleCounts) -> Origin:

@@ -115,7 +115,10 @@ class TrafficDetector:
                 batches[self._sender_of(parts, entry)].append(parts)
         for sender, batch in batches.items():
             traffic = self._traffic(sender.service)
-            read_times += self._faults.run(f"service {sender.service}", count_batch, traffic, sender, batch, at)
+            settings = self._inventory.services[sender.service]
+            read_times += self._faults.run(
+                f"service {sender.service}", count_batch, traffic, settings, sender, batch, at
+            )
         return read_times
 
     def _record_past(self, times: TrafficTimes, at: float) -> None:

@@ -14,7 +14,7 @@ HOUR = 3_600
 REQUESTS = ("servers", "clients")
 
 
-async def figure(counting, lines, *, name="shop/acme", period=(0, DAY), outages=(), settings=None, **record):
+async def figure(counting, lines, *, name="shop/acme", period=(0, DAY), outages=(), rows=(), settings=None, **record):
     record = UptimeRecord(**{"watched": WATCHED} | record).with_outages(outages)
     calculator = UptimeCalculator(
         inventory_of(part_labels={"servers": "tenant"}, **settings or {}), record, START + DAY
@@ -23,7 +23,7 @@ async def figure(counting, lines, *, name="shop/acme", period=(0, DAY), outages=
     contract = ContractPeriod(customer, Period("2027-01-15", START + period[0], START + period[1]))
     line = parse_name(name)
     return (
-        (await read_lines(calculator, ledger_of(lines), contract.period, [line], [contract]))
+        (await read_lines(calculator, ledger_of(lines, rows), contract.period, [line], [contract]))
         .figures(line, contract)
         .figure
     )

@@ -15,8 +15,8 @@ FAULTS = {
         "0.0",
     ),
     "traffic_is_diluted_by_probes": Fault(
-        "cfa.uptime.ledger.own_probes:without_own_probes",
-        "counts[outcome, rows] -= taken",
+        "cfa.uptime.ledger.own_probes:_Table.take_off",
+        "self.counts[_GOOD_AND_BAD, rows] -= taken",
         "pass",
     ),
     "traffic_never_gets_worse": Fault(

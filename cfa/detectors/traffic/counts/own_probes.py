@@ -28,6 +28,11 @@ class OwnProbes(msgspec.Struct, array_like=True):
         while self.waiting[0].at < at - WAIT_SECONDS:
             del self.waiting[0]
 
+    def good_in(self, covered: Span) -> int:
+        """Return the successful probes of a time that are still waiting."""
+        since, until = covered
+        return sum(probes.good for probes in self.waiting if since <= probes.at < until)
+
     def take_off(self, good: int, bad: int, covered: Span) -> tuple[int, int]:
         """Return a count, less the probes that it may include."""
         since, until = covered
