@@ -1,6 +1,6 @@
 """List what fivenines' own figure is made of: each source's seconds in each section, and the slots behind them (pure)."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -13,7 +13,7 @@ from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.pieces import pieces_of
 from cfa.uptime.requests.counts import are_among
-from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, merged, slot_times, steps_between
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, merged, slot_times, steps_between
 from cfa.uptime.requests.sections import Sections
 from cfa.uptime.stages import Stages
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -35,9 +35,9 @@ def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages[Cha
     grid = _grid_of(intervals_with([*unexcused, *before_excuses]), sections, time)
 
     excuses = excuses_in(grid, evidence)
-    has_failure = np.any([each.seconds_in(*grid) for each in unexcused], axis=0)
-    had_failure = np.any([each.seconds_in(*grid) for each in before_excuses], axis=0)
-    rows = has_failure | (had_failure & (excuses != ""))
+    rows = _have_downtime(grid, unexcused)
+    if evidence.excuses:
+        rows |= (excuses != "") & _have_downtime(grid, before_excuses)
     grid = Grid(grid.start[rows], grid.end[rows])
     checks_seconds = of_checks.seconds_in(*grid)
     # ``of_requests`` is only what the worst source of requests has beyond the checks, so the sum is the worst of all.
@@ -60,6 +60,10 @@ def own_proof(about: ServiceOrPart, evidence: UptimeEvidence, stages: Stages[Cha
     if isinstance(about, Part) and by_source:
         return _with_counts(proof, grid, evidence, stages)
     return proof
+
+
+def _have_downtime(grid: Grid, downtimes: Sequence[Downtime]) -> Array:
+    return np.asarray(np.any([each.seconds_in(*grid) for each in downtimes], axis=0))
 
 
 def _grid_of(intervals: Array, sections: Sections, time: CountedTime) -> Grid:

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -117,7 +117,11 @@ class Downtime:
 
     def seconds_in(self, starts: Array, ends: Array) -> Array:
         """Return the downtime of many periods at once."""
-        return _amounts_in(self.start, self.end, self.seconds, starts, ends)
+        return self._running_total.amounts_in(starts, ends)
+
+    @cached_property
+    def _running_total(self) -> _RunningTotal:
+        return _RunningTotal.of(self.start, self.end, self.seconds)
 
 
 NO_DOWNTIME = Downtime.of_stretches([])
@@ -139,7 +143,7 @@ def merged(*several: Array) -> Array:
 
 def steps_between(starts: Array, ends: Array, step_seconds: int) -> Array:
     """Return the starts of the intervals, or of the slots, that some times touch, in order."""
-    firsts = starts // step_seconds * step_seconds
+    firsts = np.floor(starts / step_seconds) * step_seconds
     counts = np.ceil((ends - firsts) / step_seconds).clip(0).astype(int)
     # For two spans of 3 and 2 steps, this is 0, 1, 2, 0, 1.
     places_in_own_span = np.arange(counts.sum()) - np.repeat(counts.cumsum() - counts, counts)
@@ -148,8 +152,8 @@ def steps_between(starts: Array, ends: Array, step_seconds: int) -> Array:
 
 def intervals_cut_at(times: Array) -> Array:
     """Return the starts of the intervals that have one of these times between their edges, in order."""
-    offsets = times % INTERVAL_SECONDS
-    return merged((times - offsets)[offsets > 0])
+    intervals = np.floor(times / INTERVAL_SECONDS) * INTERVAL_SECONDS
+    return merged(intervals[times > intervals])
 
 
 def spans_of(intervals: Array) -> list[Span]:
@@ -171,17 +175,24 @@ def overlap_seconds(spans: Sequence[Span], starts: Array, ends: Array) -> Array:
         ((start, end),) = spans
         return np.asarray(np.maximum(np.minimum(ends, end) - np.maximum(starts, start), 0.0))
     since, until = np.array(spans, float).reshape(-1, 2).T
-    return _amounts_in(since, until, until - since, starts, ends)
+    return _RunningTotal.of(since, until, until - since).amounts_in(starts, ends)
 
 
-def _amounts_in(since: Array, until: Array, amounts: Array, starts: Array, ends: Array) -> Array:
-    """Return the amount in each period, if each of the ``amounts`` is spread evenly from ``since`` to ``until``."""
-    if not amounts.size:
-        return np.zeros(starts.shape)
-    # The running total rises linearly from each ``since`` to its ``until``, and is level in between. The amount in a
-    # period is the running total at its end, less that at its start.
-    sums = np.cumsum(amounts)
-    edges = np.column_stack([since, until]).ravel()
-    sums_at_edges = np.column_stack([sums - amounts, sums]).ravel()
-    inside: Array = np.interp(ends, edges, sums_at_edges) - np.interp(starts, edges, sums_at_edges)
-    return np.round(inside, 7)  # rounding removes floating-point noise
+class _RunningTotal(NamedTuple):
+    """The ``sums`` of some amounts at each of the ``edges`` of their times. Between two edges, it changes evenly."""
+
+    edges: Array
+    sums: Array
+
+    @classmethod
+    def of(cls, since: Array, until: Array, amounts: Array) -> _RunningTotal:
+        """Return the total of ``amounts`` that are each spread evenly from ``since`` to ``until``."""
+        sums = np.cumsum(amounts)
+        return cls(np.column_stack([since, until]).ravel(), np.column_stack([sums - amounts, sums]).ravel())
+
+    def amounts_in(self, starts: Array, ends: Array) -> Array:
+        """Return the amount in each period: the total at its end, less that at its start."""
+        if not self.edges.size:
+            return np.zeros(starts.shape)
+        inside: Array = np.interp(ends, self.edges, self.sums) - np.interp(starts, self.edges, self.sums)
+        return np.round(inside, 7)  # rounding removes floating-point noise

@@ -57,7 +57,8 @@ BY_INTERVAL = Sections()
 def event_edges_of(sources: Sequence[Downtime], undated: Sequence[Span] = ()) -> Array:
     """Return the times at which events begin and end. ``undated`` time, whose failures are only spread, has none."""
     slots = merged(*map(_slots_in_events, sources))
-    slots = slots[overlap_seconds(undated, slots, slots + SLOT_SECONDS) == 0]
+    if undated:
+        slots = slots[overlap_seconds(undated, slots, slots + SLOT_SECONDS) == 0]
     # Where one slot ends and the next begins, there is no edge.
     return np.setxor1d(slots, slots + SLOT_SECONDS, assume_unique=True)
 

@@ -15,9 +15,12 @@ from cfa.uptime.requests.sections import Sections
 
 def worst_source(sources: Iterable[Downtime], sections: Sections, checks: Downtime = NO_DOWNTIME) -> Downtime:
     """Return the downtime that some sources of requests add to that of the ``checks``."""
-    failing = [source.cut_at(sections.event_edges) for source in sources if source]
+    failing = [source for source in sources if source]
     if not failing:
         return NO_DOWNTIME
+    if len(failing) == 1 and not checks:
+        return failing[0]
+    failing = [source.cut_at(sections.event_edges) for source in failing]
     worst = failing[0] if len(failing) == 1 else _worst_in_each_section(failing, sections)
     return _beyond(worst, checks, sections) if checks else worst
 
