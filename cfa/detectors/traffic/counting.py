@@ -22,6 +22,9 @@ from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.series import PartReadings
 from fivenines_core.wire.traffic import MIN_FRACTION_OF_PROBES, OTHER, TrafficSource
 
+MIN_DILUTING_SHARE = 0.1
+"""Probes that are a smaller share of a writer's requests change its failed share too little to matter."""
+
 
 class ReadTime(NamedTuple):
     """A time for which a service's servers or clients could be read."""
@@ -68,7 +71,7 @@ def count_batch(
         source.writers.record_reading(at)
 
     # Which tenant has our probes is a guess, so it is made only while they dilute failures.
-    guesses_tenant = service.may_count_probes_as_a_tenant and any(map(_has_failures, batch))
+    guesses_tenant = service.may_count_probes_as_a_tenant and _may_be_diluted(batch, service)
     moved_seconds = []  # how far each count with failures was moved from its own time
     for parts, own_time, time in zip(batch, own_times, times, strict=True):
         own_since, own_until = own_time
@@ -136,8 +139,12 @@ def _with_timeouts_apart(
     return [piece for piece in counts.split_off_failures(logged) if piece.requests or piece.refusals]
 
 
-def _has_failures(parts: PartReadings) -> bool:
-    return any(outcome.is_bad and by_part for outcome, by_part in parts.counts.items())
+def _may_be_diluted(batch: list[PartReadings], service: MonitoredService) -> bool:
+    """Return whether a batch has failures, and so few requests that our probes may be many of them."""
+    counts = [(outcome, sum(by_part.values())) for parts in batch for outcome, by_part in parts.counts.items()]
+    has_failures = any(count for outcome, count in counts if outcome.is_bad)
+    probes = service.probes_per_second * max(parts.covered_seconds for parts in batch)
+    return has_failures and probes >= MIN_DILUTING_SHARE * sum(count for _, count in counts)
 
 
 def _real_counts(
