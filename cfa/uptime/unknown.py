@@ -15,11 +15,13 @@ from typing import NamedTuple
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES, SourceCounts
 from cfa.uptime.owed import Owed, owed_by
 from cfa.uptime.record import Loss, WatchedTime
+from cfa.uptime.requests.downtime import slot_times
 from cfa.uptime.traffic_times import MAX_IDLE_SECONDS
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.late_counts import GAP_SECONDS, LATE_SECONDS
 from fivenines_core.model.spans import Span, clip, intersect, length, subtract, union
 from fivenines_core.wire.progress import UnknownReason, UnknownTime
+from fivenines_core.wire.slots import SLOT_SECONDS
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
 RESTART_SECONDS = 600.0
@@ -150,13 +152,21 @@ class UnknownTimes:
     def _restarts(self) -> list[Span]:
         """The short holes in which fivenines was off or another source saw successes, and that adjoin no outage."""
         holes = union(span for _, _, spans in self._causes(has_ended=False) for span in _in_whole_seconds(spans))
-        outages = union((start - LATE_SECONDS, end + LATE_SECONDS) for start, end in self.failures)
-        short = [hole for hole in holes if length([hole]) <= RESTART_SECONDS and not clip(outages, *hole)]
+        short = [hole for hole in holes if length([hole]) <= RESTART_SECONDS]
         if not short:
             return []
+        outages = union((start - LATE_SECONDS, end + LATE_SECONDS) for start, end in self._outages())
+        short = [hole for hole in short if not clip(outages, *hole)]
         harmless = union([*self._while_off(short), *self._with_successes(short)])
         # A source is read again a moment after fivenines has started, so a hole is a little longer than its cause.
         return [hole for hole in short if clip(harmless, *hole) and length(subtract([hole], harmless)) <= GAP_SECONDS]
+
+    def _outages(self) -> Iterator[Span]:
+        """Yield the recorded failures, and the slots in which most requests failed. No alert saw those read back."""
+        yield from self.failures
+        for counts in self.counts.values():
+            slots = counts.requests.slots
+            yield from ((at, at + SLOT_SECONDS) for at in slot_times(slots.starts)[slots.failed > slots.good].tolist())
 
     def _while_off(self, holes: Sequence[Span]) -> list[Span]:
         # A check gets a result whatever the service does. If only checks count, the canaries must have been off.

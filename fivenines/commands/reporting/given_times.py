@@ -74,7 +74,8 @@ def describe_given(given: Iterable[GivenTime], period: Period) -> Iterator[str]:
     """Yield how each time was understood."""
     for kind, span, part in given:
         whose = f" for {part}" if part else ""
-        text = one_line(f"Recorded as {kind}{whose}: {time_range(span, period.zone)}.")
+        how = "Vouched for" if kind == "vouched" else f"Recorded as {kind}"
+        text = one_line(f"{how}{whose}: {time_range(span, period.zone)}.")
         yield text if clip([span], period.start, period.end) else f"{text} That is outside {period.name}."
 
 

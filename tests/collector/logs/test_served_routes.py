@@ -8,11 +8,14 @@ import pytest
 
 from collector.config.logs import LoggedRequests
 from collector.logs import served_routes
+from collector.logs.damage import Piece
 from collector.logs.judging import Judge
 from collector.logs.lines.parsing import LogParser
+from collector.logs.lines.streams import Block
 from collector.logs.reader import StreamReader, ValidTimes
 from collector.logs.verdicts import Verdict
 from collector.logs.whole_log import WholeLog
+from fivenines_core.wire.progress import LostTime
 from tests.collector.logs.sample_lines import NOW, line
 from tests.collector.logs.stored_log import BEGIN, Pushed
 
@@ -101,12 +104,21 @@ def test_files_in_any_order_give_the_same_verdicts():
         judge = Judge(LoggedRequests(service="shop"))
         whole = WholeLog(judge)
         for text in order:
-            (block,) = StreamReader(LogParser(judge.fields), judge).read(text, ValidTimes(NOW))
-            whole.add(block, PurePath("access.log"))
+            (judged,) = StreamReader(LogParser(judge.fields), judge).read(text, ValidTimes(NOW))
+            whole.add(Block(text), judged, Piece(PurePath("access.log")))
         whole.finish(NOW)
         expected = {Verdict.NO_ROUTE: 1, Verdict.GOOD: 2, Verdict.LOST_ROUTE: 1, Verdict.FORMER_ROUTE: 1}
         assert +whole.tally.by_verdict == expected
         assert whole.sums.requests() == 3
+        assert whole.lost == [LostTime(BEGIN + DAY + 10, BEGIN + 3 * DAY, "lost_route")]
+
+
+def test_a_running_log_loses_the_later_days_of_a_route_once_it_is_back():
+    log = Pushed()
+    log.push(request(0))
+    assert not log.push(request(2 * DAY, **NO_ROUTE), BEGIN + 2 * DAY).submission.traffic_times.lost
+    times = log.push(request(3 * DAY), BEGIN + 3 * DAY).submission.traffic_times
+    assert times.lost == (LostTime(BEGIN + DAY, BEGIN + 3 * DAY, "lost_route", "acme.test"),)
 
 
 def test_what_is_remembered_is_bounded_and_names_no_host(monkeypatch):

@@ -1,10 +1,12 @@
-"""The engine records how far each source has been read, and finds a period's unread times."""
+"""The engine records how far each source has been read, and which times it owes or has lost."""
 
 import pytest
 
+from cfa.uptime.owed import counted_sources, owed_by
+from cfa.uptime.record import Loss
 from cfa.uptime.recorder import UptimeRecorder
-from cfa.uptime.unread import counted_sources, skipped_at_the_end, unread_times, unscraped_times
 from fivenines.config import parse
+from fivenines_core.model.spans import clip, union
 from fivenines_core.wire.progress import ReadProgress
 from fivenines_core.wire.series import TrafficTimes
 
@@ -31,7 +33,8 @@ def report(recorder, target="api/one", at=2_500, **progress):
 
 def unread(recorder, period=PERIOD, inventory=INVENTORY, uptime_from=None):
     sources = counted_sources(inventory, ["api"], uptime_from)
-    return unread_times(recorder.watched.progress, inventory, sources, period)
+    owed = (owed_by(recorder.watched.progress, inventory, source) for source in sources)
+    return clip(union(span for each in owed for span in each.spans), *period)
 
 
 def test_a_record_without_progress_has_nothing_unread(recorder):
@@ -72,10 +75,9 @@ def test_a_single_replica_is_not_waited_for(recorder):
     assert unread(recorder) == []
 
 
-def test_a_removed_source_leaves_only_its_last_period_unread(recorder):
+def test_a_removed_source_owes_nothing(recorder):
     report(recorder, until=1_500)
-    assert unread(recorder, inventory=WITHOUT_REQUESTS) == [(1_500, 2_000)]
-    assert unread(recorder, NEXT_PERIOD, WITHOUT_REQUESTS) == []
+    assert unread(recorder, inventory=WITHOUT_REQUESTS) == []
 
 
 def test_a_pushed_source_is_read_up_to_its_latest_count_whatever_the_other_source_does(recorder):
@@ -92,35 +94,33 @@ def test_the_counts_of_a_polled_source_do_not_show_that_it_has_caught_up(recorde
     assert unread(recorder) == [(1_500, 2_000)]
 
 
-def skipped(recorder, period=PERIOD):
-    return skipped_at_the_end(recorder.watched, INVENTORY, counted_sources(INVENTORY, ["api"]), period)
+def lost(recorder):
+    return union(span for loss in recorder.watched.lost.get("api", ()) for span in loss.spans)
 
 
 @pytest.mark.parametrize("target", ["api/one", "api/its replacement"])
-def test_a_source_that_goes_on_from_a_later_time_leaves_the_periods_end_unread(recorder, target):
+def test_a_source_that_goes_on_from_a_later_time_has_lost_the_time_between(recorder, target):
     report(recorder, until=1_500)
     report(recorder, target)
     assert unread(recorder) == [(1_500, 2_000)]
     report(recorder, target, since=2_300, until=2_400)
     report(recorder, target, until=2_500)
-    assert (unread(recorder), skipped(recorder)) == ([], [(1_500, 2_000)])
-    recorder.record_times(TrafficTimes(service="api", source="servers", read_back=((1_000, 1_800),)), 2_600)
-    assert skipped(recorder) == [(1_800, 2_000)]
+    assert (unread(recorder), lost(recorder)) == ([], [(1_500, 2_300)])
 
 
-def test_a_pushed_source_that_replaces_another_skips_the_time_between_them(recorder):
+def test_a_pushed_source_that_replaces_another_loses_the_time_between_them(recorder):
     recorder.record_progress("api", "api/log", ReadProgress(source="clients", until=1_500), 1_500)
     recorder.record_pushed("api", "clients", 2_300, 2_310)
-    assert skipped(recorder) == [(1_500, 2_000)]
+    assert lost(recorder) == [(1_500, 2_300)]
 
 
-def test_nothing_is_skipped_by_a_new_source_or_by_one_that_goes_on(recorder):
+def test_nothing_is_lost_by_a_new_source_or_by_one_that_goes_on(recorder):
     report(recorder, since=1_200, until=1_500)
     report(recorder, since=1_450, until=2_400)
-    assert skipped(recorder) == []
+    assert lost(recorder) == []
 
 
-def test_unreadable_lines_count_only_at_the_end_of_a_period(recorder):
+def test_unreadable_lines_lose_the_time_since_the_last_reading(recorder):
     for read_until, unreadable_at in ((1_100, 1_300), (1_500, 1_990)):
         report(recorder, until=read_until)
         recorder.record_traffic("api", read_until - 100, read_until)
@@ -128,13 +128,9 @@ def test_unreadable_lines_count_only_at_the_end_of_a_period(recorder):
         recorder.record_times(times, unreadable_at)
     report(recorder, until=2_200)
     recorder.record_traffic("api", 2_100, 2_200)
-    assert skipped(recorder) == [(1_500, 1_990)]
-    assert skipped(recorder, NEXT_PERIOD) == []
+    assert lost(recorder) == [(1_100, 1_300), (1_500, 1_990)]
 
 
-def test_an_unscraped_time_belongs_to_its_periods_and_its_source(recorder):
+def test_an_unscraped_time_belongs_to_its_source(recorder):
     recorder.record_times(TrafficTimes(service="api", source="servers", unscraped=((1_500, 2_200),)), 2_500)
-    servers = [("api", "servers")]
-    assert unscraped_times(recorder.watched, INVENTORY, servers, PERIOD) == [(1_500, 2_000)]
-    assert unscraped_times(recorder.watched, INVENTORY, servers, NEXT_PERIOD) == [(2_000, 2_200)]
-    assert unscraped_times(recorder.watched, INVENTORY, [("api", "clients")], PERIOD) == []
+    assert recorder.watched.lost == {"api": [Loss("servers", "unscraped", "", [(1_500, 2_200)])]}
