@@ -11,6 +11,6 @@ A figure is made in three stages.
    source's counts into downtime, without the failures that ``masks`` cover. ``charges`` puts the two together.
 3. **Sum.** ``timeline`` adds that up for any period, and lists it in ``rows``, with one for each of the ``episodes``.
 
-``sources`` does the same for one source alone. ``gaps`` finds the
-silences that may hide an outage, which change no figure.
+``sources`` does the same for one source alone. ``unknown`` finds the times that were not measured, which give a line
+its *most* downtime. ``gaps`` finds the silences that were measured but may hide an outage, and change no figure.
 """
