@@ -1,7 +1,8 @@
 """At the end of a period, release the reports that go automatically, and count the drafts that wait (shell).
 
 A report goes by itself only once its counts are in. What has been read must have been stored, and what is unknown must
-be unable to change the result. A report that stayed a draft is judged anew whenever further counts have arrived.
+be unable to change the result. A report that stayed a draft is judged anew whenever further counts have arrived,
+or an operator has acted, for example by settling the time that it waited for.
 """
 
 import asyncio
@@ -70,14 +71,14 @@ class Closing:
         sent: SentReports,
         clock: Callable[[], float],
         *,
-        has_new_counts: Callable[[Computed, ContractPeriod], bool],
+        has_news: Callable[[Computed, ContractPeriod], bool],
     ) -> None:
         self._config = config
         self._history = history
         self._desk = desk
         self._sent = sent
         self._clock = clock
-        self._has_new_counts = has_new_counts
+        self._has_news = has_news
         self._started_at = clock()
         carry_over(self, "_started_at")
         self._finished: dict[tuple[str, str], ContractPeriod] = {}
@@ -141,7 +142,7 @@ class Closing:
             return True
         computed = self._turns[contract].computed
         # Waiting for the drafts to expire keeps a long backlog from causing one computation after another.
-        return self._clock() >= computed.expires_at and self._has_new_counts(computed, contract)
+        return self._clock() >= computed.expires_at and self._has_news(computed, contract)
 
     def _is_final(self, computed: Computed, contract: ContractPeriod) -> bool:
         """Return whether a draft has all counts that had been read. The desk may have kept it from an earlier time."""
@@ -154,7 +155,7 @@ class Closing:
         unread = {draft.row.name for draft in computed.drafts if _is_owed_counts(draft.row)}
         # Even if unread requests can no longer change a credit, no report should go while they are coming in.
         with_unread = [contract for contract in contracts if contract.customer.name in unread]
-        catching_up = {contract.customer.name for contract in with_unread if self._has_new_counts(computed, contract)}
+        catching_up = {contract.customer.name for contract in with_unread if self._has_news(computed, contract)}
         names = {contract.customer.name for contract in contracts} - catching_up
         await self._desk.release(computed, partial(_goes_automatically, names), by=None)
         basis = computed._replace(drafts=[])

@@ -47,6 +47,8 @@ class Computed(NamedTuple):
     """How far the requests had been read by then."""
     unstored: Unstored = Unstored()
     """The counts that had been read by then, but may be missing from the figures."""
+    last_action: int = 0
+    """The number of the latest action of an operator that the figures include."""
 
 
 class _DraftBasis(NamedTuple):
@@ -111,8 +113,10 @@ class Drafts:
         is_fresh = computed.at <= self._clock() < computed.expires_at
         return is_fresh and not has_late_counts and computed.reading_past == self._uptime.reading_past()
 
-    def has_new_counts(self, computed: Computed, contract: ContractPeriod) -> bool:
-        """Return whether a source has caught up with a contract's period, or late counts have come, since its draft."""
+    def has_news(self, computed: Computed, contract: ContractPeriod) -> bool:
+        """Return whether an operator has acted since a draft, a source has caught up, or late counts have come."""
+        if computed.last_action != self._engine.evaluator.triage.applied:
+            return True
         inventory = self._engine.config.inventory
         sources = sources_of(contract, inventory)
         period = (contract.period.start, contract.period.end)
@@ -131,7 +135,7 @@ class Drafts:
             now = self._clock()
             contracts = periods_for(config.customers, self._history, period, now)
             if not contracts:
-                return Computed(now, [], now)
+                return Computed(now, [], now, last_action=basis.last_action)
             reading_past = self._uptime.reading_past()
             since = min(contract.period.start for contract in contracts) - SURROUNDING_SECONDS
             incidents = await load_incidents(self._database, config.inventory, since, now, titled_from=inf)
@@ -139,7 +143,7 @@ class Drafts:
             record = await self._uptime.record(since)
             unstored = await fetch_unstored(config, since, max(contract.period.end for contract in contracts))
             figures = CustomerFigures(config, record, now, incidents)
-            empty = Computed(now, [], now, reading_past, record.watched.progress, unstored)
+            empty = Computed(now, [], now, reading_past, record.watched.progress, unstored, basis.last_action)
             # Other services may come and go meanwhile, but a change to any of these makes the drafts wrong.
             services = [
                 config.inventory.services.get(name.service) for each in contracts for name in each.customer.covered

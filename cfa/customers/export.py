@@ -42,6 +42,7 @@ COLUMNS: dict[str, type] = {
     "credit_days": float,
     "requests": int,
     "gap_seconds": float,
+    "most_downtime_seconds": float,
 }
 
 

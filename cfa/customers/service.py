@@ -42,9 +42,7 @@ class Customers(Collector):
         self.sent = SentReports(database)
         self.drafts = Drafts(engine, database, uptime, history, clock)
         desk = Desk(engine.config, self.drafts, self.sent, clock)
-        self.closing = Closing(
-            engine.config, history, desk, self.sent, clock, has_new_counts=self.drafts.has_new_counts
-        )
+        self.closing = Closing(engine.config, history, desk, self.sent, clock, has_news=self.drafts.has_news)
         self.api = CustomersApi(engine.config, history, desk, self.closing, clock)
         self.export = partial(export_customers, self.api)
         self._files = ReportFiles(engine.config, self.sent)

@@ -1,4 +1,4 @@
-"""HTTP endpoints that record a time as downtime, as idle or as explained, undo that, and preview either (shell)."""
+"""HTTP endpoints that record a time as downtime, as idle, vouched for or explained, undo that, and preview either (shell)."""
 
 from collections.abc import Sequence
 from math import ceil, floor, inf, isfinite
@@ -54,7 +54,7 @@ class RecordingApi:
         """Serve ``POST /v1/recorded-times``. Repeating a request replaces the reasons, and adds no downtime."""
         body: RecordBody = await parse_body(request, RecordBody)
         action = self._recording(body)
-        if body.kind == "idle":
+        if body.kind in ("idle", "vouched"):
             await self._refuse_to_replace_downtime(action)
         await self._operators.submit(action)
         return json_response(await self._with_id(action.object_id), 201)
@@ -139,6 +139,8 @@ class RecordingApi:
             raise RequestRejected(422, "bad_value", f"{service} includes {name}; name only one of them")
         if kind == "idle":
             raise RequestRejected(422, "bad_value", f"a gap is a silence of the whole service; name {service} alone")
+        if kind == "vouched":
+            raise RequestRejected(422, "bad_value", f"only a whole service can be vouched for; name {service} alone")
         if service not in divided_services(self._inventory) or not name.name:
             raise RequestRejected(404, "unknown_service", f"no service or part is called {str(name)!r}")
 
@@ -158,7 +160,7 @@ class RecordingApi:
         return tuple(sorted(filter(self._has_uptime, counted)))
 
     async def _refuse_to_replace_downtime(self, action: OperatorAction) -> None:
-        """Refuse an idle time that would change a figure, since nobody has seen a preview of that."""
+        """Refuse a record that would take the place of recorded downtime, since nobody has seen a preview of that."""
         for each in (await self._with_id(action.object_id)).recorded:
             if each.kind == "downtime" and action.names(each.id, each.service):
                 problem = f"that time is recorded as downtime; undo that first: fivenines downtime undo {each.id}"
@@ -192,7 +194,7 @@ class RecordingApi:
 def _check_times(kind: RecordedKind, start: float, end: float, now: float) -> None:
     if not (isfinite(start) and isfinite(end) and start < end):
         raise RequestRejected(422, "bad_value", "the end must be after the start")
-    if kind == "downtime" and end > now:
+    if kind in ("downtime", "vouched") and end > now:
         raise RequestRejected(422, "bad_value", "the end lies in the future; record the time once it is over")
     if end > now + RETENTION_SECONDS:
         raise RequestRejected(422, "bad_value", "the end is too far ahead; check its year")

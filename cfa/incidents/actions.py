@@ -30,6 +30,7 @@ ActionKind = Literal[
     "include",
     "record_downtime",
     "record_idle",
+    "vouch",
     "explain",
     "undo_record",
     "resolve",
@@ -72,7 +73,7 @@ _TIMELINE_ENTRIES: Mapping[ActionKind, tuple[EventName, str]] = {
     "resolve": ("closed", RESOLVED),
 }
 """The event and reason of every action on an incident."""
-ON_RECORDED_TIMES: tuple[ActionKind, ...] = ("record_downtime", "record_idle", "explain", "undo_record")
+ON_RECORDED_TIMES: tuple[ActionKind, ...] = ("record_downtime", "record_idle", "vouch", "explain", "undo_record")
 _KINDS_WITH_SERVICES: tuple[ActionKind, ...] = (
     "acknowledge",
     "publish",
@@ -94,8 +95,8 @@ class OperatorAction(msgspec.Struct, frozen=True, kw_only=True):
     ``exclude`` takes an incident's downtime out of the figures of ``services``, or of all, for the reason in ``text``.
     ``include`` undoes that. The ``object_id`` of both may also be the id of an outage.
 
-    ``record_downtime``, ``record_idle`` and ``explain`` record a time for ``services``, and ``undo_record`` takes that
-    back. Their ``object_id`` ends in an outage's id, and so holds the times.
+    ``record_downtime``, ``record_idle``, ``vouch`` and ``explain`` record a time for ``services``, and ``undo_record``
+    takes that back. Their ``object_id`` ends in an outage's id, and so holds the times.
     """
 
     kind: ActionKind
@@ -167,7 +168,7 @@ def validate_fields(action: OperatorAction, at: float) -> ActionRejection | None
         return ActionRejection("bad_value", "the text must not be empty")
     if action.kind == "exclude" and not action.text.strip():
         return ActionRejection("bad_value", "give the reason for the exclusion")
-    if action.kind in ("record_downtime", "record_idle") and not action.text.strip():
+    if action.kind in ("record_downtime", "record_idle", "vouch") and not action.text.strip():
         return ActionRejection("bad_value", "give the reason for recording this time")
     if action.kind == "explain" and not action.public_reason:
         return ActionRejection("bad_value", "the public reason must not be empty")

@@ -1,4 +1,4 @@
-"""Follow which times operators have recorded as downtime, marked as idle or explained (pure)."""
+"""Follow which times operators have recorded as downtime, marked as idle, vouched for or explained (pure)."""
 
 from collections.abc import Mapping, Sequence
 
@@ -9,6 +9,7 @@ from fivenines_core.wire.recorded_times import RecordedKind, RecordedTime
 ACTION_OF_KIND: Mapping[RecordedKind, ActionKind] = {
     "downtime": "record_downtime",
     "idle": "record_idle",
+    "vouched": "vouch",
     "explanation": "explain",
 }
 _KIND_OF_ACTION = {action: kind for kind, action in ACTION_OF_KIND.items()}

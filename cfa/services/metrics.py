@@ -21,6 +21,7 @@ _FIELDS = {
     "since": ("cfa_service_state_since_timestamp_seconds", "Unix time at which the current state began"),
     "objective": ("cfa_service_objective_ratio", "The availability objective"),
     "downtime_seconds": ("cfa_service_downtime_seconds", "Downtime of 30 days, without planned work or exclusions"),
+    "most_downtime_seconds": ("cfa_service_most_downtime_seconds", "Downtime of 30 days, with all unknown time"),
     "downtime_allowed_seconds": ("cfa_service_downtime_allowed_seconds", "Downtime allowed in 30 days"),
     "downtime_budget_remaining": ("cfa_service_downtime_budget_remaining_ratio", "Fraction left of allowed downtime"),
     "budget_remaining": ("cfa_service_error_budget_remaining_ratio", "Fraction left of the budget earned in 30 days"),

@@ -32,5 +32,7 @@ def part_metrics(
     yield gauge("cfa_worst_part_uptime_ratio", "1 - downtime / watched time over 30 days", ratios, *labels)
     downtimes = {key: line.downtime_seconds for key, line in worst.items()}
     yield gauge("cfa_worst_part_downtime_seconds", "Downtime of 30 days", downtimes, *labels)
+    most = {key: line.most_downtime_seconds for key, line in worst.items()}
+    yield gauge("cfa_worst_part_most_downtime_seconds", "Downtime of 30 days, with all unknown time", most, *labels)
     codes = {key: VERDICTS[line.uptime_verdict] for key, line in worst.items()}
     yield gauge("cfa_worst_part_uptime_verdict", "Over 30 days: 0 met, 1 undecided, 2 missed", codes, *labels)

@@ -106,7 +106,9 @@ class UnknownTimes:
                 # A pushed source may be resting. Only the end of a period waits for its next count.
                 if has_ended or source not in self._pushed:
                     yield "owed", "", self._unless_lagging([(owed.until, self.at)])
-        yield "not_watched", "", self._unless_lagging(self._unwatched)
+        unwatched = self._unless_lagging(self._unwatched)
+        yield "not_yet_watched", "", unwatched[:1]  # the first has no beginning
+        yield "not_watched", "", unwatched[1:]
 
     def _unless_lagging(self, spans: Sequence[Span]) -> list[Span]:
         return [(start, end) for start, end in spans if start < self.at - LAG_SECONDS or end < self.at]

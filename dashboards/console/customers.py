@@ -9,9 +9,8 @@ from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from dashboards.console import gaps, wording
-from fivenines_core.model import customer_wording
+from fivenines_core.model import customer_wording, unknown_events
 from fivenines_core.model.formatting import join_first_names, plural
-from fivenines_core.model.unknown_wording import decisive_sentences
 from fivenines_core.wire.api_customers import SENDABLE, CustomerLine, CustomerRow, MeasuredLine, ReportState
 from fivenines_core.wire.api_exclusions import Change
 
@@ -110,7 +109,7 @@ def sending_warnings(rows: Sequence[CustomerRow], zone: str, reading_past: Colle
     if unnamed := runs[NAMED_RUNS_MAX:]:
         runs = [*runs[:NAMED_RUNS_MAX], f"The list has {plural(len(unnamed), 'more such warning')}."]
     inexact = customer_wording.inexact_figures(rows, reading_past)
-    inexact += decisive_sentences(rows, zone, reading_past)
+    inexact += unknown_events.all_sentences(unknown_events.of_customers(rows, reading_past), zone)
     return [*inexact, *gaps.sentences(rows, zone, reading_past), *runs]
 
 

@@ -78,6 +78,9 @@ class ExcludingPages:
         if request.query.get("kind") == "idle":
             legend = "Which services were idle?"
             options = dict.fromkeys((*names, *choices.silent_too, *choices.with_requests), "")
+        elif request.query.get("kind") == "vouched":
+            legend = "Which services worked?"
+            options = dict.fromkeys((*names, *choices.services), "")
         else:
             legend = "Who was down?"
             pages = (await self._engine.read("/v1/status-pages", PageList, LONG_TIMEOUT_SECONDS)).pages

@@ -33,15 +33,6 @@ def summary(parts: Parts) -> str:
     return f"{text} (as of {duration(age)} ago)." if age > CURRENT_SECONDS else f"{text}."
 
 
-def verdict(part: Part) -> str:
-    """Return ``met``, ``missed``, or why it is too early to say."""
-    if part.uptime is None:
-        return "unknown"
-    if part.uptime_verdict in ("met", "missed"):
-        return part.uptime_verdict
-    return f"watched for only {duration(part.watched_seconds)}"
-
-
 def allowance(part: Part) -> str:
     """Compare the downtime with what the objective allows: ``down 7 s in the 2 h measured; 30 days allow 1 min``."""
     if part.downtime_seconds is None:

@@ -1,4 +1,4 @@
-"""Convert the console's forms that record downtime, an idle time or an explanation (pure)."""
+"""Convert the console's forms that record downtime, an idle or vouched time, or an explanation (pure)."""
 
 import msgspec
 

@@ -46,7 +46,7 @@ from dashboards.console.extension import Extension
 from dashboards.console.local_times import field_text
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
-from fivenines_core.model import customer_wording, gap_wording, uptime_wording
+from fivenines_core.model import customer_wording, gap_wording, unknown_events, unknown_wording, uptime_wording
 from fivenines_core.model.formatting import plural, sample_note
 from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.model.unbroken import with_unbroken_values
@@ -128,6 +128,7 @@ class Renderer:
             "parse_part": parse_part,
         }
         templates.globals |= {"gaps": gaps, "gap_words": gap_wording, "incident_buttons": incident_buttons}
+        templates.globals |= {"unknown_events": unknown_events, "unknown_words": unknown_wording}
         templates.globals |= {"field_text": field_text, "recorded_together": recorded_together}
         templates.globals |= {"config": self._config, "version": VERSION, "panel": ""}
         templates.filters["segment"] = segment

@@ -31,6 +31,7 @@ UPTIME_COLUMNS = {
     "estimated_downtime_seconds": "float64",
     "failed_requests": "int64",
     "has_only_failures": "bool",
+    "most_downtime_seconds": "float64",
 }
 PART_COLUMNS = {
     "service": "string",
@@ -85,6 +86,7 @@ LINE_COLUMNS = {
     "has_only_failures": "bool",
     "credit_days": "float64",
     "requests": "Int64",
+    "most_downtime_seconds": "float64",
 }
 PROOF_COLUMNS = {
     "service": "string",

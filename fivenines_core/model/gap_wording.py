@@ -57,6 +57,12 @@ def time_range(span: Span, time_zone: str) -> str:
     return f"{start.day} {start:%b %H:%M}{start_zone} to {end_day}{end:%H:%M} {zone_name(end)}"
 
 
+def day_and_time(at: float, time_zone: str) -> str:
+    """Format a moment as ``22 Dec 10:15 CET``."""
+    moment = dt.datetime.fromtimestamp(at, ZoneInfo(time_zone))
+    return f"{moment.day} {moment:%b %H:%M} {zone_name(moment)}"
+
+
 def what_arrived(had_left_out: Sequence[bool]) -> str:
     """Return ``no requests``, unless some gaps had left-out ones. The argument has an entry for each gap."""
     if not any(had_left_out):

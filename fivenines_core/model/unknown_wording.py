@@ -1,15 +1,15 @@
 """Word the times of which nobody knows whether a service worked, the same way in every view (pure)."""
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from fivenines_core.model.formatting import duration, join_names
 from fivenines_core.model.gap_wording import MAX_NAMED, time_range
 from fivenines_core.model.grouping import group_by
 from fivenines_core.model.spans import Span, length, union
-from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.progress import UnknownReason, UnknownTime
 
 REASONS: dict[UnknownReason, str] = {
+    "not_yet_watched": "it was not monitored",
     "not_watched": "it was not monitored",
     "owed": "its requests have not been read yet",
     "unreadable": "its requests could not all be read",
@@ -25,6 +25,11 @@ REASONS: dict[UnknownReason, str] = {
 def spans_of(unknown: Iterable[UnknownTime]) -> list[Span]:
     """Return the times that are unknown for any service or reason."""
     return union((each.start, each.end) for each in unknown)
+
+
+def seconds_of(unknown: Iterable[UnknownTime]) -> float:
+    """Return how long any service is unknown."""
+    return length(spans_of(unknown))
 
 
 def in_brief(unknown: Sequence[UnknownTime], time_zone: str) -> str:
@@ -47,11 +52,3 @@ def sentences(subject: str, unknown: Iterable[UnknownTime], time_zone: str) -> I
 def by_service(unknown: Iterable[UnknownTime]) -> dict[str, list[UnknownTime]]:
     """Return each service's unknown times in order. Many lines may have the same ones."""
     return group_by(sorted(set(unknown), key=lambda each: (each.service, each.start)), lambda each: each.service)
-
-
-def decisive_sentences(rows: Sequence[CustomerRow], time_zone: str, reading_past: Collection[str]) -> Iterator[str]:
-    """Yield what an operator reads of the times that hold reports back. Those in ``reading_past`` have their own notice."""
-    lines = (line for row in rows for line in row.lines if line.is_unknown_decisive)
-    for service, times in by_service(time for line in lines for time in line.unknown).items():
-        if service not in reading_past:
-            yield from sentences(service, times, time_zone)

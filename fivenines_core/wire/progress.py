@@ -54,8 +54,14 @@ LossReason = Literal["unreadable", "unscraped", "missing_lines", "damaged", "los
 * ``lost_route``: a proxy had lacked a route for over a day, and later had it again.
 * ``outside_logs``: the logs that a report is made from begin late or end early.
 """
-UnknownReason = Literal[LossReason, "not_watched", "owed", "spread"]
-"""Apart from a loss: no source watched, a source has yet to deliver the time, or its failures came without theirs."""
+UnknownReason = Literal[LossReason, "not_yet_watched", "not_watched", "owed", "spread"]
+"""Why a time is unknown, apart from a loss.
+
+* ``not_yet_watched``: it lies before the service was first watched.
+* ``not_watched``: no source watched it.
+* ``owed``: a source has yet to deliver it.
+* ``spread``: its failures came without their times.
+"""
 
 
 @dataclass(frozen=True, slots=True)

@@ -164,7 +164,10 @@ class Notice(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ReportedLine(msgspec.Struct, frozen=True, kw_only=True):
-    """One line of a customer's report. It has no ``verdict`` if too little was watched, or while a draft is in doubt."""
+    """One line of a customer's report. It has no ``verdict`` if too much is unknown, or while a draft is in doubt.
+
+    ``unknown`` has sentences that name the unknown times and their reasons, if those could change the result.
+    """
 
     title: str
     uptime: float | None
@@ -172,6 +175,7 @@ class ReportedLine(msgspec.Struct, frozen=True, kw_only=True):
     has_only_failures: bool
     downtime_seconds: float | None
     verdict: Literal["met", "missed"] | None
+    unknown: tuple[str, ...] = ()
 
 
 class LastPeriod(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,4 +1,4 @@
-"""The times that an operator has recorded as downtime, marked as idle or explained, and the requests for that (pure)."""
+"""The times that an operator has recorded as downtime, marked as idle, vouched for or explained (pure)."""
 
 from collections import defaultdict
 from collections.abc import Iterable
@@ -66,7 +66,8 @@ class OwnTime(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class RecordBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """The request to record a time for some services or parts. Those in ``own_times`` get another start and end.
 
-    An idle time is for whole services. If it names none, it is for all that count requests.
+    An idle time is for whole services. If it names none, it is for all that count requests. The kind
+    ``vouched`` says that whole services worked in a past time, which is then neither unknown nor a gap.
     """
 
     by: str

@@ -98,7 +98,7 @@ def test_drafts_are_announced_a_minute_after_the_first_start():
         history = TermsHistory([], config.inventory.renames)
         sent = SimpleNamespace(without_baseline=list, released=lambda *_: ())
         rounds.append(announce.await_count)
-        await Closing(config, history, None, sent, now, has_new_counts=None).run(announce)
+        await Closing(config, history, None, sent, now, has_news=None).run(announce)
 
     run_virtually(lambda: reloading(engine, times=4))
     assert rounds[1] == 0

@@ -180,11 +180,14 @@ ROUTES = (
         access="operator",
     ),
     ApiRoute(
-        "GET /v1/recorded-times", "List recorded downtime, idle times and explanations", RecordedTimes, {"service": str}
+        "GET /v1/recorded-times",
+        "List recorded downtime, idle and vouched times, and explanations",
+        RecordedTimes,
+        {"service": str},
     ),
     ApiRoute(
         "POST /v1/recorded-times",
-        "Record downtime, an idle time or an explanation",
+        "Record downtime, an idle or vouched time, or an explanation",
         RecordedTimes,
         body=RecordBody,
         access="operator",

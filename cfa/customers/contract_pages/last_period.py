@@ -12,6 +12,7 @@ from cfa.api.public.entries import moment
 from cfa.customers.contract_pages.summary import COMBINED_TITLE
 from cfa.reports.contracts.periods import ContractPeriod
 from cfa.reports.rendering.wording import period_name
+from fivenines_core.model import unknown_wording
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire import public_status as public
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, SentVersion
@@ -20,7 +21,9 @@ from fivenines_core.wire.part import Part
 
 def as_sent(contract: ContractPeriod, sent: SentVersion, inventory: Inventory) -> public.LastPeriod:
     """Return the figures of a report that was sent."""
-    return replace(_period(contract, tuple(_lines(sent.lines, inventory))), reported_at=moment(sent.released_at))
+    return replace(
+        _period(contract, tuple(_lines(sent.lines, contract, inventory))), reported_at=moment(sent.released_at)
+    )
 
 
 def as_drafted(
@@ -29,7 +32,7 @@ def as_drafted(
     """Return the figures of a report that has not been sent, or None if nothing was watched."""
     if all(line.uptime is None for line in row.lines):
         return None
-    lines = tuple(_lines(row.lines, inventory))
+    lines = tuple(_lines(row.lines, contract, inventory))
     # A draft that is in doubt may yet turn from met to missed, for example when a gap is recorded as downtime.
     if is_in_doubt:
         lines = tuple(replace(line, verdict=None) for line in lines)
@@ -42,7 +45,9 @@ def _period(contract: ContractPeriod, lines: tuple[public.ReportedLine, ...]) ->
     return public.LastPeriod(name=period.name, title=period_name(period), target=target, lines=lines)
 
 
-def _lines(lines: Sequence[CustomerLine], inventory: Inventory) -> Iterator[public.ReportedLine]:
+def _lines(
+    lines: Sequence[CustomerLine], contract: ContractPeriod, inventory: Inventory
+) -> Iterator[public.ReportedLine]:
     """Yield the lines with their present titles."""
     for line in lines:
         yield public.ReportedLine(
@@ -52,7 +57,13 @@ def _lines(lines: Sequence[CustomerLine], inventory: Inventory) -> Iterator[publ
             has_only_failures=line.has_only_failures,
             downtime_seconds=line.downtime_seconds,
             verdict=None if line.uptime_verdict == "not_enough_watched" else line.uptime_verdict,
+            unknown=tuple(_unknown(line, contract.period.zone, inventory)) if line.is_unknown_decisive else (),
         )
+
+
+def _unknown(line: CustomerLine, zone: str, inventory: Inventory) -> Iterator[str]:
+    for service, times in unknown_wording.by_service(line.unknown).items():
+        yield from unknown_wording.sentences(inventory.title_of(inventory.renames.name(service)), times, zone)
 
 
 def _title(line: CustomerLine, lines: Sequence[CustomerLine], inventory: Inventory) -> str:

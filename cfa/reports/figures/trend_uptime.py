@@ -26,7 +26,14 @@ _FIELDS = (
     "failed_requests",
     "has_only_failures",
 )
-_WEEK_FIELDS = (*_FIELDS, "uptime_verdict", "downtime_allowed_seconds", "downtime_budget_remaining")
+_WEEK_FIELDS = (
+    *_FIELDS,
+    "uptime_verdict",
+    "downtime_allowed_seconds",
+    "downtime_budget_remaining",
+    "most_downtime_seconds",
+    "unknown",
+)
 
 
 def with_uptime(trend: ServiceTrend, calculator: UptimeCalculator, weeks: Sequence[Period], until: int) -> ServiceTrend:

@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 from typing import Literal
 
+from fivenines_core.wire.progress import UnknownTime
+
 DEFAULT_WEEKS = 12
 WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 
@@ -34,6 +36,8 @@ class WeekTrend:
     uptime_verdict: str | None = None
     downtime_allowed_seconds: float | None = None
     downtime_budget_remaining: float | None = None
+    most_downtime_seconds: float | None = None
+    unknown: tuple[UnknownTime, ...] = ()
 
     @property
     def headline(self) -> float | None:
@@ -47,7 +51,7 @@ class WeekTrend:
         return self.ratio is not None and self.ratio < (self.former_objective or objective)
 
     def is_below_so_far(self, objective: float) -> bool:
-        """Return whether the week was watched too little for a verdict, and was below the objective in that time."""
+        """Return whether the week has no verdict, and was below the objective in the time that was watched."""
         if self.uptime_verdict != "not_enough_watched" or self.uptime is None:
             return False
         return self.uptime < (self.former_objective or objective)

@@ -202,6 +202,7 @@ TABLES = {
             "estimated_downtime_seconds",
             "failed_requests",
             "has_only_failures",
+            "most_downtime_seconds",
         ),
     ),
     "locations": ExportedTable(

@@ -10,6 +10,7 @@ from cfa.reports.model.trend_model import WEEKDAYS, ServiceTrend, WeekTrend
 from cfa.reports.rendering import trend_wording, wording
 from fivenines_core.model import uptime_wording
 from fivenines_core.model.formatting import objective_percent, plural
+from fivenines_core.model.unknown_events import verdict_text
 
 _WIDTH, _HEIGHT = 420, 132
 _LABEL_HEIGHT = 12
@@ -21,7 +22,7 @@ def heat(bad: int, max_bad: int) -> float:
     return sqrt(bad / max_bad) if bad else 0.0
 
 
-def weeks_chart(trend: ServiceTrend) -> str:
+def weeks_chart(trend: ServiceTrend, time_zone: str) -> str:
     """Return a chart with a bar for each week, which rises to its uptime, and a line at the objective."""
     left, top, bottom = 80, 8, _HEIGHT - 20
     lowest = min([trend.objective, *(week.headline for week in trend.weeks if week.headline is not None)])
@@ -44,7 +45,7 @@ def weeks_chart(trend: ServiceTrend) -> str:
         colour, _ = SHADES[_shade(week, trend.objective)]
         elements.append(
             f'<rect x="{x + step * 0.15:.1f}" y="{y:.1f}" width="{step * 0.7:.1f}" height="{bottom - y:.1f}"'
-            f' fill="{colour}"><title>{_tooltip(week, trend.objective)}</title></rect>'
+            f' fill="{colour}"><title>{_tooltip(week, trend.objective, time_zone)}</title></rect>'
         )
         weeks_before_last = len(trend.weeks) - 1 - number
         if weeks_before_last % ceil(len(trend.weeks) / _MAX_WEEK_LABELS) == 0:
@@ -62,7 +63,7 @@ def _shade(week: WeekTrend, objective: float) -> str:
     return "light" if week.is_below_so_far(objective) else "good"
 
 
-def _tooltip(week: WeekTrend, objective: float) -> str:
+def _tooltip(week: WeekTrend, objective: float, time_zone: str) -> str:
     tooltip = f"{week.week}: {'no data' if week.headline is None else wording.against(week.headline, objective)}"
     if week.has_only_failures:
         tooltip = f"{week.week}: {uptime_wording.all_failed(week.failed_requests)}"
@@ -71,7 +72,9 @@ def _tooltip(week: WeekTrend, objective: float) -> str:
     if week.uptime_estimated:
         tooltip += f" ({uptime_wording.estimated(week.estimated_downtime_seconds, week.downtime_seconds)})"
     if week.is_below_so_far(objective):
-        tooltip += "; below the objective, but watched too little for a verdict"
+        tooltip += "; below the objective so far"
+    if week.uptime is not None and week.uptime_verdict == "not_enough_watched":
+        tooltip += f"; {verdict_text(week, time_zone)}"
     if week.former_objective:
         tooltip += f"; the objective was {objective_percent(week.former_objective)}"
     return tooltip

@@ -13,6 +13,8 @@ from fivenines_core.model.formatting import budget_percent, downtime_left, durat
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.page_after import SHORT_OUTAGE_SECONDS
 from fivenines_core.model.time_units import DAY_SECONDS
+from fivenines_core.model.unknown_events import blocking_times
+from fivenines_core.model.unknown_wording import in_brief, seconds_of
 
 MAX_NAMED_HOURS = 3
 NO_INCIDENTS = "Blips and pages are not known: they are kept by the alarm engine."
@@ -93,6 +95,12 @@ def unit(trend: ServiceTrend) -> str:
 def facts(trend: ServiceTrend, trends: Trends) -> Iterator[tuple[str, str]]:
     """Yield a label and a text for everything that is known about a service."""
     yield "Error budget", forecast(trend, trends)
+    for week in trend.weeks:
+        if blocking := blocking_times(week):
+            yield (
+                f"No verdict: {week.week}",
+                f"{duration(seconds_of(blocking))} unknown: {in_brief(blocking, trends.time_zone)}.",
+            )
     yield "When it fails", recurring_hours(trend) or _worst_hour(trend)
     if trend.blips is not None:
         yield "Blips", _blips(trend.downtime_blips or trend.blips, trend)

@@ -1,9 +1,9 @@
-// Recording downtime, idle times and explanations, and undoing that. The server reads the times, since it knows the page's zone.
+// Recording downtime, idle and vouched times, and explanations, and undoing that. The server reads the times, since it knows the page's zone.
 import { show } from "./fragments.js";
 import { confirmationOf, loadChoices, loadPreview, serviceQuery, whomAndWhy } from "./previews.js";
 
 const DAY_MS = 86_400_000;
-const KINDS = { record: "downtime", "mark-idle": "idle", "mark-holiday": "idle", explain: "explanation" }; // by dialog
+const KINDS = { record: "downtime", vouch: "vouched", "mark-idle": "idle", "mark-holiday": "idle", explain: "explanation" }; // by dialog
 const formOf = (dialog) => document.querySelector(`#${dialog} form`);
 const openConfirmation = confirmationOf(formOf("record"), document.getElementById("confirm-record"), "Recorded downtime", "Choose who was down.");
 const timesOf = ({ elements }) => ({ start: elements.start.value, end: elements.end.value, time_zone: elements.time_zone.value });
@@ -25,7 +25,7 @@ export function prepareRecord(button) {
     prepareExplanation(form, names, button.text);
     return;
   }
-  const [since = "", until = ""] = button.span && names.length ? JSON.parse(button.span) : []; // to find who was silent too
+  const [since = "", until = ""] = button.span && names.length && dialog !== "vouch" ? JSON.parse(button.span) : []; // to find who was silent too
   loadChoices(form, "recording/choices", [["kind", KINDS[dialog]], ["start", since], ["end", until], ...serviceQuery(names)]);
 }
 

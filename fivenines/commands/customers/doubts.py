@@ -8,19 +8,21 @@ from fivenines.commands.display.recorded_lines import recorded_in_short
 from fivenines.commands.display.run_notes import run_notes
 from fivenines.commands.shared.gap_commands import events_with_commands
 from fivenines.commands.shared.gap_lines import gaps_by_service
+from fivenines.commands.shared.unknown_commands import unknown_with_commands
+from fivenines_core.model import unknown_events
 from fivenines_core.model.gap_wording import left_out_by_service
-from fivenines_core.model.unknown_wording import decisive_sentences
 from fivenines_core.wire.api_customers import CustomerList, CustomerRow
 from fivenines_core.wire.recorded_times import RecordedTime
 
 
 def doubt_lines(listed: CustomerList, client: AlarmEngineClient) -> Iterator[str]:
-    """Yield each service's gaps, the doubtful runs of failures, and the recorded times that concern these customers."""
+    """Yield the unknown times, gaps, doubtful runs of failures and recorded times that concern these customers."""
     rows = listed.customers
+    yield from unknown_with_commands(unknown_events.of_customers(rows, listed.reading_past), listed.time_zone)
     # What is unread looks like a gap.
     lines = [line for row in rows for line in row.single_lines if line.about.service not in listed.reading_past]
     yield from events_with_commands(gaps_by_service(lines), left_out_by_service(lines), listed.time_zone)
-    for note in (*decisive_sentences(rows, listed.time_zone, listed.reading_past), *run_notes(rows)):
+    for note in run_notes(rows):
         yield from wrapped(note)
     recorded = client.recorded_between(min(row.start for row in rows), max(row.end for row in rows))
     theirs = [each for each in recorded if any(_concerns(each, row) for row in rows)]

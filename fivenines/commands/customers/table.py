@@ -22,7 +22,7 @@ def customer_lines(listed: CustomerList) -> Iterator[str]:
     if any(line.uptime_estimated for line in lines):
         yield "~ means estimated."
     if any(customer_wording.lacks_data(row, line) for row in listed.customers for line in row.lines):
-        yield "? means that too little was watched to say that the target was met."
+        yield "? means that there is no verdict. An uptime is that of the measured time."
     for line in (each for row in listed.customers for each in row.single_lines):
         if line.lacks_requests and not customer_wording.is_incomplete(line, listed.reading_past):
             yield one_line(f"{line.service}: {customer_wording.NO_REQUESTS}.")

@@ -21,6 +21,7 @@ from fivenines.commands.display.views import (
     render_matrix,
 )
 from fivenines_core.model.formatting import duration, local_time, objective_percent, plural, sample_note
+from fivenines_core.model.unknown_events import verdict_text
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, ServiceDetail, ServiceIncident, Services
@@ -91,7 +92,7 @@ def render_service_detail(
     """Render one service with its open incidents, paging rule, blips, probe results by zone and availability.
 
     The caller renders two groups of lines from other responses: ``about_parts`` sums up the service's parts, and
-    ``below_verdict`` names its gaps and recorded times.
+    ``below_verdict`` names its unknown times, gaps and recorded times.
     """
     incidents = _incident_lines(row.incidents, len(row.incidents), row.at)
     tables = [] if row.job_only else [*(render_matrix(row.matrix) if row.matrix else ()), breakdown_table(row)]
@@ -158,13 +159,13 @@ def _age_lines(response: Services | ServiceDetail) -> Iterator[Text]:
         yield _line(age, "yellow")
 
 
-def _uptime_lines(row: Service) -> Iterator[Text]:
+def _uptime_lines(row: ServiceDetail) -> Iterator[Text]:
     """Yield the verdict with the allowance, and the downtime that planned work and exclusions took out."""
     if row.uptime is None or row.uptime_verdict is None:
         return
-    verdict = row.uptime_verdict.replace("not_enough_watched", f"watched for only {duration(row.watched_seconds)}")
+    verdict = verdict_text(row, row.time_zone)
     allowed = duration(row.downtime_allowed_seconds or 0.0)
-    yield _line(f"Objective: {objective_percent(row.objective)} allows {allowed} down in 30 days; {verdict}.")
+    yield Text(f"Objective: {objective_percent(row.objective)} allows {allowed} down in 30 days; {verdict}.")
     if row.estimated_downtime_seconds:
         yield _line(f"Estimated: {duration(row.estimated_downtime_seconds)} of the downtime.")
     if row.planned_downtime_seconds:

@@ -10,6 +10,7 @@ from rich.text import Text
 from dashboards.console import part_wording, wording
 from fivenines.commands.display.views import escape_for_terminal
 from fivenines_core.model.formatting import duration, local_time, objective_percent
+from fivenines_core.model.unknown_events import verdict_text
 from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.part import Part
@@ -33,7 +34,7 @@ def render_part(part: PartWithOutages, overflow_warning: str | None = None) -> R
     uptime = uptime_text(part)
     style = "bold red" if part.uptime_verdict == "missed" else "bold"
     lines: list[RenderableType] = [
-        _line(f"{Part(part.service, part.part)}   {uptime}   {part_wording.verdict(part)}", style),
+        _line(f"{Part(part.service, part.part)}   {uptime}   {verdict_text(part, part.time_zone)}", style),
         _line(f"Objective: {objective_percent(part.objective)}; {part_wording.allowance(part)}."),
     ]
     if part.outages:

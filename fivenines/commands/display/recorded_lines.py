@@ -1,4 +1,4 @@
-"""Show the times that operators have recorded as downtime, marked as idle or explained (pure)."""
+"""Show the times that operators have recorded as downtime, marked as idle, vouched for or explained (pure)."""
 
 import shlex
 from collections import defaultdict

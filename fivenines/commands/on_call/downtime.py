@@ -1,4 +1,4 @@
-"""The commands ``fivenines downtime record|idle|holiday|undo|list`` (shell)."""
+"""The commands ``fivenines downtime record|vouch|idle|holiday|undo|list`` (shell)."""
 
 import re
 from datetime import datetime, timedelta
@@ -9,7 +9,7 @@ import typer
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.recorded_lines import recorded_in_full
-from fivenines.commands.on_call.recording import record_downtime, record_idle, undo_recording
+from fivenines.commands.on_call.recording import record_downtime, record_idle, record_vouched, undo_recording
 from fivenines.commands.shared.config_options import ConfigOption
 from fivenines.commands.shared.confirming import YesOption
 from fivenines.commands.shared.connecting import (
@@ -47,9 +47,11 @@ _DAY = ["%Y-%m-%d"]
 def downtime(
     context: typer.Context, config: ConfigOption = None, as_json: JsonOption = False, cfa: CfaOption = None
 ) -> None:
-    """Record downtime that left no failed request, or mark a gap as idle.
+    """Record downtime that left no failed request, vouch that a service worked, or mark a gap as idle.
 
     A gap is a time without requests at which a service usually has some. It does not count as downtime unless you record it.
+
+    A time is unknown if it was not measured. If it could change a verdict, record it as downtime, or vouch for it.
 
     Example: fivenines downtime record api --from '2026-12-22 10:15' --to 11:40 --reason "nginx was down"
     """
@@ -103,6 +105,42 @@ def record(
 
 
 @app.command()
+def vouch(
+    start: FromOption,
+    end: ToOption,
+    services: Annotated[list[str] | None, names_argument("[SERVICE]...", "The services.")] = None,
+    group: GroupOption = None,
+    reason: ReasonOption = "",
+    own_times: OwnTimeOption = None,
+    yes: YesOption = False,
+    by: ByOption = None,
+    config: ConfigOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
+) -> None:
+    """Give your word that a service worked in a past time that was not measured.
+
+    The time is then no longer unknown, and holds back no verdict and no statement. Statements name it. Downtime that was measured still counts.
+
+    Example: fivenines downtime vouch api shop --from '2026-12-03 10:00' --to 12:00 --reason "the load balancer shows no errors"
+    """
+    instance = find_instance(config)
+    first, last = read_past_range(start, end, ZoneInfo(instance.time_zone))
+    client = operator_client(instance, cfa)
+    body = RecordBody(
+        kind="vouched",
+        by=operator_name(by),
+        reason=escape_invalid_utf8(reason),
+        services=_chosen(services, group, client),
+        start=first,
+        end=last,
+        own_times=tuple(_read_own_time(text, instance.time_zone) for text in own_times or ()),
+    )
+    with exit_on_error("downtime vouch"):
+        record_vouched(client, body, instance.time_zone, yes=yes, as_json=as_json)
+
+
+@app.command()
 def idle(
     start: FromOption,
     end: ToOption,
@@ -118,7 +156,7 @@ def idle(
 ) -> None:
     """Mark a time as idle, so that it is no gap.
 
-    This changes no figure. The time may lie in the future.
+    This changes no figure, and settles no unknown time. The time may lie in the future.
 
     Example: fivenines downtime idle api shop --from '2026-12-18 13:00' --to 18:00 --reason "office party"
     """
@@ -204,7 +242,7 @@ def undo(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """Take back recorded downtime, an idle time or an explanation.
+    """Take back recorded downtime, an idle or vouched time, or an explanation.
 
     It first shows whose figures change, and asks.
 
@@ -227,7 +265,7 @@ def list_(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """List the recorded downtime, idle times and explanations, the latest first.
+    """List the recorded downtime, idle and vouched times, and explanations, the latest first.
 
     Example: fivenines downtime list api
     """

@@ -1,4 +1,4 @@
-"""Record a time as downtime or as idle, or take that back, after showing what it changes (shell)."""
+"""Record a time as downtime, as idle or as vouched for, or take that back, after showing what it changes (shell)."""
 
 from collections.abc import Sequence
 from zoneinfo import ZoneInfo
@@ -46,7 +46,17 @@ def record_idle(client: AlarmEngineClient, body: RecordBody, zone: str, *, yes: 
     if not body.reason.strip():
         fail("fivenines downtime: say why with --reason")
     typer.echo(_time_of(body, zone), err=as_json)
-    typer.echo("This changes no figure. The time is no longer a gap, and holds back no statement.", err=as_json)
+    typer.echo("This changes no figure. A gap in that time no longer holds back a statement.", err=as_json)
+    _confirm_and_record(client, body, Preview(changes=()), yes=yes, as_json=as_json)
+
+
+def record_vouched(client: AlarmEngineClient, body: RecordBody, zone: str, *, yes: bool, as_json: bool) -> None:
+    """Say what vouching for a time means, ask, and do it."""
+    if not body.reason.strip():
+        fail("fivenines downtime vouch: say with --reason how you know that it worked")
+    typer.echo(_time_of(body, zone), err=as_json)
+    typer.echo("It is no longer unknown, and statements say that an operator has vouched for it.", err=as_json)
+    typer.echo("Under send: automatically, those that waited only for this then go.", err=as_json)
     _confirm_and_record(client, body, Preview(changes=()), yes=yes, as_json=as_json)
 
 
@@ -57,6 +67,8 @@ def undo_recording(
     preview = computed(lambda: client.preview_undoing(record_id, names))
     recorded = [each for each in client.recorded_times() if each.id == record_id]
     typer.echo("\n".join([*recorded_in_short(recorded, zone), preview_text(preview)]), err=as_json)
+    if any(each.kind == "vouched" for each in recorded):
+        typer.echo("The time becomes unknown again, which may take away a verdict.", err=as_json)
     whom = _whom(names or [each.service for each in recorded])
     confirm_or_exit(f"Undo it for {whom}?", yes=yes)
     response = client.undo_recording(record_id, by, names)

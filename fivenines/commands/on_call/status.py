@@ -23,8 +23,9 @@ from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.gap_commands import events_with_commands
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
+from fivenines.commands.shared.unknown_commands import unknown_with_commands
 from fivenines.embedded.dynamodb_wiring import RENDER_DEMO_REGIONS
-from fivenines_core.model import unknown_wording
+from fivenines_core.model import unknown_events
 from fivenines_core.model.gap_wording import MAX_NAMED, named_gaps
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
@@ -129,7 +130,7 @@ def render_screen(
         row = client.service(service)
         about_parts = parts_lines(_parts(client, service) if row.traffic else None)
         screen = render_service_detail(
-            row, client.by_location(service), width, about_parts, _gaps_and_records(client, row)
+            row, client.by_location(service), width, about_parts, _doubts_and_records(client, row)
         )
         return screen, bool(row.incidents)
     if filters:
@@ -145,12 +146,15 @@ def render_screen(
     return screen, any(incident.state == "open" for incident in incidents)
 
 
-def _gaps_and_records(client: AlarmEngineClient, row: ServiceDetail) -> list[Text]:
+def _doubts_and_records(client: AlarmEngineClient, row: ServiceDetail) -> list[Text]:
     gaps = events_with_commands({row.name: named_gaps(row)}, {row.name: row.left_out_gaps}, row.time_zone, MAX_NAMED)
-    unknown = unknown_wording.sentences(row.name, row.unknown, row.time_zone)
+    blocking = unknown_events.blocking_times(row)
+    unknown = unknown_with_commands(blocking, row.time_zone)
+    harmless = [] if blocking else unknown_events.since_first_watched(row)
     recorded = client.recorded_between(row.at - BUDGET_SECONDS, row.at, row.name)
     return [
-        *(Text(line, "yellow") for line in (*gaps, *unknown)),
+        *(Text(line, "yellow") for line in (*unknown, *gaps)),
+        *map(Text, unknown_events.all_sentences(harmless, row.time_zone)),
         *map(Text, recorded_in_short(recorded, row.time_zone)),
     ]
 

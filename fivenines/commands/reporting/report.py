@@ -23,6 +23,7 @@ from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.progress import spinner
+from fivenines.commands.shared.unknown_commands import unknown_with_commands
 from fivenines.commands.shared.writing import writing_to
 from fivenines.config import Config
 from fivenines.config.status_pages import name_problem, part_doubt
@@ -30,6 +31,7 @@ from fivenines_core.model.gap_wording import MAX_NAMED, left_out_by_service, tim
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.unknown_events import blocking_times
 lazy from cfa.reports.generating.fetching import Query, fetch_report
 lazy from cfa.reports.generating.files import check_formats
 lazy from cfa.reports.jobs import save_edition
@@ -175,7 +177,7 @@ def report(
         period = period_in(chosen.time_zone)
         content = _load_report(settings, chosen, period, history, services or [])
     folder = out or Path("reports", REGION.get() or "")
-    _print_gaps_and_records(content)
+    _print_doubts_and_records(content)
     _write_files(content, chosen.key, format_names, folder, settings.cfa.supplier.logo_file)
     if send and not asyncio.run(_send(settings, chosen, content)):
         raise typer.Exit(1)
@@ -305,7 +307,10 @@ def _from_engine(cfa: CfaConfig, chosen: ReportConfig, period: Period, services:
     return asyncio.run(fetch_report(url, period.name, headers, query=query))
 
 
-def _print_gaps_and_records(content: Report) -> None:
+def _print_doubts_and_records(content: Report) -> None:
+    blocking = {each for line in content.uptime for each in blocking_times(line)}
+    for line in unknown_with_commands(blocking, content.time_zone):
+        typer.echo(line, err=True)
     for line in events_with_commands(
         gaps_by_service(content.single_lines), left_out_by_service(content.single_lines), content.time_zone
     ):

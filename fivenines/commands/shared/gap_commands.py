@@ -36,7 +36,7 @@ def events_with_commands(
     # An outage is shorter than a holiday, but it silences its services at the same moment.
     weightiest = sorted(events, key=lambda event: (-len(event.gaps), -length([event.span])))
     for event in sorted(weightiest[:most], key=lambda event: event.span):
-        yield f"  {_command(event, ZoneInfo(zone))}"
+        yield f"  {downtime_command('record', 'no requests', event, zone)}"
     if rest := weightiest[most:]:
         yield f"  and {len(rest):,} more, of {duration(length(event.span for event in rest))} in all"
         month = f"{datetime.fromtimestamp(rest[0].span[0], ZoneInfo(zone)):%Y-%m}"
@@ -44,11 +44,12 @@ def events_with_commands(
             yield f"To list more: fivenines incidents outages --service {rest[0].services[0]} --month {month}"
 
 
-def _command(event: GapEvent, zone: ZoneInfo) -> str:
+def downtime_command(verb: str, reason: str, event: GapEvent, time_zone: str) -> str:
     """Return the command on several lines. The screen of ``status`` would break a wide one where a shell cannot."""
+    zone = ZoneInfo(time_zone)
     start, end = (format_time(at, zone) for at in event.span)
     names = shlex.join(map(one_line, event.services))
-    lines = [f"fivenines downtime record {names} --reason 'no requests'", f"--from {start} --to {end}"]
+    lines = [f"fivenines downtime {verb} {names} --reason '{reason}'", f"--from {start} --to {end}"]
     for service, gap in event.own_times.items():
         times = "..".join(format_time(at, zone) for at in gap)
         lines.append(shlex.join(["--own-time", f"{one_line(service)}={times}"]))

@@ -213,8 +213,13 @@ class ClosedMonth:
 
 
 @contextlib.asynccontextmanager
-async def closed_month(folder: Path, mailbox: Mailbox | None = None, **settings: Any) -> AsyncIterator[ClosedMonth]:
-    """Start the installation. ``settings`` are as for :meth:`ClosedMonth.configure`."""
+async def closed_month(
+    folder: Path, mailbox: Mailbox | None = None, *, was_off: bool = False, **settings: Any
+) -> AsyncIterator[ClosedMonth]:
+    """Start the installation. ``settings`` are as for :meth:`ClosedMonth.configure`.
+
+    With ``was_off``, nothing was watched from 09:00 to 11:00 on the 16th.
+    """
     mailbox = mailbox or Mailbox()
     async with (
         mail_server(mailbox, folder) as (host, port),
@@ -222,9 +227,10 @@ async def closed_month(folder: Path, mailbox: Mailbox | None = None, **settings:
     ):
         site = ClosedMonth(folder, settings_for(folder, f"{host}:{port}"), mailbox, client)
         site.configure(**settings)
-        write_state(
-            site.config, TENANTS, [site.shared, site.of_everybody], range(site.month.start, int(site.now()), DAY // 2)
-        )
+        off_at = site.month.start + 15 * DAY + 9 * 3600
+        off = [(off_at, off_at + 7_200)] if was_off else []
+        starts = range(site.month.start, int(site.now()), DAY // 2)
+        write_state(site.config, TENANTS, [site.shared, site.of_everybody], starts, off=off)
         try:
             await site.start()
             yield site

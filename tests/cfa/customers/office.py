@@ -59,10 +59,10 @@ class Office:
         await self.sent.load()
         self.desk = Desk(self.config, self, self.sent, lambda: self.now)
         self.closing = Closing(
-            self.config, self.history, self.desk, self.sent, lambda: self.now, has_new_counts=self.has_new_counts
+            self.config, self.history, self.desk, self.sent, lambda: self.now, has_news=self.has_news
         )
 
-    def has_new_counts(self, computed: Computed, _contract) -> bool:
+    def has_news(self, computed: Computed, _contract) -> bool:
         """Return whether reading has gone on, or late counts have come, since some drafts were computed."""
         return computed.progress != self.progress or computed.at <= self.late_counts_at
 

@@ -20,7 +20,7 @@ from collector.ledger import columns
 from collector.ledger.ledger import Ledger
 from collector.ledger.series_numbers import SeriesRegistry
 from fivenines.config import Config
-from fivenines_core.model.spans import Stretch
+from fivenines_core.model.spans import Span, Stretch, subtract
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
@@ -89,11 +89,17 @@ class Fault:
 
 
 def write_state(
-    config: Config, tenants: Sequence[str], faults: Sequence[Fault], starts: range, usual_share: float = USUAL_SHARE
+    config: Config,
+    tenants: Sequence[str],
+    faults: Sequence[Fault],
+    starts: range,
+    usual_share: float = USUAL_SHARE,
+    off: Sequence[Span] = (),
 ) -> None:
     """Write the counts, the incidents and the watched time. The customers have been configured throughout.
 
     Only the intervals in ``starts`` and those of the faults get counts. Fewer are quicker to read, and each has more failures.
+    Nothing was watched while fivenines was ``off``.
     """
     since = starts.start
     until = starts.stop
@@ -103,17 +109,18 @@ def write_state(
         incidents=tuple((incident.closed_at or until, incident) for incident in incidents),
         outages=tuple(fault.outage_of_checks() for fault in faults if fault.check_seconds),
         failing_times=tuple(fault.failing_time(len(tenants)) for fault in faults if fault.tenants),
-        snapshot=_snapshot(config.cfa, since, until),
+        snapshot=_snapshot(config.cfa, since, until, off),
     )
     with EngineDatabase(config.cfa.data_dir / "cfa.sqlite") as database:
         database.apply(commit, until)
         database.add_terms(list(TermsHistory((), config.cfa.inventory.renames).changes(config.cfa, since)))
 
 
-def _snapshot(config: CfaConfig, since: int, until: float) -> Snapshot:
+def _snapshot(config: CfaConfig, since: int, until: float, off: Sequence[Span]) -> Snapshot:
     evaluator = Evaluator(config)
-    checked = {name: [(float(since), until)] for name in config.inventory.services}
-    evaluator.recorder.watched = WatchedTime([(since, until)], checked, {"api": [(since, until)]})
+    running = subtract([(float(since), until)], off)
+    checked = {name: list(running) for name in config.inventory.services}
+    evaluator.recorder.watched = WatchedTime(list(running), checked, {"api": list(running)})
     return Snapshot(cursor=0, received_at=until, judgement=evaluator.snapshot(), answered=b"[]")
 
 

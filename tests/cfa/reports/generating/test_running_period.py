@@ -84,7 +84,7 @@ def test_an_outage_that_goes_on_is_among_those_that_paged() -> None:
 async def test_a_week_below_its_objective_has_a_short_bar_that_is_not_green() -> None:
     (shop,) = (await after_two_outages(WEEK.start)).trends.services
     (poor,) = shop.weeks
-    chart = weeks_chart(replace(shop, weeks=(replace(poor, uptime=1.0), poor)))
+    chart = weeks_chart(replace(shop, weeks=(replace(poor, uptime=1.0), poor)), "UTC")
     bars = re.findall(r'height="([\d.]+)" fill="(#\w+)"', chart)
     assert bars == [("104.0", SHADES["good"][0]), ("20.8", SHADES["light"][0])]
 

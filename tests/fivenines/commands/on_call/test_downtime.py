@@ -83,6 +83,32 @@ async def test_the_status_of_a_service_has_its_gaps_and_what_was_recorded_lately
 
 
 @pytest.mark.slow
+async def test_the_printed_command_vouches_for_an_unknown_time_until_that_is_undone(tmp_path):
+    async with closed_month(tmp_path, was_off=True) as site:
+        month = f"--month {site.month.name}"
+        before = await site.rows()
+        assert before["birch"]["lines"][0]["uptime_verdict"] == "not_enough_watched"
+        reported = (await run(site, f"report {month} --format json --out {tmp_path}")).stderr
+        listed = (await run(site, f"customers {month}")).stdout
+        for shown, names in ((reported, "shop"), (listed, "api shop")):  # api has missed its own objective anyway
+            assert re.search(r"Unknown: 16 \w+ 09:00 to 11:00 UTC \(2 h\)\. .*shop: it was not", shown), shown
+            assert f"fivenines downtime record {names} " in shown
+
+        command = re.search(r"fivenines (downtime vouch .*?--to \S+)", listed, re.DOTALL)[1].replace("\\\n", "")
+        done = await run(site, command, answer="y\n")
+        await site.restart()
+        (line,) = (await site.rows())["birch"]["lines"]
+        assert (line["uptime_verdict"], line["unknown"]) == ("met", [])
+        assert line["downtime_seconds"] == before["birch"]["lines"][0]["downtime_seconds"]
+        assert "Recorded as vouched for " in (await run(site, "downtime list api")).stdout
+        assert "Unknown" not in (await run(site, f"customers {month}")).stdout
+
+        undone = await run(site, done.stdout.partition("back: fivenines ")[2], answer="y\n")
+        assert "unknown again" in undone.stdout
+        assert await site.rows() == before
+
+
+@pytest.mark.slow
 async def test_a_mistake_is_pointed_out(tmp_path):
     async with closed_month(tmp_path) as site:
         times = f"--from {site.month.name}-21T10:15 --to 11:40"
@@ -96,6 +122,10 @@ async def test_a_mistake_is_pointed_out(tmp_path):
             ("record api --from '21 Dec' --to 11:40 --reason x", "write it like"),
             (f"idle api/acme {times} --reason x --yes", "name api alone"),
             (f"idle api {times} --reason x --yes", "undo that first"),
+            (f"vouch api {times}", "how you know that it worked"),
+            (f"vouch api/acme {times} --reason x --yes", "name api alone"),
+            (f"vouch api {times} --reason x --yes", "undo that first"),
+            ("vouch api --from '1h ago' --to 'in 2d' --reason x --yes", "once it is over"),
             (f"record api {times} --reason x --own-time api", "write it like"),
             (f"record api {times} --reason x --own-time 'shop=2h ago..1h ago'", "is not named"),
             ("holiday 2026-12-26 2026-12-24 --reason x", "must not be before"),
