@@ -102,15 +102,17 @@ class UnknownEvent(NamedTuple):
     event: GapEvent
     times: list[UnknownTime]
 
-    def reasons(self) -> list[str]:
-        """Return a sentence for each reason, which begins with the services that it applies to."""
-        by_reason = group_by(self.times, lambda each: REASONS[each.reason])
-        return [f"{join_first_names(list(by_service(times)))}: {reason}." for reason, times in by_reason.items()]
+    def reasons(self) -> Iterator[str]:
+        """Yield a sentence for each reason, which begins with the services that it applies to."""
+        for reason, times in group_by(self.times, lambda each: REASONS[each.reason]).items():
+            services = list(by_service(times))
+            unknown_because = "is unknown, because" if len(services) == 1 else "are unknown, each because"
+            yield f"{join_first_names(services)} {unknown_because} {reason}."
 
     def described(self, time_zone: str) -> str:
         """Return its time, its length and its reasons."""
         span = self.event.span
-        return " ".join([f"Unknown: {time_range(span, time_zone)} ({duration(length([span]))}).", *self.reasons()])
+        return " ".join([f"{time_range(span, time_zone)} ({duration(length([span]))}):", *self.reasons()])
 
 
 class ToSettle(NamedTuple):
@@ -126,7 +128,7 @@ class ToSettle(NamedTuple):
 
 
 def to_settle(unknown: Iterable[UnknownTime], most: int) -> ToSettle:
-    """Return the events that need an operator. At ``most`` so many are named."""
+    """Return the events that need an operator. Only the ``most`` longest are named."""
     times = by_service(each for each in unknown if each.reason != "owed")
     events = gap_events({service: _spans_to_settle(own) for service, own in times.items()})
     events.sort(key=lambda event: -length([event.span]))

@@ -94,6 +94,7 @@ def write_state(
     faults: Sequence[Fault],
     starts: range,
     usual_share: float = USUAL_SHARE,
+    *,
     off: Sequence[Span] = (),
 ) -> None:
     """Write the counts, the incidents and the watched time. The customers have been configured throughout.

@@ -27,7 +27,7 @@ async def see_why_the_reports_wait(page, site):
     await page.goto(f"{site.console_url}/customers?period={site.month.name}")
     times = page.locator("#unknown li")
     await expect(times).to_have_count(1)
-    for text in ("09:00 to 11:00 UTC (2 h)", "api and shop: it was not monitored."):
+    for text in ("09:00 to 11:00 UTC (2 h)", "api and shop are unknown, each because it was not monitored."):
         await expect(times).to_contain_text(text)
     birch = page.locator("#customer-birch")
     await expect(birch.locator(".verdict").last).to_contain_text("It was not monitored from 16")

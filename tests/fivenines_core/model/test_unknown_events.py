@@ -65,7 +65,10 @@ def test_services_that_were_unknown_together_are_one_event_whatever_their_reason
     ]
     (found,) = to_settle(unknown, 3).longest
     assert found.event.own_times == {"api": (NOON - 20, NOON + HOUR)}
-    assert found.reasons() == ["api: its requests could not all be read.", "shop and web: it was not monitored."]
+    assert list(found.reasons()) == [
+        "api is unknown, because its requests could not all be read.",
+        "shop and web are unknown, each because it was not monitored.",
+    ]
 
 
 def test_the_longest_times_are_named_and_the_others_are_counted():

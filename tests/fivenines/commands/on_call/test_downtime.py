@@ -91,7 +91,7 @@ async def test_the_printed_command_vouches_for_an_unknown_time_until_that_is_und
         reported = (await run(site, f"report {month} --format json --out {tmp_path}")).stderr
         listed = (await run(site, f"customers {month}")).stdout
         for shown, names in ((reported, "shop"), (listed, "api shop")):  # api has missed its own objective anyway
-            assert re.search(r"Unknown: 16 \w+ 09:00 to 11:00 UTC \(2 h\)\. .*shop: it was not", shown), shown
+            assert re.search(r"16 \w+ 09:00 to 11:00 UTC \(2 h\): .*shop \w+ unknown", shown), shown
             assert f"fivenines downtime record {names} " in shown
 
         command = re.search(r"fivenines (downtime vouch .*?--to \S+)", listed, re.DOTALL)[1].replace("\\\n", "")
@@ -101,7 +101,7 @@ async def test_the_printed_command_vouches_for_an_unknown_time_until_that_is_und
         assert (line["uptime_verdict"], line["unknown"]) == ("met", [])
         assert line["downtime_seconds"] == before["birch"]["lines"][0]["downtime_seconds"]
         assert "Recorded as vouched for " in (await run(site, "downtime list api")).stdout
-        assert "Unknown" not in (await run(site, f"customers {month}")).stdout
+        assert "unknown" not in (await run(site, f"customers {month}")).stdout
 
         undone = await run(site, done.stdout.partition("back: fivenines ")[2], answer="y\n")
         assert "unknown again" in undone.stdout
