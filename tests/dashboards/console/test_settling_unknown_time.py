@@ -55,7 +55,7 @@ async def test_vouching_for_all_services_at_once_lets_the_reports_go(tmp_path):
         form = page.locator("#vouch")
         await expect(form.get_by_label("Start")).to_have_value(f"{site.month.name}-16 09:00")
         await expect(form.get_by_role("checkbox", checked=True)).to_have_count(2)
-        await form.get_by_label("How do you know?").fill("The <balancer> shows no errors")
+        await form.get_by_label("How you know").fill("The <balancer> shows no errors")
         assert await violations(page) == []
         await press(form, "Vouch")
 
