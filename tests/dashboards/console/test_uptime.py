@@ -108,3 +108,14 @@ def test_a_job_is_healthy_from_its_next_success_although_its_incident_is_held_op
         row = board_of(story.evaluator).row(0)
         seen.append((row.state, row.recovered_at, len(row.incidents)))
     assert seen[2:] == [("failing", None, 1), ("ok", START + 720, 1), ("failing", None, 1)]
+
+
+@pytest.mark.slow
+async def test_a_new_service_has_no_verdict_yet_and_no_warning(tmp_path):
+    async with readers_of(watch(probes(20)), tmp_path) as readers:
+        page = await readers.page("/services/shop")
+        status = await readers.status("shop")
+    for shown in (page, status):
+        assert "verdict yet, because it was not monitored before" in shown
+    assert 'id="unknown"' not in page
+    assert "vouch" not in status

@@ -12,12 +12,14 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.reports.model.trend_model import DurationSummary, ResponseTimes
 from cfa.reports.rendering.trend_charts import weeks_chart
+from cfa.reports.rendering.trend_wording import facts as facts_of
 from cfa.reports.rendering.trend_wording import response_times
 from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.record import RecordedOutage, WatchedTime
 from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.progress import UnknownTime
 from fivenines_core.wire.series import Series
 from tests.cfa.reports.as_read import render, render_mail_body
 from tests.cfa.reports.sample_tenants import CONFIG, tenants_report
@@ -87,6 +89,16 @@ async def test_a_week_below_its_objective_has_a_short_bar_that_is_not_green() ->
     chart = weeks_chart(replace(shop, weeks=(replace(poor, uptime=1.0), poor)), "UTC")
     bars = re.findall(r'height="([\d.]+)" fill="(#\w+)"', chart)
     assert bars == [("104.0", SHADES["good"][0]), ("20.8", SHADES["light"][0])]
+
+
+async def test_a_week_without_a_verdict_names_its_unknown_time() -> None:
+    trends = (await after_two_outages(WEEK.start)).trends
+    (shop,) = trends.services
+    stop = UnknownTime("shop", WEEK.start + 3_600, WEEK.start + 10_800, "not_watched")
+    shop = replace(shop, weeks=(replace(shop.weeks[0], unknown=(stop,), most_downtime_seconds=7_240),))
+    reason = "it was not monitored from 2 Mar 01:00 to 03:00 UTC"
+    assert dict(facts_of(shop, trends))["No verdict: 2026-W10"] == f"2 h unknown: {reason}."
+    assert f"no verdict, because {reason}" in weeks_chart(shop, "UTC")
 
 
 @pytest.mark.slow
