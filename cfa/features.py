@@ -296,7 +296,6 @@ class Features:
 
     async def _load_subscriptions(self) -> Work:
         config, database = self.engine.config, self.database
-        await database.run(database.keep_subscriptions_of, [page.name for page in config.status_pages])
         if not config.has_subscriptions and not await database.run(database.has_subscription_rows):
             return _do_nothing
         await self._subscriptions.subscribers.load()

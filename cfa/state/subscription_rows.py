@@ -4,7 +4,6 @@
 """
 
 import sqlite3
-from collections.abc import Iterable
 
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS subscribers (
@@ -45,10 +44,3 @@ class SubscriptionRows:
     def save_mailings(self, page: str, body: bytes) -> None:
         """Add or replace the record of a page."""
         self._db.execute("INSERT OR REPLACE INTO mailings VALUES (?, ?)", (page, body))
-
-    def keep_subscriptions_of(self, pages: Iterable[str]) -> None:
-        """Delete the subscribers and the records of all other pages."""
-        stored = {page for (page,) in self._db.execute("SELECT page FROM mailings UNION SELECT page FROM subscribers")}
-        for page in stored.difference(pages):
-            self._db.execute("DELETE FROM subscribers WHERE page = ?", (page,))
-            self._db.execute("DELETE FROM mailings WHERE page = ?", (page,))

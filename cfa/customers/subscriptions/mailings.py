@@ -42,6 +42,8 @@ class PageMailings(msgspec.Struct, kw_only=True):
     """The latest news of each topic whose ending is still owed."""
     held_back_at: float = 0.0
     """When the queue last waited for the mail account's quota or rate limit. That restarts its mailings' expiry."""
+    missing_since: float | None = None
+    """When the page was first found missing from the settings, or None while it is there."""
 
     @property
     def awaits_recovery(self) -> bool:

@@ -17,21 +17,33 @@ from cfa.state.database import EngineDatabase
 from fivenines_core.io.handover import carry_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.status_page import StatusPage
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.internal_problems import InternalProblemKind
 
 MAX_SUBSCRIBERS = 20_000
 MAX_CONFIRMATIONS_PER_HOUR = 200
 POSTPONE_EVERY_SECONDS = 3600.0
+KEEP_MISSING_SECONDS = 30 * DAY_SECONDS
+"""A page may be missing by mistake, as when an export of the customers lacks a row. Its subscribers stay this long."""
 
 
 @dataclass(slots=True)
 class MailingList:
-    """One page with its mailings, and its confirmed subscriptions by token."""
+    """One page with its mailings, and its confirmed subscriptions by token.
+
+    A page that ``is_missing`` from the settings has only its name. Its subscribers get no mail, but can still leave.
+    """
 
     page: StatusPage
     mailings: PageMailings
     subscribers: dict[str, Subscription] = field(default_factory=dict)
     stored_mailings: bytes | None = None
+    is_missing: bool = False
+
+    def has_expired(self, now: float) -> bool:
+        """Return whether the page has been missing for so long that its subscribers can be forgotten."""
+        missing_since = self.mailings.missing_since
+        return missing_since is not None and now - missing_since >= KEEP_MISSING_SECONDS
 
 
 class SubscriptionRegistry:
@@ -58,17 +70,24 @@ class SubscriptionRegistry:
                 continue
             # What was queued at the time of a backup has been sent since.
             mailings.queue = [mailing for mailing in mailings.queue if mailing.at >= int(restored_at)]
-            self.lists[page].mailings = mailings
+            self._list_of(page).mailings = mailings
         for body in await database.run(database.subscribers):
             try:
                 subscription = msgspec.json.decode(body, type=Subscription)
             except msgspec.DecodeError, UnicodeDecodeError:
                 _report_damage()
                 continue
-            self._index(subscription)
-            mailings = self.lists[subscription.page].mailings
+            mailings = self._list_of(subscription.page).mailings
             mailings.last_number = max(mailings.last_number, subscription.done_number)  # if its queue was lost
+            self._index(subscription)
         self._request_times.extend(sorted(each.requested_at for each in self.by_token.values()))
+
+    def _list_of(self, page: str) -> MailingList:
+        """Return the list of a page that a stored row names, and add it if the settings lack that page."""
+        if page not in self.lists:
+            mailings = PageMailings(secret=secrets.token_hex())
+            self.lists[page] = MailingList(StatusPage(name=page), mailings, is_missing=True)
+        return self.lists[page]
 
     def subscribers(self) -> Iterator[Subscription]:
         """Yield the confirmed subscriptions of all pages."""
@@ -143,12 +162,21 @@ class SubscriptionRegistry:
                 await self.save_mailings(mailing_list)
 
     async def forget_expired(self, now: float) -> None:
-        """Delete the subscriptions that were cancelled, or never confirmed."""
+        """Delete the subscriptions that were cancelled or never confirmed, or whose page has long been missing."""
+        await self._note_missing_pages(now)
         for token in list(self.by_token):
             subscription = self.by_token[token]
-            if subscription.has_expired(now):
+            if subscription.has_expired(now) or self.lists[subscription.page].has_expired(now):
                 self._unindex(subscription)
                 await self._database.run(self._database.delete_subscriber, token)
+
+    async def _note_missing_pages(self, now: float) -> None:
+        """Store which pages have gone missing, and which are back."""
+        for mailing_list in self.lists.values():
+            was_missing = mailing_list.mailings.missing_since is not None
+            if mailing_list.is_missing != was_missing:
+                mailing_list.mailings.missing_since = now if mailing_list.is_missing else None
+                await self.save_mailings(mailing_list)
 
     async def save(self, subscription: Subscription) -> None:
         """Store a changed subscription, unless it was forgotten while its mail was under way."""

@@ -80,7 +80,7 @@ class SubscriptionsApi:
 
     def _open_list(self, page: str) -> MailingList:
         mailing_list = self._subscribers.lists.get(page)
-        if mailing_list is None or not self._config.takes_subscribers(mailing_list.page):
+        if mailing_list is None or mailing_list.is_missing or not self._config.takes_subscribers(mailing_list.page):
             raise RequestRejected(404, "unknown_page", "no status page of that name takes subscribers")
         if mailing_list.page.has_ended_by(self._clock()):
             raise RequestRejected(404, "unknown_page", "the contract has ended, so its page takes no subscribers")

@@ -49,7 +49,7 @@ class PageWatcher:
 
     def _is_due(self, mailing_list: MailingList) -> bool:
         page = mailing_list.page
-        if not mailing_list.subscribers or not self._engine.config.takes_subscribers(page):
+        if mailing_list.is_missing or not mailing_list.subscribers or not self._engine.config.takes_subscribers(page):
             return False
         if self._engine.is_replaying:  # an old snapshot lacks the latest updates, which would look retracted
             return False

@@ -95,13 +95,23 @@ async def test_visitors_need_the_read_token_and_addresses_the_operators(tmp_path
     assert (request, listing.status, removal) == expected
 
 
-async def test_pages_and_addresses_are_removed_for_good_even_while_subscriptions_are_off(tmp_path):
-    store_subscribers(tmp_path, 2, "acme")
+async def test_addresses_are_removed_for_good_even_while_subscriptions_are_off(tmp_path):
     removed, kept = store_subscribers(tmp_path, 2, "birch")
     async with installation(tmp_path, Mailbox()) as config:
         reduced = config.model_copy(update={"status_pages": (StatusPage(), BIRCH), "status_url": None})
         async with engine(reduced), client(config) as session:
             assert await post(session, "subscriptions/request", page="birch", address=ANN) == 404
             assert await post(session, "subscribers/remove", address=removed.upper()) == 200
+        async with engine(config):
+            assert await listed(config) == [kept]
+
+
+async def test_a_missing_page_takes_nobody_and_its_subscribers_can_leave_or_wait_for_its_return(tmp_path):
+    removed, kept = store_subscribers(tmp_path, 2, "acme")
+    async with installation(tmp_path, Mailbox()) as config:
+        reduced = config.model_copy(update={"status_pages": (StatusPage(), BIRCH)})
+        async with engine(reduced), client(config) as session:
+            assert await post(session, "subscriptions/request", page="acme", address=ANN) == 404
+            assert await post(session, "subscribers/remove", address=removed) == 200
         async with engine(config):
             assert await listed(config) == [kept]

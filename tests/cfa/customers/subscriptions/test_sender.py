@@ -14,7 +14,7 @@ from cfa.state.database import EngineDatabase
 from fivenines_core.io.handover import wait_for_lull
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.model.time_units import DAY_SECONDS
-from tests.cfa.customers.subscriptions.support import installation, store_subscribers, text_of, token_in
+from tests.cfa.customers.subscriptions.support import BIRCH, installation, store_subscribers, text_of, token_in
 from tests.cfa.mail_server import REFUSALS_OF_SENDER, Mailbox
 from tests.cfa.shell_world import EPOCH
 
@@ -161,6 +161,37 @@ async def test_a_restore_keeps_the_subscribers_but_not_the_queue(rig):
     await rig.publish("one", "two")
     await rig.send()
     assert rig.texts(ANN) == ["two"]
+
+
+async def restart_after(rig, days, config):
+    rig.now += days * DAY_SECONDS
+    rig.config = config
+    await rig.start()
+    await rig.subscribers.forget_expired(rig.now)
+
+
+async def test_a_missing_pages_subscribers_get_no_mail_until_it_is_back(rig):
+    with_page = rig.config
+    await rig.publish("one")
+    await rig.subscribers.request(rig.acme, NEW, rig.now)
+    await restart_after(rig, 0, with_page.model_copy(update={"status_pages": (BIRCH,)}))
+    await rig.send(after=60)
+    assert rig.mailbox.mails == []
+    await rig.subscribers.cancel(rig.subscribers.by_token["acme-0"])
+
+    await restart_after(rig, 0, with_page)
+    await rig.send()
+    assert sorted(rig.mailbox.reached) == [[BOB], [NEW]]
+
+
+async def test_subscribers_are_deleted_once_their_page_has_been_missing_for_thirty_days_on_end(rig):
+    with_page = rig.config
+    without_page = with_page.model_copy(update={"status_pages": (BIRCH,)})
+    for days, config in ((0, without_page), (29, with_page), (5, without_page), (29, without_page)):
+        await restart_after(rig, days, config)
+        assert rig.database.subscriber_count() == 2
+    await rig.subscribers.forget_expired(rig.now + DAY_SECONDS)
+    assert rig.database.subscribers() == []
 
 
 async def test_one_confirmation_a_day_holds_across_leaving_and_a_restart(rig):
