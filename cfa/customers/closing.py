@@ -176,10 +176,11 @@ class Closing:
         """Return the unsent reports that are meant to go by themselves."""
         if self._config.customer_mail_server is None:
             return []
+        never_sent = [contract for contract in self._unsent() if contract.period.end > self._sent.unknown_until]
         # ``send: automatically`` must be set both now and in the period's contract. So turning it off holds back a
         # finished period's reports too, and turning it on sends no old drafts.
         still_automatic = {customer.name for customer in self._config.customers if customer.sla.send == "automatically"}
-        were_automatic = [contract for contract in self._unsent() if contract.customer.sla.send == "automatically"]
+        were_automatic = [contract for contract in never_sent if contract.customer.sla.send == "automatically"]
         return [contract for contract in were_automatic if contract.customer.name in still_automatic]
 
     def _unsent(self) -> list[ContractPeriod]:

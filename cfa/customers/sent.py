@@ -21,6 +21,8 @@ from fivenines_core.wire.api_customers import SentVersion
 
 RULES_VERSION = 2
 """Raise this whenever a new version of fivenines gives past periods other figures. That renews all baselines."""
+UNKNOWN_UNTIL = "statements_unknown_until"
+"""The key of :attr:`SentReports.unknown_until` in the database's ``meta`` table."""
 
 
 class ReportKey(NamedTuple):
@@ -58,6 +60,13 @@ class SentReport(msgspec.Struct, frozen=True):
         """Return a copy with the figures that the present rules give."""
         return replace(self, baseline=baseline, rules=RULES_VERSION)
 
+    def with_cancellation(self, by: str, now: float) -> SentReport:
+        """Return a copy in which each waiting address is also cancelled."""
+        sent = self.sent
+        # An address whose mail was under way at an earlier cancellation is in both lists, and is kept only once.
+        cancelled = (*_without(sent.cancelled, sent.waiting), *sent.waiting)
+        return replace(self, sent=replace(sent, cancelled=cancelled, cancelled_by=by, cancelled_at=now))
+
     @property
     def key(self) -> ReportKey:
         """The name of this version."""
@@ -74,6 +83,8 @@ class SentReports:
         self._unstored: set[ReportKey] = set()
         """Cancellations that have yet to be stored. If a full disk fails the request, repeating it stores them."""
         self.has_work = asyncio.Event()
+        self.unknown_until = 0.0
+        """Reports may have been sent until this time of which there is no record, because a restore has lost it."""
 
     @property
     def storage_problem(self) -> str:
@@ -85,6 +96,7 @@ class SentReports:
         decoder = msgspec.json.Decoder(SentReport)
         reports = map(decoder.decode, await self._database.run(self._database.customer_reports))
         self._reports = {report.key: self._without_cancelled(report) for report in reports}
+        self.unknown_until = await self._database.run(self._database.meta, UNKNOWN_UNTIL)
 
     def get(self, key: ReportKey) -> SentReport | None:
         """Return one record."""
@@ -146,13 +158,7 @@ class SentReports:
 
     async def cancel(self, keys: Collection[ReportKey], by: str, now: float) -> list[SentReport]:
         """Stop the mail of these reports, and return their records. All stop at once, before the first is stored."""
-        reports = []
-        for key in keys:
-            sent = self._reports[key].sent
-            # An address whose mail was under way at an earlier cancellation is in both lists, and is kept only once.
-            cancelled = (*_without(sent.cancelled, sent.waiting), *sent.waiting)
-            sent = replace(sent, cancelled=cancelled, cancelled_by=by, cancelled_at=now)
-            reports.append(self._without_cancelled(replace(self._reports[key], sent=sent)))
+        reports = [self._without_cancelled(self._reports[key].with_cancellation(by, now)) for key in keys]
         self._reports |= {report.key: report for report in reports}
         self._unstored.update(keys)
         for key in list(self._unstored):

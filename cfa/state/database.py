@@ -327,6 +327,10 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         row = self._db.execute("SELECT value FROM meta WHERE key = ?", (key,)).fetchone()
         return 0.0 if row is None else float(row[0])
 
+    def set_meta(self, key: str, value: float) -> None:
+        """Store a value in the ``meta`` table."""
+        self._db.execute("INSERT OR REPLACE INTO meta VALUES (?, ?)", (key, value))
+
     def mark_restored(self, now: float) -> None:
         """Record that this database came from a backup. End all sessions and links: users may have left since.
 

@@ -74,8 +74,7 @@ class FeatureRows:
 
     def reports_sent(self) -> dict[str, int]:
         """Return the number of the last reported period, by :func:`cfa.reports.publishing.mark_keys.mark_key`."""
-        rows = self._db.execute("SELECT key, value FROM meta WHERE key LIKE ?", (f"{REPORT_PREFIX}%",))
-        return {key.removeprefix(REPORT_PREFIX): int(period) for key, period in rows}
+        return report_marks(dict(self._db.execute("SELECT key, value FROM meta")))
 
     def set_report_marks(self, marks: dict[str, int]) -> None:
         """Replace the result of :meth:`reports_sent`. Old keys are deleted last, as new ones are derived from them."""
@@ -116,3 +115,8 @@ class FeatureRows:
             causes=tuple((tick, msgspec.json.decode(body, type=tuple[PossibleCause, ...])) for tick, body in causes),
             reached=0.0 if last_tick_row is None else float(last_tick_row[0]),
         )
+
+
+def report_marks(meta: Mapping[str, float]) -> dict[str, int]:
+    """Return the marks of the scheduled reports among the rows of ``meta``."""
+    return {key.removeprefix(REPORT_PREFIX): int(mark) for key, mark in meta.items() if key.startswith(REPORT_PREFIX)}

@@ -15,6 +15,8 @@ from cfa.state.columns import column_names, key_columns
 from cfa.uptime.record import FailingTime, RecordedOutage
 
 UNREADABLE = (sqlite3.DatabaseError, msgspec.DecodeError, UnicodeDecodeError)
+REPAIRED_AT = "repaired_at"
+"""The key in ``meta`` of the time at which the database last may have lost rows."""
 _BODY_TYPES: dict[str, type] = {
     "incidents": Incident,
     "outbox": Notification,
@@ -43,7 +45,7 @@ def copy_readable_rows(source: sqlite3.Connection, target: sqlite3.Connection) -
         columns = column_names(target, table)
         key = key_columns(target, table)[0]
         insert = f"INSERT OR IGNORE INTO {table} VALUES ({', '.join('?' * len(columns))})"  # noqa: S608 -- our own tables
-        for row in _readable_rows(source, table, columns, key):
+        for row in readable_rows(source, table, columns, key):
             with contextlib.suppress(*UNREADABLE, TypeError):
                 if table in _BODY_TYPES:
                     msgspec.json.decode(row[columns.index("body")], type=_BODY_TYPES[table])
@@ -52,9 +54,10 @@ def copy_readable_rows(source: sqlite3.Connection, target: sqlite3.Connection) -
     # be marked as sent. So the numbers continue from the time in microseconds, which is above all earlier ones.
     target.execute("DELETE FROM sqlite_sequence WHERE name = 'outbox'")
     target.execute("INSERT INTO sqlite_sequence VALUES ('outbox', ?)", (time.time_ns() // 1_000,))
+    target.execute("INSERT OR REPLACE INTO meta VALUES (?, ?)", (REPAIRED_AT, time.time()))
 
 
-def _readable_rows(source: sqlite3.Connection, table: str, columns: list[str], key: str) -> Iterator[tuple[Any, ...]]:
+def readable_rows(source: sqlite3.Connection, table: str, columns: list[str], key: str) -> Iterator[tuple[Any, ...]]:
     """Yield a table's rows key by key. A scan ends at a damaged page, so keys come from both ends and each index."""
     select = f"SELECT {', '.join(columns)} FROM {table}"  # noqa: S608 -- our own tables
     select_keys = f"SELECT {key} FROM {table}"  # noqa: S608 -- our own tables

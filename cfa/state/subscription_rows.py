@@ -29,6 +29,10 @@ class SubscriptionRows:
         """Return the bodies of all subscriptions."""
         return [body for (body,) in self._db.execute("SELECT body FROM subscribers")]
 
+    def subscriber_tokens(self) -> set[str]:
+        """Return the tokens of all subscriptions."""
+        return {token for (token,) in self._db.execute("SELECT token FROM subscribers")}
+
     def save_subscriber(self, token: str, page: str, confirmed_at: float | None, body: bytes) -> None:
         """Add or replace a subscription."""
         self._db.execute("INSERT OR REPLACE INTO subscribers VALUES (?, ?, ?, ?)", (token, page, confirmed_at, body))

@@ -8,18 +8,34 @@ import sqlite3
 import tempfile
 import time
 from collections.abc import Collection, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from cfa.state.database import EngineDatabase
+from cfa.state.former_database import BackedUp, open_former
 from collector.gateway.folder import GatewayFolder
 from collector.ledger.journal import FILE_NAME as LEDGER_JOURNAL
+from fivenines.backup.keep_records import hold_back_unknown, keep_records
+from fivenines.backup.keep_tokens import keep_replaced_secrets, keep_revoked_locations
+from fivenines.backup.kept import Kept, Subject
 from fivenines.backup.layout import SET_ASIDE_PREFIX, Layout
-from fivenines.backup.manifest import CANARY, COLLECTOR, ENGINE, GATEWAY, HISTORY, MAIN_CONTENTS, STATE, BackupError
+from fivenines.backup.manifest import (
+    CANARY,
+    COLLECTOR,
+    ENGINE,
+    GATEWAY,
+    HISTORY,
+    MAIN_CONTENTS,
+    SECRETS,
+    STATE,
+    BackupError,
+)
 from fivenines.backup.naming import timestamp
 from fivenines.backup.scratch import require_space
 from fivenines_core.io.default_paths import ENGINE_DATABASE
 from fivenines_core.io.durable_files import make_folder, sync_folder
+
+_NEED_DATABASE = [subject for subject in Subject if subject != Subject.REVOKED_LOCATIONS]
 
 
 class PartlyRestored(BackupError):
@@ -30,13 +46,16 @@ class PartlyRestored(BackupError):
 class Restored:
     """The result of a restore. ``set_aside`` is the folder to which the former state was moved, if there was any.
 
-    The users and the status pages' subscribers are those in the backup. ``notes`` are warnings for the operator.
+    The users and the status pages' subscribers are those that are back. ``cancelled_count`` is the number of statements
+    whose waiting mail was cancelled. ``notes`` are warnings for the operator.
     """
 
-    set_aside: Path | None
-    roles_by_user: dict[str, str]
-    subscriber_count: int
-    notes: list[str]
+    kept: Kept
+    roles_by_user: dict[str, str] = field(default_factory=dict)
+    subscriber_count: int = 0
+    cancelled_count: int = 0
+    set_aside: Path | None = None
+    notes: list[str] = field(default_factory=list)
 
 
 @contextlib.contextmanager
@@ -58,8 +77,8 @@ def stopped(layout: Layout) -> Iterator[None]:
         yield
 
 
-def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
-    """Move the unpacked sections into their folders.
+def restore_state(unpacked: Path, layout: Layout, taken_at: float, *, force: bool) -> Restored:
+    """Move the sections of a backup that was taken at ``taken_at`` into their folders.
 
     Existing state needs ``force``, and is then moved to a folder of its own. Everything that can be checked is checked
     before the first move, so after any error but :class:`PartlyRestored`, the state is as it was.
@@ -81,7 +100,7 @@ def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
         make_folder(folder, 0o700)
         _require_movable(list((unpacked / section).iterdir()), folder)
     _require_movable([entry for entries in existing.values() for entry in entries], layout.state_dir)
-    roles, subscriber_count = _mark_restored(unpacked)
+    restored = _prepare(unpacked, layout, taken_at)
 
     set_aside = _set_aside(existing, layout.state_dir) if existing else None
     _move_in(unpacked, restored_folders, set_aside)
@@ -95,7 +114,7 @@ def restore_state(unpacked: Path, layout: Layout, *, force: bool) -> Restored:
         _finish(layout)
     except OSError as error:
         notes.append(f"the restored files may not all be on disk, or belong to the state folder's owner: {error}")
-    return Restored(set_aside, roles, subscriber_count, notes)
+    return replace(restored, set_aside=set_aside, notes=notes)
 
 
 def _require_movable(entries: list[Path], target: Path) -> None:
@@ -112,20 +131,34 @@ def _require_movable(entries: list[Path], target: Path) -> None:
         require_space(target, sum(path.lstat().st_size for path in paths))
 
 
-def _mark_restored(unpacked: Path) -> tuple[dict[str, str], int]:
-    """Tell the components that their state is from a backup. Return its users' roles and its number of subscribers."""
+def _prepare(unpacked: Path, layout: Layout, taken_at: float) -> Restored:
+    """Tell the components that their state is from a backup, and add to it what only moves forward."""
     if (unpacked / COLLECTOR).exists():
         # A backup never has the marker that says that the ledger's journal is complete. A journal without it, even an
         # empty one, tells the collector that there was a power cut. It then skips the feed positions that the engine
         # may have read before they were on disk, and records the gap as unobserved.
         (unpacked / COLLECTOR / LEDGER_JOURNAL).touch(0o600)
+    kept = Kept()
+    with kept.attempt(Subject.REVOKED_LOCATIONS):
+        keep_revoked_locations(GatewayFolder(layout.folders[GATEWAY]), GatewayFolder(unpacked / GATEWAY), kept)
     path = unpacked / ENGINE / ENGINE_DATABASE
     if not path.exists():
-        return {}, 0
+        return Restored(kept)
     try:
         with EngineDatabase(path) as database:
+            backed_up = BackedUp(database.signing_key(), database.meta("received_at"), taken_at)
+            with (
+                kept.attempt(*_NEED_DATABASE),
+                open_former(layout.folders[ENGINE] / ENGINE_DATABASE, backed_up) as former,
+            ):
+                # A new installation has other secrets too. Only its database shows that this is the same one.
+                keep_replaced_secrets(layout.folders[SECRETS], unpacked / SECRETS, kept)
+                keep_records(former, database, kept)
+            cancelled_count = hold_back_unknown(database, kept, time.time())
+            database.set_meta(backed_up.meta_key, taken_at)
             database.mark_restored(time.time())
-            return {user.name: user.role for user in database.users()}, database.subscriber_count()
+            roles = {user.name: user.role for user in database.users()}
+            return Restored(kept, roles, database.subscriber_count(), cancelled_count)
     except sqlite3.Error as error:
         raise BackupError(f"{ENGINE_DATABASE} cannot be prepared ({error}), so nothing was restored") from error
 

@@ -5,6 +5,7 @@ The configuration's folder is often read-only: a mounted ConfigMap or Secret, or
 
 import filecmp
 import shutil
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -71,6 +72,13 @@ class ConfigRestore:
         """Undo :meth:`create_missing`."""
         for path in self.created:
             path.resolve().unlink(missing_ok=True)
+
+    def take_back(self, unwanted: Collection[Path]) -> None:
+        """Remove these files again, if :meth:`create_missing` has created them."""
+        targets = {path.resolve() for path in unwanted}
+        for path in [path for path in self.created if path.resolve() in targets]:
+            path.resolve().unlink()
+            self.created.remove(path)
 
     def save_unused(self, writable_folder: Path) -> list[str]:
         """Save a copy of each file that was not put in place, and return a note on each. Never raises ``OSError``."""

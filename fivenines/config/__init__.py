@@ -331,7 +331,7 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
         raise ConfigError(format_error_list(source.problems))
     config = _validate(source)
     register_secrets(Secret(each.url) for each in config.cfa.destinations if each.traits.has_secret_url)
-    config = _with_derived_values(config, source)
+    config = _with_derived_values(config, source, purpose)
     if errors := [*_service_errors(config), *_alert_errors(config), *_latency_errors(config)]:
         raise ConfigError(explain_errors(errors, source.tree, shape_of(Config)))
     config._origin = source.origin(_file_warnings(config, source.tree))
@@ -342,11 +342,11 @@ def parse(text: str, name: str, purpose: Purpose = EVERYTHING) -> Config:
     return config
 
 
-def _with_derived_values(config: Config, source: MergedFiles) -> Config:
+def _with_derived_values(config: Config, source: MergedFiles, purpose: Purpose) -> Config:
     """Add what users do not write. The inventory comes last, because it is built from all the rest."""
     if "unfilled" not in config.model_fields_set:  # a saved configuration has it already
         config = config.model_copy(update={"unfilled": find_unfilled(source.written, config.canary)})
-    if (names := _registered_locations(config)) is not None:
+    if purpose.reads_locations and (names := _registered_locations(config)) is not None:
         config = config.model_copy(update={"joined_locations": names})
     config = config.model_copy(update={"cfa": with_members_of_groups(config.cfa)})
     return with_renames(config).with_inventory()

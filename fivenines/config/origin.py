@@ -25,6 +25,8 @@ class Purpose:
     """The only zone whose canary runs here; None means all of ``canary.zones``."""
     unused: Collection[KeyPath] = ()
     """Parts of the file whose variables are not needed, such as the services that ``fivenines test`` leaves out."""
+    reads_locations: bool = True
+    """False for a restore, which replaces the list of joined locations, and so must work if that is damaged."""
 
 
 EVERYTHING = Purpose()

@@ -96,7 +96,7 @@ def test_drafts_are_announced_a_minute_after_the_first_start():
     async def engine():
         config = next(each_config)
         history = TermsHistory([], config.inventory.renames)
-        sent = SimpleNamespace(without_baseline=list, released=lambda *_: ())
+        sent = SimpleNamespace(without_baseline=list, released=lambda *_: (), unknown_until=0.0)
         rounds.append(announce.await_count)
         await Closing(config, history, None, sent, now, has_news=None).run(announce)
 

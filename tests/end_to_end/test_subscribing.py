@@ -205,7 +205,7 @@ async def test_a_customer_subscribes_gets_an_update_and_its_end_and_unsubscribes
 
 
 @pytest.mark.slow
-async def test_a_restore_brings_subscribers_back_and_warns_of_those_who_had_left(up, company):
+async def test_a_restore_brings_subscribers_back_except_those_who_have_left(up, company):
     stack = await asyncio.to_thread(up, company.folder)
     acme_url = f"{company.status_url}/for/{PAGE}"
     first_response = await post(f"{acme_url}/subscribe", {"address": ANN})
@@ -223,10 +223,11 @@ async def test_a_restore_brings_subscribers_back_and_warns_of_those_who_had_left
     await asyncio.to_thread(stack.stop, signal.SIGTERM)
 
     output = company.run("restore", "backup.tar", "--force")
-    assert "Subscribers brought back: 2. They may include addresses that have unsubscribed since the backup." in output
+    assert "Subscriptions that stay ended: 1.\nSubscribers brought back: 1.\n" in output
+    assert "may include" not in output
     assert "acme.example" not in output
     await asyncio.to_thread(up, company.folder)
-    assert company.subscribers("--page", PAGE) == [(PAGE, ANN)]
+    assert company.subscribers("--page", PAGE) == []
     await post(one_click_url, {"List-Unsubscribe": "One-Click"})
     _heading, row = company.run("subscribers", "list").splitlines()
     assert row.split()[:2] == ["/status", BOB]

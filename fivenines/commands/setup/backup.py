@@ -4,6 +4,7 @@ import contextlib
 import os
 import tempfile
 from collections.abc import Iterator
+from dataclasses import asdict, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated, Any
@@ -19,6 +20,7 @@ from fivenines.backup.restore_config import ConfigRestore
 from fivenines.backup.scratch import format_size, scratch_folder
 from fivenines.backup.storage import Storage, find_newest, open_storage, split_location
 from fivenines.backup.verify import Verified, unpack_and_verify
+from fivenines.commands.setup import restore_summary
 from fivenines.commands.shared.config_options import StateDirOption
 from fivenines.commands.shared.options import ConfigOption, load_config_or_exit, print_warnings
 from fivenines.commands.shared.output import FINDING, JsonOption, fail, print_json
@@ -96,8 +98,8 @@ def restore(
 ) -> None:
     """Verify a backup and restore it here. fivenines must be stopped.
 
-    From a folder, the newest backup is taken. An existing configuration file is never replaced. Exit status 1 if the
-    archive is damaged.
+    From a folder, the newest backup is taken. An existing configuration file is never replaced. What the existing state
+    has revoked or sent stays so. Exit status 1 if the archive is damaged.
 
     Example: fivenines restore /var/backups/fivenines.tar.gz
 
@@ -111,7 +113,7 @@ def restore(
     lines = [f"Restored {address} to {layout.state_dir}: {_contents(verified)}."]
     if restored.set_aside:
         lines.append(f"The former state is in {restored.set_aside}; delete it once all is well.")
-    lines += _people_brought_back(restored)
+    lines += restore_summary.summary(restored)
     given = {"--config": config, "--state-dir": state_dir, "--listen": _former_listen_option(layout)}
     options = "".join(f" {name} {value}" for name, value in given.items() if value)
     if layout.run_by_up:
@@ -122,6 +124,8 @@ def restore(
     result["notes"] = notes
     result["users"] = [{"name": user, "role": role} for user, role in restored.roles_by_user.items()]
     result["subscribers"] = restored.subscriber_count
+    result["kept"] = asdict(restored.kept)
+    result["cancelled_statements"] = restored.cancelled_count
     _report(result, lines, as_json=as_json)
 
 
@@ -138,11 +142,15 @@ def _restore(
     try:
         files.create_missing()
         # Variables that this machine lacks are taken from the values in the backup.
-        purpose = Purpose(needs=(), saved_variables=lambda _state_dir: saved_variables(unpacked / STATE))
-        config = (load(main, purpose) if main.exists() else Config()).with_state_dir(state_dir)
+        purpose = Purpose(
+            needs=(), saved_variables=lambda _state_dir: saved_variables(unpacked / STATE), reads_locations=False
+        )
+        config = load(main, purpose) if main.exists() else Config()
+        if state_dir is not None:  # ``with_state_dir`` would read the locations there
+            config = config.model_copy(update={"state_dir": state_dir})
         layout = find_layout(config, run_by_up=manifest.run_by_up or state_dir is not None)
         with stopped(layout):
-            restored = restore_state(unpacked, layout, force=force)
+            restored = restore_state(unpacked, layout, manifest.created_at, force=force)
     except ConfigError as error:
         lines = ["the configuration cannot be read, so no state was restored; fix it and try again.", str(error)]
         lines += [f"{created} was created from the backup" for created in files.created]
@@ -153,26 +161,14 @@ def _restore(
     except BackupError, OSError:
         files.remove_created()
         raise
-    notes = [*restored.notes, *files.save_unused(layout.state_dir), *_missing_here(config)]
+    if tokens_dir := config.gateway.tokens_dir:  # a token's file would declare its location anew
+        files.take_back([tokens_dir / name for name in restored.kept.revoked_locations])
+    not_kept = restore_summary.not_kept(restored.kept)
+    notes = [*restored.notes, *not_kept, *files.save_unused(layout.state_dir), *_missing_here(config)]
     if main not in files.created:
         # Beside an existing configuration, a file may have been deleted on purpose, such as a revoked token.
         notes += [f"{file} was missing and is back; delete it if you had removed it" for file in files.created]
     return layout, restored, notes
-
-
-def _people_brought_back(restored: Restored) -> Iterator[str]:
-    """Yield what the operator must know about users and subscribers, who may have left since the backup."""
-    if restored.roles_by_user:
-        users = ", ".join(f"{one_line(user)} ({role})" for user, role in restored.roles_by_user.items())
-        yield f"Users brought back: {users}."
-        yield "All sessions and links have ended. Send new links with: fivenines users add NAME"
-        yield "Remove anyone who has left with: fivenines users remove NAME"
-    if restored.subscriber_count:
-        yield (
-            f"Subscribers brought back: {restored.subscriber_count:,}. "
-            "They may include addresses that have unsubscribed since the backup."
-        )
-        yield "Once fivenines runs, remove such an address with: fivenines subscribers remove ADDRESS"
 
 
 def _former_listen_option(layout: Layout) -> ListenAddress | None:
@@ -192,7 +188,7 @@ def _missing_here(config: Config) -> Iterator[str]:
 def _configured(path: Path | None) -> Config | None:
     """Return the configuration here if it is valid; checking or restoring a backup needs none."""
     try:
-        return load(path, _FOR_SCHEDULE)
+        return load(path, replace(_FOR_SCHEDULE, reads_locations=False))
     except ConfigError:
         return None
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from cfa.customers.sent import UNKNOWN_UNTIL
 from cfa.reports.model.period import Period
 from tests.cfa.customers.office import CLOSED_AT, DECEMBER, SETTINGS, office_in
 from tests.cfa.sample_requests import reading
@@ -97,3 +98,13 @@ async def test_a_month_that_has_begun_only_in_the_east_can_be_listed(tmp_path):
         computed = await office.desk.drafts(Period.parse("2027-01"))
         watched = {draft.row.name: draft.row.lines[0].watched_seconds for draft in computed.drafts}
         assert (watched["tokyo"], watched["acme"], watched["york"]) == (8 * 3600, 0, 0)
+
+
+async def test_a_period_whose_report_may_have_been_sent_before_a_restore_waits_for_an_operator(tmp_path):
+    async with office_in(tmp_path, AUTOMATIC) as office:
+        office.database.set_meta(UNKNOWN_UNTIL, CLOSED_AT)
+        office.now = Period.parse("2027-02-03").start
+        await office.start(AUTOMATIC)
+        assert await close(office) == (["2027-01"], {"2026-12": 1})
+        await office.send()
+        assert await close(office) == (["2026-12", "2027-01"], {})
