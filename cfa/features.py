@@ -268,7 +268,7 @@ class Features:
     async def _has_or_had_customers(self) -> bool:
         database = self.database
         has_sent_reports = await database.run(database.has_customer_reports)
-        if self.engine.config.customers or has_sent_reports:
+        if self.terms.with_removed(self.engine.config.customers) or has_sent_reports:
             return True
         # The ticket about unsent reports must close even if the last customer was removed before any was sent.
         return any(incident.is_about_drafts for incident in await database.run(database.open_incidents))

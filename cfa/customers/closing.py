@@ -9,7 +9,7 @@ import asyncio
 import contextlib
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from functools import partial
+from functools import cache, partial
 from math import inf
 from typing import NamedTuple
 
@@ -75,6 +75,8 @@ class Closing:
     ) -> None:
         self._config = config
         self._history = history
+        self._customers = history.with_removed(config.customers)
+        self._inventory_during = cache(partial(history.inventory_during, config.inventory))
         self._desk = desk
         self._sent = sent
         self._clock = clock
@@ -112,7 +114,7 @@ class Closing:
         The desk stores it when it computes the period's drafts. That must happen soon after an upgrade, or an exclusion
         or a late count would become part of the baseline, and the report would not be marked as changed.
         """
-        customers = {customer.name for customer in self._config.customers}
+        customers = {customer.name for customer in self._customers}
         periods = {report.period for report in self._sent.without_baseline() if report.customer in customers}
         for name in sorted(periods, reverse=True):
             await self._desk.drafts(Period.parse(name, self._config.report_zone))
@@ -146,7 +148,8 @@ class Closing:
 
     def _is_final(self, computed: Computed, contract: ContractPeriod) -> bool:
         """Return whether a draft has all counts that had been read. The desk may have kept it from an earlier time."""
-        lacks_counts = computed.unstored.concerns(sources_of(contract, self._config.inventory))
+        inventory = self._inventory_during(contract.period.start, contract.end)
+        lacks_counts = computed.unstored.concerns(sources_of(contract, inventory))
         return final_at(contract) <= computed.at and not lacks_counts
 
     async def _release(self, computed: Computed, contracts: list[ContractPeriod]) -> None:
@@ -181,7 +184,11 @@ class Closing:
         # finished period's reports too, and turning it on sends no old drafts.
         still_automatic = {customer.name for customer in self._config.customers if customer.sla.send == "automatically"}
         were_automatic = [contract for contract in never_sent if contract.customer.sla.send == "automatically"]
-        return [contract for contract in were_automatic if contract.customer.name in still_automatic]
+        return [each for each in were_automatic if each.customer.name in still_automatic and not self._has_left(each)]
+
+    def _has_left(self, contract: ContractPeriod) -> bool:
+        """Return whether a report is of a contract that a removal has ended. An operator decides whether it goes."""
+        return self._history.has_left_since(contract.customer.name, contract.period.start)
 
     def _unsent(self) -> list[ContractPeriod]:
         now = self._clock()
@@ -191,7 +198,7 @@ class Closing:
 
     def _find_finished(self, now: float) -> None:
         zone = self._config.report_zone
-        customers = [customer for customer in self._config.customers if customer.to]
+        customers = [customer for customer in self._customers if customer.to]
         self._finished = {
             (customer.name, contract.period.name): contract
             for customer in customers

@@ -40,14 +40,14 @@ class Desk:
         return computed._replace(drafts=[self._with_state(draft, computed.at) for draft in computed.drafts])
 
     def _with_state(self, draft: Draft, computed_at: float) -> Draft:
-        page = self._pages[draft.row.name]
+        page = self._pages.get(draft.row.name)  # a removed customer has none
         released = self._sent.released(draft.row.name, draft.row.period)
         row = replace(
             draft.row,
             sent=self._sent.versions(draft.row.name, draft.row.period),
             withdrawn=tuple(version for version in released if version.is_withdrawn),
-            page_path=page.path,
-            page_url=self._config.status_page_url(page),
+            page_path=page.path if page else "",
+            page_url=self._config.status_page_url(page) if page else "",
         )
         latest = self._sent.latest(row.name, row.period)
         state = state_of(row, computed_at, latest.baseline if latest else None)

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from math import inf
 from typing import NamedTuple
 
@@ -79,6 +79,7 @@ class Drafts:
         self._database = database
         self._uptime = uptime
         self._history = history
+        self._inventory_during = cache(partial(history.inventory_during, engine.config.inventory))
         self._clock = clock
         self._computations: dict[Period, _Computation] = {}
         self._computing = asyncio.Lock()
@@ -117,7 +118,7 @@ class Drafts:
         """Return whether an operator has acted since a draft, a source has caught up, or late counts have come."""
         if computed.last_action != self._engine.evaluator.triage.applied:
             return True
-        inventory = self._engine.config.inventory
+        inventory = self._inventory_during(contract.period.start, contract.end)
         sources = sources_of(contract, inventory)
         period = (contract.period.start, contract.period.end)
         owed_then = sources_that_owe(computed.progress, inventory, sources, period)

@@ -11,7 +11,7 @@ from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.actions import ON_RECORDED_TIMES, OperatorAction
 from cfa.incidents.exclusions import after_action
 from cfa.incidents.recorded_times import recorded_after
-from cfa.reports.generating.customers import record_needed_from
+from cfa.reports.generating.customers import record_for_contracts
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
 from cfa.reports.model.period import Period
 from cfa.services.live import LiveUptime
@@ -79,7 +79,7 @@ class Computer:
         config = self._engine.config
         first_day = Period.containing(start, "day", config.report_zone)
         async with self._computing:
-            record = await self._uptime.record(record_needed_from(config, first_day))
+            record = await record_for_contracts(config, first_day, self._uptime.record)
             try:
                 encoded: bytes = await run_in_child(
                     job, asked, config, record, self._engine.now(), program="cfa.excluding.jobs"

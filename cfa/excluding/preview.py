@@ -110,8 +110,8 @@ class _Comparison:
         # A combined contract also needs those of its services that the proposal leaves as they are.
         combined = [each.customer for each in contracts if each.customer.is_combined]
         services = self._services.union(name.service for customer in combined for name in customer.covered)
-        ledger = SelectedLedger(self._ledger, self._config.inventory, services)
-        inventory = self._history.config_at(self._config, period.end).inventory
+        inventory = self._history.inventory_during(self._config.inventory, period.start, period.end)
+        ledger = SelectedLedger(self._ledger, inventory, services)
         calculator = UptimeCalculator(inventory, self._record, self._now, await ledger.excluded_times())
         counted_until = min(period.end, ceil(self._now))
         await read_shares(calculator, ledger, period.start, counted_until)
@@ -146,7 +146,7 @@ def _contracts(
     config: CfaConfig, history: TermsHistory, services: frozenset[str], start: float, end: float
 ) -> Iterator[ContractPeriod]:
     """Yield the periods that this time touches, for each customer of the services."""
-    for customer in config.customers:
+    for customer in history.with_removed(config.customers):
         at = start
         while at < end:
             contract = period_at(customer, history, at, config.report_zone)

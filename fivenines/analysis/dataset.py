@@ -14,7 +14,7 @@ from cfa.config import CfaConfig
 from cfa.reports.contracts.periods import periods_for
 from cfa.reports.generating.build import ReportTerms
 from cfa.reports.generating.compute import read_days
-from cfa.reports.generating.customers import CustomerFigures, record_needed_from
+from cfa.reports.generating.customers import CustomerFigures, record_for_contracts
 from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.services.part_reading import read_part_counts
@@ -138,9 +138,9 @@ class Dataset:
         return [(start, end) for start, end in steps_of(*span, every, self.time_zone) if start <= self._clock()]
 
     def _config_during(self, step: Span, calculator: UptimeCalculator) -> CfaConfig:
-        """Return the configuration with the objectives that held at the end of a step."""
-        _, end = step
-        return TermsHistory(calculator.record.terms, calculator.inventory.renames).config_at(self._records.config, end)
+        """Return the configuration with the inventory and the objectives of a step."""
+        history = TermsHistory(calculator.record.terms, calculator.inventory.renames)
+        return history.config_during(self._records.config, *step)
 
     def _month(self, month: str | None) -> Period:
         now = self._clock()
@@ -152,7 +152,9 @@ class Dataset:
     async def _read_figures(self, period: Period) -> CustomerFigures:
         config = self._records.config
         now = self._clock()
-        record = await self._records.read_record(record_needed_from(config, period) - MAX_UNREAD_SECONDS, now)
+        record = await record_for_contracts(
+            config, period, lambda since: self._records.read_record(since - MAX_UNREAD_SECONDS, now)
+        )
         return CustomerFigures(config, record, now)
 
     async def _read_customers(self, period: Period) -> list[CustomerRow]:
@@ -162,8 +164,8 @@ class Dataset:
 
     async def _read_report(self, customer: str, period: Period) -> Report:
         figures = await self._read_figures(period)
-        named = [each for each in figures.config.customers if each.name == customer]
-        contracts = periods_for(named, figures.history, period, figures.now)
+        of_all = periods_for(figures.config.customers, figures.history, period, figures.now)
+        contracts = [each for each in of_all if each.customer.name == customer]
         if not contracts:
             raise ValueError(
                 f"no customer {customer!r} has a contract in {period.name}: customers() lists those who do"
@@ -180,23 +182,25 @@ class Dataset:
         stop = max(first, min(_rounded_up(end), end_of_running_interval))
         # The first interval may hold the late counts of an earlier outage.
         record = await self._records.read_record(first - MAX_UNREAD_SECONDS, now)
+        present = self._records.config.inventory
+        inventory = TermsHistory(record.terms, present.renames).inventory_during(present, start, end)
         async with self._records.open_ledger((first, stop)) as ledger:
-            calculator = UptimeCalculator(self._records.config.inventory, record, now, await ledger.excluded_times())
+            calculator = UptimeCalculator(inventory, record, now, await ledger.excluded_times())
             await read_shares(calculator, ledger, first, stop)
         return calculator
 
     async def _read_parts(self, span: Span, steps: list[Span]) -> dict[float, list[PartUptime]]:
         """Return the figures of the parts in each step, by the step's start."""
         calculator = await self._read_calculator(*span)
-        services = divided_services(calculator.inventory)
         by_start = {}
         async with self._records.open_ledger((interval_of(span[0]), ceil(span[1]))) as ledger:
             for start, end in steps:
                 inventory = self._config_during((start, end), calculator).inventory
-                if inventory != calculator.inventory:  # other objectives held in this step; the counts are reused
+                if inventory != calculator.inventory:  # other settings held in this step; the counts are reused
                     calculator = UptimeCalculator(
                         inventory, calculator.record, calculator.at, await ledger.excluded_times(), calculator.shares
                     )
+                services = divided_services(inventory)
                 counts = await read_part_counts(ledger, calculator, services, start, min(end, calculator.at))
                 by_start[start] = list(part_uptimes(calculator, counts, (start, end)))
         return by_start

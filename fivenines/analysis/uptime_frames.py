@@ -13,6 +13,8 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import Report
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.part_calculator import PartUptime
+from cfa.uptime.past_timelines import timeline_by_end
+from cfa.uptime.terms import TermsHistory
 from fivenines.analysis.frames import PERIOD_FORMATS, typed_frame
 from fivenines_core.model.spans import Span, length
 from fivenines_core.wire.api_customers import CustomerRow
@@ -125,12 +127,13 @@ def uptime_frame(
 ) -> pd.DataFrame:
     """Return a row for each service and step. A service that is not configured has rows only where it was watched."""
     rows = []
+    history = TermsHistory(calculator.record.terms, calculator.inventory.renames)
     for service in calculator.services():
-        timeline = calculator.timeline(service)
+        timeline_at = timeline_by_end(calculator, history, service)
         for (start, end), objective_of in objectives_by_step.items():
             objective = objective_of("service", service)
-            figures = timeline.uptime(start, end, objective)
-            if figures.watched_seconds or service in calculator.inventory.services:
+            figures = timeline_at(end).uptime(start, end, objective)
+            if figures.watched_seconds or calculator.inventory.is_configured(service):
                 rows.append([start, service, objective, *(getattr(figures, name) for name in UPTIME_COLUMNS)])
     columns = {"start": "time", "service": "string", "objective": "float64"} | UPTIME_COLUMNS
     return typed_frame(rows, columns, zone).sort_values(["start", "service"], ignore_index=True)

@@ -27,14 +27,14 @@ def change_warnings(config: Config) -> list[str]:
 
 
 def removed_customers(config: Config, previous: Saved) -> Iterator[str]:
-    """Yield one warning if customers are gone, because last month's credit may still be owed to them."""
+    """Yield one warning if customers are gone, because an incomplete export may have dropped them."""
     removed = [name for name in previous.get("customers", ()) if name not in config.customers]
     if not removed:
         return
     names = list_first(removed, MAX_NAMED)
     yield (
-        f"customers no longer has {names}, so their pages end, and finished months no longer list them; "
-        "keep a customer until the last report is sent"
+        f"customers no longer has {names}, so their contracts and pages end today, and their last reports stay drafts; "
+        "if that is a mistake, add them again within 30 days"
     )
 
 

@@ -164,7 +164,11 @@ class Inventory:
     discovery_teams: frozenset[str] = field(default=frozenset(), compare=False)  # only for warnings about the file
     """The teams that a discovered service may page."""
     removed_services: frozenset[str] = field(default=frozenset(), compare=False)  # only the alarm engine has them
-    """The names that were among the ``services`` once, and no longer are."""
+    """The names that were configured once, and no longer are. The inventory of a period has its own in ``services``."""
+
+    def is_configured(self, name: str) -> bool:
+        """Return whether a name is that of a service which has not been removed."""
+        return name in self.services and name not in self.removed_services
 
     def is_discovered(self, name: str) -> bool:
         """Return whether a service was found in Kubernetes."""

@@ -4,7 +4,7 @@ A period is judged by the terms that are in force at its end. A contract may cha
 moment must still count in exactly one period.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from math import inf
@@ -12,7 +12,8 @@ from math import inf
 from cfa.contracts.counted_time import CountedTime, counted_time
 from cfa.reports.model.period import Period
 from cfa.uptime.terms import TermsHistory
-from fivenines_core.model.contracts import Customer
+from fivenines_core.model.contracts import Customer, Sla
+from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.part import ServiceOrPart, parts_among
 
 # The engine asks for the same few periods for each of a thousand customers, and a page may be waiting meanwhile.
@@ -77,6 +78,12 @@ def is_customer_in(customer: Customer, period: Period) -> bool:
     return period.start < end_of_contract(customer, zone)
 
 
+def customers_in(present: Sequence[Customer], history: TermsHistory, period: Period) -> list[Customer]:
+    """Return the present and removed customers whose contracts cover any of a period."""
+    customers = history.with_removed(present)
+    return [each for each in customers if is_customer_in(history.customer_at(each, period.end), period)]
+
+
 def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -> ContractPeriod:
     """Return the week, month, quarter or year of a customer's contract that contains ``at``.
 
@@ -91,23 +98,38 @@ def period_at(customer: Customer, history: TermsHistory, at: float, zone: str) -
     while earlier.end <= at:
         previous_end = earlier.end
         earlier = _calendar_period(customer, history, previous_end, zone)
-    return ContractPeriod(history.customer_at(customer, period.end), period, previous_end)
+    return ContractPeriod(history.customer_during(customer, previous_end, period.end), period, previous_end)
 
 
 def _calendar_period(customer: Customer, history: TermsHistory, at: float, zone: str) -> Period:
     """Return the contract's whole week, month, quarter or year at a time, even if some of it was settled before."""
-    sla_then = history.customer_at(customer, at).sla
+    sla_then = _sla_for_calendar(customer, history, at, zone)
     by_old_terms = _period_containing(at, sla_then.every, sla_then.time_zone or zone)
     # If the contract has changed its unit or its time zone within that period, the new one applies.
-    sla = history.customer_at(customer, by_old_terms.end).sla
+    sla = _sla_for_calendar(customer, history, by_old_terms.end, zone)
     new_zone = sla.time_zone or zone
     # In a zone further west, the same days begin later. A time before that must not fall back into the previous period.
     start_in_new_zone = _same_days(by_old_terms, new_zone).start
     period = _period_containing(max(at, start_in_new_zone), sla.every, new_zone)
     # After such a move, the hours between the two midnights would be in no period. So this one begins at the old one.
-    earlier_zone = history.customer_at(customer, period.start).sla.time_zone or zone
+    earlier_zone = _sla_for_calendar(customer, history, period.start, zone).time_zone or zone
     start = _same_days(period, earlier_zone).start
     return replace(period, start=start) if start < period.start else period
+
+
+def _sla_for_calendar(customer: Customer, history: TermsHistory, at: float, zone: str) -> Sla:
+    """Return the contract whose unit and time zone apply at a time.
+
+    A move to a zone further west waits for the new midnight if the old one has passed. Otherwise a month that has just
+    finished would go on, and its last hours would take its name.
+    """
+    sla = history.sla_at(customer, at)
+    former_zone = history.sla_at(customer, at - DAY_SECONDS).time_zone or zone
+    new_zone = sla.time_zone or zone
+    if former_zone == new_zone:
+        return sla
+    day = Period.containing(at - 1, "day", former_zone)
+    return history.sla_at(customer, day.start) if at <= day.in_zone(new_zone).start else sla
 
 
 def last_finished(customer: Customer, history: TermsHistory, now: float, zone: str) -> ContractPeriod | None:
@@ -118,26 +140,28 @@ def last_finished(customer: Customer, history: TermsHistory, now: float, zone: s
     return contract if contract.has_begun else None
 
 
-def periods_for(
-    customers: Iterable[Customer], history: TermsHistory, asked: Period, now: float
-) -> list[ContractPeriod]:
-    """Return each customer's own period in which the ``asked`` one ends. So November gives a quarterly contract's Q4."""
+def periods_for(present: Sequence[Customer], history: TermsHistory, asked: Period, now: float) -> list[ContractPeriod]:
+    """Return each customer's own period in which the ``asked`` one ends. So November gives a quarterly contract's Q4.
+
+    Removed customers are among them, up to their last period.
+    """
     periods = []
-    for customer in customers:
-        days = _same_days(asked, history.customer_at(customer, asked.end).sla.time_zone or asked.zone)
+    for customer in history.with_removed(present):
+        sla = _sla_for_calendar(customer, history, asked.end, asked.zone)
+        days = _same_days(asked, sla.time_zone or asked.zone)
         at = max(days.start, min(days.end - 1, now))
         periods.append(period_at(customer, history, at, asked.zone))
     return [each for each in periods if each.has_begun]
 
 
 def contract_of_report(
-    names: Collection[ServiceOrPart], customers: Iterable[Customer], history: TermsHistory, period: Period
+    names: Collection[ServiceOrPart], present: Sequence[Customer], history: TermsHistory, period: Period
 ) -> ContractPeriod | None:
     """Return the terms for a public report of these names, or None if no customer has any of its parts."""
     parts = set(parts_among(names))
     owners = []
-    for customer in customers:
-        at_the_time = history.customer_at(customer, period.end)
+    for customer in history.with_removed(present, since=period.start):
+        at_the_time = history.customer_during(customer, period.start, period.end)
         if parts.intersection((*customer.covered, *at_the_time.covered)):
             owners.append(at_the_time)
     if not owners:

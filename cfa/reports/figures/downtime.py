@@ -35,7 +35,7 @@ def add_uptime(
     """Return the report with the uptime of ``services``. Unconfigured ones are listed only if they were watched."""
     join = _Join(report, calculator)
     lines = [join.uptime(name, objective_of(name)) for name in services]
-    lines = [line for line in lines if line.watched_seconds or line.service in calculator.inventory.services]
+    lines = [line for line in lines if line.watched_seconds or calculator.inventory.is_configured(line.service)]
     lines.sort(key=least_budget_first)
     rows = [row for line in lines for row in join.rows(line.service)]
     recorded_rows = defaultdict(list)
@@ -144,7 +144,7 @@ class _Join:
     def _is_removed(self, service: str) -> bool:
         """Return whether a service is neither configured here, nor checked by a canary with its own configuration."""
         calculator = self._calculator
-        if not calculator.inventory.services or service in calculator.inventory.services:
+        if not calculator.inventory.services or calculator.inventory.is_configured(service):
             return False
         watched = calculator.record.watched.services.get(service)
         # ``watched`` lists (start, end) pairs. If the last one has ended, no results arrive any more.

@@ -12,6 +12,8 @@ from cfa.reports.figures.budget_forecast import forecast_budget
 from cfa.reports.model.period import Period
 from cfa.reports.model.trend_model import BlipCost, ServiceTrend
 from cfa.uptime.calculator import UptimeCalculator
+from cfa.uptime.past_timelines import timeline_by_end
+from cfa.uptime.terms import TermsHistory
 from cfa.uptime.timeline import Uptime
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -36,9 +38,11 @@ _WEEK_FIELDS = (
 )
 
 
-def with_uptime(trend: ServiceTrend, calculator: UptimeCalculator, weeks: Sequence[Period], until: int) -> ServiceTrend:
+def with_uptime(
+    trend: ServiceTrend, calculator: UptimeCalculator, history: TermsHistory, weeks: Sequence[Period], until: int
+) -> ServiceTrend:
     """Add the figures in time. They run up to now, unless ``until`` is the end of a period that is over."""
-    timeline = calculator.timeline(trend.service)
+    timeline_at = timeline_by_end(calculator, history, trend.service)
     objective = trend.objective
     # ``until`` is where the counts end, and ``calculator.at`` is the present. In a running period, ``until`` is the end
     # or the start of the current five minutes. If it is their start and also a midnight, it is taken as the end of a
@@ -48,6 +52,7 @@ def with_uptime(trend: ServiceTrend, calculator: UptimeCalculator, weeks: Sequen
     # The weeks are judged up to ``end``, so a running week is allowed a whole week's downtime. The 30 days end ``now``.
     end = weeks[-1].end if is_current else until
     now = ceil(calculator.at) if is_current else until
+    timeline = timeline_at(end)
     month = timeline.uptime(now - BUDGET_SECONDS, now, objective)
     starts = np.arange(now - BUDGET_SECONDS, now, DAY_SECONDS).tolist()
     days = [timeline.uptime(start, start + DAY_SECONDS, objective) for start in starts]
@@ -61,7 +66,8 @@ def with_uptime(trend: ServiceTrend, calculator: UptimeCalculator, weeks: Sequen
         burned = 1.0 if any(blips) else 0.0
     by_week = []
     for week_trend, week in zip(trend.weeks, weeks, strict=True):
-        figures = timeline.uptime(week.start, min(week.end, end), week_trend.former_objective or objective)
+        week_end = min(week.end, end)
+        figures = timeline_at(week_end).uptime(week.start, week_end, week_trend.former_objective or objective)
         by_week.append(replace(week_trend, **_pick(figures, _WEEK_FIELDS)))
     downtime_blips = None
     if trend.blips is not None:  # it is None if the incidents are not known

@@ -71,13 +71,14 @@ def build_trends(
                 blips=outages.blip_cost(name) if outages else None,
                 response=outages.response_times(name) if outages else None,
                 page_after=outages.advise(monitored) if outages and monitored.checks else None,
-                removed=should_be_configured and name not in inventory.services,
+                removed=should_be_configured and not inventory.is_configured(name),
             )
         )
     if calculator is not None:
         have_uptime = rows.keys() & calculator.services()
         services = [
-            with_uptime(one, calculator, weeks, counts.until) if one.service in have_uptime else one for one in services
+            with_uptime(one, calculator, history, weeks, counts.until) if one.service in have_uptime else one
+            for one in services
         ]
     return Trends(
         start=weeks[0].start,

@@ -23,7 +23,7 @@ import numpy as np
 
 from cfa.config import CfaConfig
 from cfa.reports.contracts.judging import judged_by_contract
-from cfa.reports.contracts.periods import contract_of_report, is_customer_in
+from cfa.reports.contracts.periods import contract_of_report, customers_in
 from cfa.reports.figures.aggregate import IntervalAggregator
 from cfa.reports.figures.groups import group_uptimes
 from cfa.reports.figures.named_parts import add_named_parts
@@ -81,15 +81,15 @@ async def compute_report(
     contract = contract_of_report(audience.covered, config.customers, history, period) if audience.public else None
     if contract:
         period = contract.period  # it may have a time zone of its own
-    config = history.config_at(config, period.end)
+    then = history.config_during(config, period.start, period.end)
     exclusions = await ledger.excluded_times()
-    calculator = UptimeCalculator(config.inventory, record, now, exclusions)
+    calculator = UptimeCalculator(then.inventory, record, now, exclusions)
     report = await _report_of_services(
-        ReportTerms.of(config), period, ledger, incidents, calculator, counters=counters, audience=audience
+        ReportTerms.of(then), period, ledger, incidents, calculator, counters=counters, audience=audience
     )
     # A part's uptime needs the counts of its whole service, which the audience may not be meant to see. A second
     # calculator keeps those counts out of the rest of the report.
-    calculator_of_parts = UptimeCalculator(config.inventory, record, now, exclusions)
+    calculator_of_parts = UptimeCalculator(then.inventory, record, now, exclusions)
     if contract:
         with_uptime = {line.service for line in report.uptime}
         judged = [name for name in audience.covered if isinstance(name, Part) or name.service in with_uptime]
@@ -103,10 +103,10 @@ async def compute_report(
 
     if audience.public:
         return public_report(report, config.supplier)
-    if config.customers and not audience.services:
+    if not audience.services and (of_period := customers_in(config.customers, history, period)):
         at_risk = await CustomerFigures(config, record, now).at_risk(ledger, period)
-        of_period = [history.customer_at(each, period.end) for each in config.customers if is_customer_in(each, period)]
-        customers = (NamedCustomer(each.title, each.services) for each in of_period)
+        at_the_time = (history.customer_during(each, period.start, period.end) for each in of_period)
+        customers = (NamedCustomer(each.title, each.services) for each in at_the_time)
         return replace(report, customers_at_risk=tuple(at_risk), customers=tuple(customers))
     return report
 

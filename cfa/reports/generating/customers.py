@@ -1,14 +1,14 @@
 """Compute the reports of many customers, reading each period's counts only once (shell)."""
 
-from collections.abc import AsyncIterator, Collection, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
-from math import ceil
+from math import ceil, inf
 
 from cfa.config import CfaConfig
 from cfa.contracts.volumes import Volumes
 from cfa.reports.contracts.judging import empty_report, judged_by_contract
 from cfa.reports.contracts.lines import Lines
-from cfa.reports.contracts.periods import ContractPeriod, is_customer_in, period_at, periods_for
+from cfa.reports.contracts.periods import ContractPeriod, customers_in, period_at, periods_for
 from cfa.reports.contracts.rows import customer_row, is_at_risk, worst_first
 from cfa.reports.figures.retention import without_expired
 from cfa.reports.generating.public import public_report
@@ -24,22 +24,38 @@ from cfa.uptime.earlier_record import record_until
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
+from fivenines_core.model.contracts import Sla
 from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_customers import CustomerRow
 from fivenines_core.wire.part import ServiceOrPart, parts_among
 
+type ReadRecord = Callable[[float], Awaitable[UptimeRecord]]
 
-def record_needed_from(config: CfaConfig, period: Period) -> int:
-    """Return the time from which the customers' figures for a period need the record. A contract may be yearly."""
+
+async def record_for_contracts(
+    config: CfaConfig, period: Period, read_record: ReadRecord, since: float = inf
+) -> UptimeRecord:
+    """Read the record that the customers' figures for a period need, and at least that from ``since`` on."""
+    since = min(since, _record_needed_from([customer.sla for customer in config.customers], period))
+    record = await read_record(since)
+    # Only the record knows the contracts of that time. One that has changed or ended since may reach further back.
+    history = TermsHistory(record.terms, config.inventory.renames)
+    customers = customers_in(config.customers, history, period)
+    needed_from = _record_needed_from([history.sla_at(each, period.end) for each in customers], period)
+    return await read_record(needed_from) if needed_from < since else record
+
+
+def _record_needed_from(slas: Sequence[Sla], period: Period) -> int:
+    """Return the time from which the figures of these contracts for a period need the record. One may be yearly."""
     # This is the start of the earliest week, month, quarter or year of any contract that contains the period's start.
     # The keys of ``EXAMPLES`` are all units that a period can have.
-    units = {"month", *(customer.sla.every for customer in config.customers)}
-    zones = {period.zone, *(customer.sla.time_zone or period.zone for customer in config.customers)}
+    units = {"month", *(sla.every for sla in slas)}
+    zones = {period.zone, *(sla.time_zone or period.zone for sla in slas)}
     start = min(
         Period.containing(period.start, unit, zone).start for unit in EXAMPLES if unit in units for zone in zones
     )
     # An outage that began before the period may be long enough to count.
-    return start - ceil(max((each.sla.counting.min_outage_seconds for each in config.customers), default=0))
+    return start - ceil(max((sla.counting.min_outage_seconds for sla in slas), default=0))
 
 
 async def read_lines(
@@ -108,8 +124,9 @@ class CustomerFigures:
         by_period = group_by(contracts, lambda contract: contract.period_to_read)
         exclusions = await ledger.excluded_times()
         record = without_expired(self.record, self.now)
+        history = self.history
         for period, of_period in by_period.items():
-            inventory = self.history.config_at(self.config, period.end).inventory
+            inventory = history.inventory_during(self.config.inventory, period.start, period.end)
             calculator = UptimeCalculator(inventory, record, self.now, exclusions)
             names = {name for contract in of_period for name in contract.customer.covered}
             lines = await read_lines(calculator, ledger, period, names, of_period)
@@ -128,7 +145,7 @@ class CustomerFigures:
         """
         at_the_end = replace(self, record=record_until(self.record, period.end), now=min(self.now, period.end))
         history = at_the_end.history
-        customers = [customer for customer in self.config.customers if is_customer_in(customer, period)]
+        customers = customers_in(self.config.customers, self.history, period)
         contracts = {
             period_at(customer, history, at, self.config.report_zone)
             for customer in customers

@@ -1,12 +1,11 @@
 """Gather what the alarm engine contributes to one report, and compute the report from that and a ledger (shell)."""
 
-from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
 
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.reports.generating.compute import compute_report, incidents_needed_from
-from cfa.reports.generating.customers import record_needed_from
+from cfa.reports.generating.customers import ReadRecord, record_for_contracts
 from cfa.reports.generating.readers import audience_of
 from cfa.reports.generating.stored_incidents import load_incidents
 from cfa.reports.model.audience import Audience
@@ -17,8 +16,6 @@ from cfa.services.ledgers import LedgerSource
 from cfa.state.database import EngineDatabase
 from cfa.uptime.calculator import UptimeRecord
 from fivenines_core.wire.totals import Totals
-
-type ReadRecord = Callable[[float], Awaitable[UptimeRecord]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +54,6 @@ class Order:
 async def with_engine_state(order: Order, database: EngineDatabase, read_record: ReadRecord) -> Order:
     """Add the running engine's incidents and its record of outages."""
     period, since = order.period, incidents_needed_from(order.period, order.now)
-    record = await read_record(min(since, record_needed_from(order.config, period)))
+    record = await record_for_contracts(order.config, period, read_record, since)
     incidents = await load_incidents(database, order.config.inventory, since, period.end, titled_from=period.start)
     return replace(order, incidents=incidents, record=record)

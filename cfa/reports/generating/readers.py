@@ -15,8 +15,8 @@ def audience_of(report: ReportConfig, period: Period, config: CfaConfig, record:
     """Return the readers of one edition. Raise ``ValueError`` for a group or team without services."""
     if report.group is None:
         return Audience(report.title, _named_services(report, config.inventory), report.public)
-    then = TermsHistory(record.terms, config.inventory.renames).config_at(config, period.end)
-    if members := then.inventory.groups().get(report.group):
+    history = TermsHistory(record.terms, config.inventory.renames)
+    if members := history.inventory_during(config.inventory, period.start, period.end).groups().get(report.group):
         return Audience(report.heading, tuple(members))
     # A group that got a new title on Monday morning must still get last week's report.
     if members := config.inventory.groups().get(report.group):

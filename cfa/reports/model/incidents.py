@@ -5,7 +5,7 @@ serves as its latest episode. A *fault* is one of a service's separate failures,
 fails at its own time. :func:`_outages` lists a service's outages, and :func:`_by_fault` splits them into their faults.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from math import inf
 from typing import Self
@@ -153,19 +153,22 @@ class ReportedIncident:
         catalogue: ServiceCatalogue | None = None,
         *,
         titled: bool = True,
+        notified: Callable[[str], bool] | None = None,
     ) -> Self:
         """Summarise an incident with all its episodes.
 
         For many incidents, pass the inventory's ``catalogue``, so that it is not built each time. With ``titled=False``
-        the title stays empty, which halves the time that this takes.
+        the title stays empty, which halves the time that this takes. ``notified`` says whether a service's pages went
+        to any destination at the time. Without it, the inventory's settings apply.
         """
         episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
         page_times = [episode.paged_at for episode in episodes if episode.paged_at is not None]
         spans = tuple((episode.first_failure_at, episode.closed_at) for episode in episodes if outages_in(episode))
         scope_names = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
         inventory = inventory or Inventory()
+        notified = notified or inventory.notifies
         services = (catalogue or ServiceCatalogue(inventory.services)).services_of(incident)
-        if services and not any(map(inventory.notifies, services)):  # its page went to no destination
+        if services and not any(map(notified, services)):  # its page went to no destination
             page_times = []
         notes = [(entry.event, f"{entry.note} ({entry.by})") for entry in incident.timeline if entry.by and entry.note]
         failing = incident.outages()
@@ -207,8 +210,8 @@ class ReportedIncident:
             outages=tuple(
                 each
                 for service in dict.fromkeys(services)
-                for outage in _outages(incident, service, inventory)
-                for each in _by_fault(outage, incident, inventory)
+                for outage in _outages(incident, service, notified)
+                for each in _by_fault(outage, incident, inventory, notified)
             ),
         )
 
@@ -326,7 +329,7 @@ def _cost(service: str, entry: AffectedService | None, *, has_ended: bool) -> Co
     return Cost(service=service, seconds=entry.downtime_seconds, part=worst.name, part_seconds=worst.downtime_seconds)
 
 
-def _outages(incident: Incident, service: str, inventory: Inventory) -> Iterator[Outage]:
+def _outages(incident: Incident, service: str, notified: Callable[[str], bool]) -> Iterator[Outage]:
     """Yield a service's outages. If it had several in one episode, the first has the page and the last the cost."""
     evidence = incident.evidence
     ratio = evidence.failures / evidence.attempts if evidence.attempts and len(incident.affected) <= 1 else None
@@ -342,7 +345,7 @@ def _outages(incident: Incident, service: str, inventory: Inventory) -> Iterator
             # A service ``was_due`` if it was down for long enough to page.
             is_paged = began == spans[0][0] and (own is None or own.was_due)
             paged_at = acknowledged_at = None
-            if is_paged and inventory.notifies(service):
+            if is_paged and notified(service):
                 paged_at, acknowledged_at = _page_times(incident, episode, own.service if own else None)
             is_last = began == spans[-1][0]
             yield Outage(
@@ -364,7 +367,9 @@ def _outages(incident: Incident, service: str, inventory: Inventory) -> Iterator
             )
 
 
-def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Iterator[Outage]:
+def _by_fault(
+    outage: Outage, incident: Incident, inventory: Inventory, notified: Callable[[str], bool]
+) -> Iterator[Outage]:
     """Yield a row for each fault in an outage, or the outage itself if its service had only one in the episode."""
     episode = incident.episodes[outage.episode]
     faults = [fault for fault in episode.faults if fault.service == outage.service]
@@ -383,7 +388,7 @@ def _by_fault(outage: Outage, incident: Incident, inventory: Inventory) -> Itera
         has_joined_page = fault is inside[0] and (outage.paged_at or inf) <= fault.found_at
         ended_before_outage = (ended_at or inf) < (outage.ended_at or inf)
         page = outage.paged_at if has_joined_page else page_time(fault, faults, timeline)
-        if not inventory.notifies(outage.service):
+        if not notified(outage.service):
             page = None
         acknowledgements = (each.at for each in timeline if each.event == "acknowledged" and each.at >= (page or inf))
         yield Outage(

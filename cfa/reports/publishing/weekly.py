@@ -18,8 +18,9 @@ from cfa.config.report import Receiver, ReportConfig
 from cfa.delivery.customer_mail.finishing import finish_before_cancel
 from cfa.delivery.customer_mail.pace import Pace
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.reports.generating.customers import ReadRecord
 from cfa.reports.generating.job_process import ReportFailed, run_in_child
-from cfa.reports.generating.order import Order, ReadRecord, with_engine_state
+from cfa.reports.generating.order import Order, with_engine_state
 from cfa.reports.model.period import Period
 from cfa.reports.publishing.edition import Edition, delete_old_editions, edition_name, read_edition
 from cfa.reports.publishing.mark_keys import mark_key, mark_owner

@@ -89,5 +89,5 @@ def link_lines(rows: Sequence[CustomerRow], console_url: str) -> Iterator[str]:
     for row in rows:
         query = urlencode({"customer": row.name, "period": row.period})
         yield one_line(f"{row.name}: {row.title}")
-        yield f"  page    {row.page_url}"
+        yield f"  page    {row.page_url or 'none, because the customer was removed'}"
         yield f"  report  {console_url.rstrip('/')}/customers/report?{query}"

@@ -12,7 +12,7 @@ import typer
 from msgspec import structs
 
 from cfa.excluding.preview import Proposal, changes_by
-from cfa.reports.generating.customers import record_needed_from
+from cfa.reports.generating.customers import record_for_contracts
 from cfa.reports.model.period import Period
 from fivenines.clients.records import Records
 from fivenines.commands.display.exclusion_preview import preview_text
@@ -82,7 +82,9 @@ async def _changes(records: Records, changed: LedgerExclusion, proposed: Sequenc
     inventory = config.inventory
     now = time.time()
     first_day = Period.containing(changed.start, "day", config.report_zone)
-    record = await records.read_record(record_needed_from(config, first_day) - MAX_UNREAD_SECONDS, now)
+    record = await record_for_contracts(
+        config, first_day, lambda since: records.read_record(since - MAX_UNREAD_SECONDS, now)
+    )
     service = changed.where.get("service") or owner_of(changed.where.get("table", ""))
     proposal = Proposal(
         services=frozenset(map(inventory.renames.name, listed_services(service)) if service else inventory.services),

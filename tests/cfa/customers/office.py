@@ -81,7 +81,7 @@ class Office:
         record = UptimeRecord(
             watched=WatchedTime(
                 watched,
-                dict.fromkeys(self.config.inventory.services, watched),
+                dict.fromkeys([*self.config.inventory.services, *(each.service for each in self.outages)], watched),
                 counted,
                 progress=self.progress,
                 lost=self.lost,
