@@ -137,8 +137,6 @@ class RecordingApi:
             return
         if WholeService(service) in names:
             raise RequestRejected(422, "bad_value", f"{service} includes {name}; name only one of them")
-        if kind == "idle":
-            raise RequestRejected(422, "bad_value", f"a gap is a silence of the whole service; name {service} alone")
         if kind == "vouched":
             raise RequestRejected(422, "bad_value", f"only a whole service can be vouched for; name {service} alone")
         if service not in divided_services(self._inventory) or not name.name:

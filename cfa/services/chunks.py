@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from itertools import pairwise
 
-from cfa.statistics.counting import good_and_bad
+from cfa.statistics.counting import good_and_bad, left_out
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.totals import KINDS, Totals
@@ -27,9 +27,9 @@ def chunk_seconds(inventory: Inventory, kind: str) -> int:
 
 def failing_chunk_seconds(summed: Totals, seconds: int) -> int:
     """Return the longest part of a day for reading the parts' failing intervals, given their sums over some ``seconds``."""
-    # A part fails in no more intervals than it has failed requests. Without errors, even thousands of parts have few.
+    # A part has no more such intervals than failed or left-out requests. Without those, even thousands of parts have few.
     _, failed = good_and_bad(summed)
-    rows = int(failed.clip(max=seconds // INTERVAL_SECONDS).sum())
+    rows = int((failed + left_out(summed)).clip(max=seconds // INTERVAL_SECONDS).sum())
     if rows <= FAILING_ROWS:
         return _part_of_a_day(24)
     rows_per_hour = rows * 3600 / seconds

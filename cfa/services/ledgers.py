@@ -25,8 +25,8 @@ class LedgerSource(Protocol):
         """Return the sums of the intervals that begin in ``[start, end)``.
 
         ``kind`` is one of :data:`~fivenines_core.wire.totals.KINDS`. ``parts`` lets the ledger leave out details of
-        services' parts: ``"failing"`` asks only for their intervals with a failure, and ``"summed"`` for one sum each.
-        Raises ``FeedUnavailable``.
+        services' parts: ``"failing"`` asks only for their intervals with a failure or with only left-out requests,
+        and ``"summed"`` for one sum each. Raises ``FeedUnavailable``.
         """
         ...
 

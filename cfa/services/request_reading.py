@@ -53,7 +53,7 @@ def _chunks(calculator: UptimeCalculator, masks: Collection[Mask], start: int, e
 
 
 async def read_failing_parts(calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int) -> Counted:
-    """Return the intervals in which each part had failures."""
+    """Return the intervals in which each part had failures, or only left-out requests."""
     failing = await ledger.totals("tables", start, end, "failing")
     if not len(failing.key):
         return Counted.without_slots(failing)

@@ -9,7 +9,7 @@ import numpy as np
 
 from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import BAD, Level, Outcome, Source
-from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.counts import LEFT_OUT_COLUMNS, OUTCOMES
 from fivenines_core.wire.totals import TotalKey, Totals
 
 PROCESSED: frozenset[Outcome] = frozenset(
@@ -47,3 +47,8 @@ def good_and_bad(totals: Totals) -> tuple[Ints, Ints]:
         bad += counts
     good = totals.counts[OUTCOMES.index(Outcome.SUCCESS)]
     return good, bad
+
+
+def left_out(totals: Totals) -> Ints:
+    """Return the number of requests in each row that are neither good nor bad, such as those with 403."""
+    return np.asarray(totals.counts[LEFT_OUT_COLUMNS].sum(axis=0))

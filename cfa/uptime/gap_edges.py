@@ -23,12 +23,14 @@ COMPARED_INTERVALS = 3
 class Gaps(NamedTuple):
     """Some gaps. They are shown and recorded with their ``likely`` times, and judged by the ``longest`` possible ones.
 
-    ``left_out`` has those in which requests did arrive, but only such as count neither way.
+    ``left_out`` has those in which requests did arrive, but only such as count neither way. ``refused`` has the
+    times that are only one tenant's gap (:mod:`cfa.uptime.tenant_gaps`), and not its service's.
     """
 
     likely: Sequence[Span] = ()
     longest: Sequence[Span] = ()
     left_out: Sequence[Span] = ()
+    refused: Sequence[Span] = ()
 
     @classmethod
     def united(cls, several: Iterable[Gaps]) -> Gaps:
@@ -42,7 +44,8 @@ class Gaps(NamedTuple):
         was recorded to the minute, would leave the gap's edges behind.
         """
         likely = [piece for piece in intersect(self.likely, times) if piece in self.likely or _has_an_interval(piece)]
-        return Gaps(likely, overlapping(intersect(self.longest, times), likely), self.left_out)
+        longest = overlapping(intersect(self.longest, times), likely)
+        return Gaps(likely, longest, self.left_out, intersect(self.refused, likely))
 
     def longer_than(self, seconds: float) -> list[Span]:
         """Return the likely times of the gaps that may each be longer than this."""

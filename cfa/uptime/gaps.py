@@ -66,7 +66,7 @@ def find_gaps(traffic: Traffic, period: Span, zones: Collection[str], recorded: 
     The service's users may live in any of the time ``zones``. By a wrong one, each change of clocks would give a week of
     gaps, so the zone that explains the most silence is taken.
     """
-    firsts, stops = _runs_of(traffic.requests == 0)
+    firsts, stops = runs_of(traffic.requests == 0)
     start, end = ((at - traffic.start) / INTERVAL_SECONDS for at in period)
     is_inside = (firsts < end) & (stops > start)
     if not is_inside.any():
@@ -171,7 +171,7 @@ class _Clock:
     def _unusual_pieces(self, first: int, stop: int) -> Sequence[Span]:
         """Return those pieces of a silence that lie in the service's usual hours, and are unusual by themselves."""
         pieces: list[Span] = []
-        for since, until in zip(*_runs_of(self._is_usually_in_use[first:stop]), strict=True):
+        for since, until in zip(*runs_of(self._is_usually_in_use[first:stop]), strict=True):
             insert(pieces, first + int(since), first + int(until), max_gap=MIN_NIGHT - 1)
         if not pieces:
             return []
@@ -188,7 +188,7 @@ class _Clock:
         return np.asarray(can_be_judged & weeks.agree & (has_enough_weeks | days.agree))
 
 
-def _runs_of(flags: Array) -> tuple[Array, Array]:
+def runs_of(flags: Array) -> tuple[Array, Array]:
     """Return where each run of true values begins, and where it has ended."""
     changes = np.flatnonzero(np.diff(flags, prepend=False, append=False))
     return changes[0::2], changes[1::2]

@@ -20,7 +20,7 @@ from cfa.uptime.usual_pauses import is_short, is_usual_pause, pauses_among
 from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
-from fivenines_core.wire.part import WholeService
+from fivenines_core.wire.part import Part, WholeService
 from fivenines_core.wire.traffic import EvidenceSource
 
 
@@ -80,6 +80,13 @@ def idle_times(calculator: UptimeCalculator, service: str) -> list[Span]:
     """Return the times that operators have marked as idle, or have vouched for. Neither is a gap."""
     idle = ((each.start, each.end) for each in calculator.recorded_times(WholeService(service), "idle"))
     return union([*idle, *calculator.vouched_times(service)])
+
+
+def with_tenants_gaps(of_service: Gaps, own: Gaps, calculator: UptimeCalculator, tenant: Part) -> Gaps:
+    """Add a tenant's ``own`` gaps to its service's, except where they are the same or are marked as idle."""
+    idle = [(each.start, each.end) for each in calculator.recorded_times(tenant, "idle")]
+    explained = union([*of_service.longest, *idle_times(calculator, tenant.service), *idle])
+    return Gaps.united([of_service, own.within(subtract(own.longest, explained))])
 
 
 def _times_with_lines(calculator: UptimeCalculator, service: str, sources: Sequence[EvidenceSource]) -> list[Span]:

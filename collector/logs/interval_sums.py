@@ -11,6 +11,7 @@ import numpy as np
 
 from collector.ledger.grouping import firsts_of_runs
 from collector.logs.judging import Requests
+from collector.logs.refusal_sums import RefusalSums
 from collector.logs.slot_counts import SlotCounts
 from collector.logs.strays import SILENCE_SECONDS, first_real_start
 from collector.logs.verdicts import COUNTED, Verdict, have_verdict
@@ -57,6 +58,8 @@ class IntervalSums:
     def __init__(self) -> None:
         self.first_at = inf
         self.last_at = -inf
+        self.refusals = RefusalSums()
+        """The requests that were refused with 4xx. They need the names of their parts, so :meth:`add` leaves them out."""
         self._beginnings: set[float] = set()
         """The times of the requests that may be the first after a long silence.
 

@@ -156,8 +156,11 @@ class Judge:
         """Return each line's tenant if the settings cut it out of the path, as in ``/t/acme``, and otherwise None."""
         if self._settings.part != PATH or not self._settings.part_pattern:
             return None
-        paths = lines.columns[PATH]
-        return Column(list(map(self._name_within_time, paths.values)), paths.indexes)
+        return self.part_names(lines.columns[PATH])
+
+    def part_names(self, field: Column) -> Column:
+        """Return the part that each line names in the field of the setting ``part``, whether it has a place or not."""
+        return Column(list(map(self._name_within_time, field.values)), field.indexes)
 
     def _verdict_and_status(self, values: tuple[str, ...]) -> tuple[int, int]:
         logged_status, flags, method, *_ = values

@@ -22,7 +22,7 @@ import numpy as np
 from collector.ledger.columns import Table
 from collector.ledger.file import read_ledger_name
 from collector.queries.intervals import IntervalReader, take_small_summaries
-from collector.queries.part_series import START, PartSeries, dated, has_failures, summed_over_time
+from collector.queries.part_series import START, PartSeries, dated, has_failures, has_only_left_out, summed_over_time
 from collector.queries.rollup_file import Revision, RollupFile
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.time_units import HOUR_SECONDS
@@ -108,12 +108,12 @@ class PartRollups:
             yield self._reduce_interval(query.database, start, self.parts.outcomes_by_part)
 
     def _read_failing_parts(self, query: _Query) -> Iterator[Table]:
-        """Yield the parts' dated outcomes, for the intervals in which they have a failure."""
+        """Yield the parts' dated outcomes, for the intervals in which they have a failure, or only left-out requests."""
         yield from self._take_rollups(query, "failing", *_widened_to_hours(query.starts))
         for start, version, counts in chain.from_iterable(
             take_small_summaries(query.database, query.remaining, "tables")
         ):
-            if has_failures(counts).any():
+            if has_failures(counts).any() or has_only_left_out(counts).any():
                 yield dated(self.parts.failing_parts(counts), start, version)
         for start in sorted(query.remaining):
             yield self._reduce_interval(query.database, start, self.parts.failing_parts)

@@ -17,8 +17,8 @@ from collector.ledger.columns import EXCLUDED, FIRST_COUNT, FLAG_BITS, FLAGS, ID
 from collector.ledger.grouping import renumbered
 from fivenines_core.model.part_detail import MAX_SEPARATE_PARTS, small_parts_of
 from fivenines_core.model.resources import is_check
-from fivenines_core.wire.categories import BAD, Source
-from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.categories import BAD, Outcome, Source
+from fivenines_core.wire.counts import LEFT_OUT_COLUMNS, OUTCOMES
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.totals import KINDS, UNSEALED, TotalKey, Totals, key_of, merge_totals
 from fivenines_core.wire.traffic import OTHER
@@ -28,6 +28,8 @@ LARGE_SHARE = 0.02
 NO_PART = 0
 _OUTCOMES = slice(FIRST_COUNT, FIRST_COUNT + len(OUTCOMES))
 _BAD = [_OUTCOMES.start + OUTCOMES.index(outcome) for outcome in BAD]
+_GOOD = _OUTCOMES.start + OUTCOMES.index(Outcome.SUCCESS)
+_LEFT_OUT = [_OUTCOMES.start + column for column in LEFT_OUT_COLUMNS]
 START = -2
 VERSION = -1
 """*Dated* counts may be of several intervals, and have these two further columns."""
@@ -84,9 +86,11 @@ class PartSeries:
         return np.flatnonzero(np.bincount(self._sum_ids["source"][parts]) > MAX_SEPARATE_PARTS)
 
     def failing_parts(self, counts: Table) -> Table:
-        """Return one interval's outcomes by part, for only the parts that have a failure in it."""
+        """Return one interval's outcomes by part, for the parts that have a failure in it, or only left-out requests."""
         parts = self._sum_ids["part"][counts[ID]]
-        return self.outcomes_by_part(counts, where=np.isin(parts, parts[has_failures(counts)]))
+        has_failed = np.isin(parts, parts[has_failures(counts)])
+        is_refused = np.isin(parts, parts[has_only_left_out(counts)]) & ~np.isin(parts, parts[counts[_GOOD] > 0])
+        return self.outcomes_by_part(counts, where=has_failed | is_refused)
 
     def outcomes_by_part(self, counts: Table, *, where: np.ndarray | bool = True) -> Table:
         """Return each part's outcomes, summed over all hosts and zones. ``where`` selects the rows."""
@@ -134,6 +138,11 @@ class PartSeries:
 def has_failures(counts: Table) -> np.ndarray:
     """Return for each row whether any of its requests failed."""
     return np.asarray(counts[_BAD].any(axis=0))
+
+
+def has_only_left_out(counts: Table) -> np.ndarray:
+    """Return for each row whether it has requests that count neither way, such as those with 403, and no success."""
+    return np.asarray(counts[_LEFT_OUT].any(axis=0) & (counts[_GOOD] == 0))
 
 
 def dated(counts: Table, start: int, version: int) -> Table:

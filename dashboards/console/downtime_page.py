@@ -10,7 +10,7 @@ from dashboards.console.engine_client import AlarmEngineClient, NotFound
 from dashboards.console.excluding import line_choices
 from dashboards.console.pages import offset_param, text_param, times_param
 from dashboards.console.rendering import Renderer, View
-from fivenines_core.model.spans import clip
+from fivenines_core.model.spans import clip, union
 from fivenines_core.wire.api_customers import CustomerLine, CustomerList, CustomerRow, MeasuredLine
 from fivenines_core.wire.api_outages import Outages
 
@@ -39,7 +39,7 @@ class DowntimePage:
         )
         # The gaps of both figures are shown. A contract that counts by intervals may have a gap at a time that
         # fivenines' own figure counts as downtime.
-        contract_gaps = clip(line.gaps, shown_time["since"], shown_time["until"])
+        contract_gaps = clip(union([*line.gaps, *line.refused_gaps]), shown_time["since"], shown_time["until"])
         gap_times = [*contract_gaps, *(outages.gaps if outages else ())]
 
         proof = next((each for each in report.proof if each.service == line.service), None)

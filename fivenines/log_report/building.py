@@ -17,11 +17,12 @@ from fivenines.log_report.wording import ACCOUNTING, limits_of_figures, long_sil
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.spans import union
 from fivenines_core.model.time_units import DAY_SECONDS
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.exclusion import LedgerExclusion
-from fivenines_core.wire.interval import BAD_MINUTE_SHARE
+from fivenines_core.wire.interval import BAD_MINUTE_SHARE, interval_of
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.progress import LostTime
 from fivenines_core.wire.series import Series
@@ -50,6 +51,7 @@ class LogLedger:
         series_source = Source.CUSTOMER if source == "clients" else Source.SERVER
         self._kept_share = kept_share
         self._sums = sums
+        self._numbers = {part: number for number, part in enumerate(parts)}
         self._series = [
             Series(
                 source=series_source,
@@ -58,7 +60,7 @@ class LogLedger:
                 operation=OperationClass.CHECK,
                 resource=str(Part(service, part)),
             )
-            for part in parts
+            for part in self._numbers
         ]
         self._keys = {
             kind: tuple(key_of(kind, each) for each in self._series) for kind in ("tables", "cells", "checks")
@@ -68,7 +70,8 @@ class LogLedger:
         """Return the sums of the intervals that begin in ``[start, end)``.
 
         ``kind`` selects how the ledger groups its counts; ``slots`` asks for the slots of intervals with failures.
-        ``parts`` can ask for one sum for each part (``summed``), or only for the rows with failures (``failing``).
+        ``parts`` can ask for one sum for each part (``summed``), or only for the rows with failures or without a success
+        (``failing``). Refused requests serve only to find the gaps of tenants, and are in ``all`` and ``failing``.
         """
         if kind != "slots" and kind not in self._keys:
             return Totals.empty(kind)
@@ -76,21 +79,31 @@ class LogLedger:
         if kind == "slots":
             failing_starts = sums.start[sums.failed > 0]
             return slot_totals(self._sums.slots_of(failing_starts), self._series, kept_share=self._kept_share)
-        if not len(sums.start):
-            return Totals.empty(kind)
-        if parts == "summed":
+        if parts == "summed" and len(sums.start):
             sums = _summed_by_part(sums)
+        # A log has only three outcomes. The others are added last, so that their zeros need not be sorted and summed.
+        rows = np.array([*sums, np.zeros_like(sums.start)])
+        if parts == "all":
+            rows = np.hstack([rows, self._refusals(start, end)])
+        elif parts == "failing":
+            rows = np.hstack([rows[:, sums.failed > 0], _without_a_success(self._refusals(start, end), sums)])
+        return _with_all_outcomes(self._as_totals(kind, rows))
+
+    def _refusals(self, start: float, end: float) -> Ints:
+        """Return the refused requests of the parts that have a number. Any other is a name that a scanner has tried."""
+        refusals = self._sums.refusals.between(max(start, interval_of(self._sums.first_at)), end)
+        rows = [(at, self._numbers[part], 0, 0, count) for at, part, count in refusals if part in self._numbers]
+        return np.array(rows, np.int64).reshape(-1, 5).T
+
+    def _as_totals(self, kind: str, rows: Ints) -> Totals:
+        """Add up some starts, numbers of parts, and good, failed and refused requests."""
+        starts, parts, *counts = rows
         # Only the parts with requests get a key. ``key_of_parts`` maps a part's number to its index in ``keys``.
-        has_requests = np.bincount(sums.part) > 0
+        has_requests = np.bincount(parts) > 0
         key_of_parts = has_requests.cumsum() - 1
         keys = tuple(self._keys[kind][number] for number in np.flatnonzero(has_requests))
-        # A log has only two outcomes. The others are added last, so that their zeros need not be sorted and summed.
-        counts = np.array([sums.good, sums.failed])
-        versions = np.ones_like(sums.start)  # every interval counts as sealed
-        totals = Totals(kind, keys, key=key_of_parts[sums.part], start=sums.start, version=versions, counts=counts)
-        if parts == "failing":
-            totals = totals.take(sums.failed > 0)
-        return _with_all_outcomes(merge_totals([totals]))
+        versions = np.ones_like(starts)  # every interval counts as sealed
+        return merge_totals([Totals(kind, keys, key_of_parts[parts], starts, versions, np.array(counts))])
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:  # noqa: ARG002 -- a ledger's interface
         """Return nothing, since there are no probes."""
@@ -99,6 +112,15 @@ class LogLedger:
     async def excluded_times(self) -> list[LedgerExclusion]:
         """Return nothing, since nobody can have excluded any."""
         return []
+
+
+def _without_a_success(refusals: Ints, sums: Sums) -> Ints:
+    """Return the refusals of those intervals in which their part had no success."""
+    starts, parts, *_ = refusals
+    # A start and a part are packed into one number.
+    part_count = max(parts.max(initial=0), sums.part.max(initial=0)) + 1
+    with_success = (sums.start * part_count + sums.part)[sums.good > 0]
+    return refusals[:, ~np.isin(starts * part_count + parts, with_success)]
 
 
 def _summed_by_part(sums: Sums) -> Sums:
@@ -112,13 +134,14 @@ def _summed_by_part(sums: Sums) -> Sums:
 
 
 def _with_all_outcomes(totals: Totals) -> Totals:
-    """Widen totals whose counts are only the good and the failed requests."""
+    """Widen totals whose counts are only the good, the failed and the refused requests."""
     if not len(totals.start):
         return totals
-    good, failed = totals.counts
+    good, failed, refused = totals.counts
     counts = np.zeros((len(OUTCOMES), len(totals.start)), np.int64)
     counts[OUTCOMES.index(Outcome.SUCCESS)] = good
     counts[OUTCOMES.index(Outcome.SERVER_FAULT)] = failed
+    counts[OUTCOMES.index(Outcome.CUSTOMER_FAULT)] = refused
     return replace(totals, counts=counts)
 
 

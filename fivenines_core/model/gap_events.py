@@ -5,13 +5,14 @@ from statistics import median_high, median_low
 from typing import NamedTuple
 
 from fivenines_core.model.spans import Span
+from fivenines_core.wire.part import parse_part
 
 EDGE_SECONDS = 600
 """The gaps of one event may begin, and may end, this far apart. Each edge is known only to five minutes."""
 
 
 class GapEvent(NamedTuple):
-    """One row of a list of gaps. ``gaps`` has each service's own gap."""
+    """One row of a list of gaps. ``gaps`` has the gap of each service, or of each tenant that has one of its own."""
 
     gaps: dict[str, Span]
 
@@ -19,6 +20,11 @@ class GapEvent(NamedTuple):
     def services(self) -> list[str]:
         """The names of its services, in order."""
         return sorted(self.gaps)
+
+    @property
+    def is_of_tenants(self) -> bool:
+        """True if it has only the gaps of single tenants."""
+        return all(map(parse_part, self.gaps))
 
     @property
     def span(self) -> Span:

@@ -1,15 +1,17 @@
-"""Word a service's gaps the same way in every view (pure)."""
+"""Word the gaps of a service, and those of a single tenant, the same way in every view (pure)."""
 
 import datetime as dt
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Protocol
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model.formatting import duration, join_names, zone_name
-from fivenines_core.model.spans import Span, clip, length, union
-from fivenines_core.wire.part import ServiceOrPart
+from fivenines_core.model.spans import Span, clip, length, subtract, union
+from fivenines_core.wire.part import ServiceOrPart, parse_part
 
 MAX_NAMED = 3
+REFUSED = "requests refused (4xx), and none that succeeded,"
 
 
 class WithGaps(Protocol):
@@ -34,6 +36,27 @@ class GapLine(WithGaps, Protocol):
     @property
     def left_out_gaps(self) -> Sequence[Span]:
         """The gaps in which only left-out requests arrived."""
+
+    @property
+    def refused_gaps(self) -> Sequence[Span]:
+        """The times that are a gap only of this part."""
+
+
+def shared_gaps(line: GapLine) -> list[Span]:
+    """Return those of a line's named gaps that its whole service had."""
+    return subtract(named_gaps(line), line.refused_gaps)
+
+
+def gaps_by_name(lines: Iterable[GapLine]) -> dict[str, list[Span]]:
+    """Return the named gaps of each service and part that has any, under the name for which they are to be recorded.
+
+    The lines of a service's parts share its gaps. Under a part's name are only its own.
+    """
+    gaps: defaultdict[str, set[Span]] = defaultdict(set)
+    for line in lines:
+        gaps[line.about.service].update(shared_gaps(line))
+        gaps[str(line.about)].update(line.refused_gaps)
+    return {name: union(own) for name, own in gaps.items() if own}
 
 
 def left_out_by_service(lines: Iterable[GapLine]) -> dict[str, list[Span]]:
@@ -71,12 +94,27 @@ def what_arrived(had_left_out: Sequence[bool]) -> str:
     return only_left_out if all(had_left_out) else f"no requests, or {only_left_out},"
 
 
+def describe_gaps(name: str, gaps: Sequence[Span], time_zone: str, left_out: Sequence[Span] = ()) -> str:
+    """Return a sentence on an entry of :func:`gaps_by_name`."""
+    return refused_requests(name, gaps, time_zone) if parse_part(name) else no_requests(name, gaps, time_zone, left_out)
+
+
+def refused_requests(subject: str, gaps: Sequence[Span], time_zone: str) -> str:
+    """Return a sentence on the gaps of a single tenant."""
+    return _with_times(f"{subject} had {REFUSED}", "when some usually succeed", gaps, time_zone)
+
+
 def no_requests(subject: str, gaps: Sequence[Span], time_zone: str, left_out: Sequence[Span] = ()) -> str:
-    """Return a sentence on the gaps of a ``subject``, such as a service. Of many gaps, it names the longest."""
-    total = duration(length(gaps))
+    """Return a sentence on the gaps of a ``subject``, such as a service."""
     had_left_out = [bool(clip(left_out, *gap)) for gap in gaps]
     had = f"{subject} had {what_arrived(had_left_out)}"
     usually = "when it usually has some that count" if any(had_left_out) else "when it usually has some"
+    return _with_times(had, usually, gaps, time_zone)
+
+
+def _with_times(had: str, usually: str, gaps: Sequence[Span], time_zone: str) -> str:
+    """Join two clauses and the times of some gaps into a sentence. Of many gaps, it names the longest."""
+    total = duration(length(gaps))
     if len(gaps) == 1:
         return f"{had} for {total}, from {time_range(gaps[0], time_zone)}, {usually}."
     longest = sorted(sorted(gaps, key=lambda gap: -length([gap]))[:MAX_NAMED])

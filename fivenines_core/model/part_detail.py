@@ -13,7 +13,7 @@ PartDetail = Literal["all", "large", "failing", "summed"]
 
 * ``all``: nothing.
 * ``large``: a service with more than ``MAX_SEPARATE_PARTS`` has its small parts added up, under :func:`small_parts_of`.
-* ``failing``: only the parts are needed, in the intervals in which they have a failure.
+* ``failing``: only the parts are needed, in the intervals in which they have a failure, or only left-out requests.
 * ``summed``: only the parts are needed, each with its sum over the whole time.
 
 The last two are for the kind ``tables``.

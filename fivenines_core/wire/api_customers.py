@@ -47,7 +47,7 @@ class MeasuredLine(msgspec.Struct, frozen=True, kw_only=True):
     requests: int | None = None
     """A part's requests in the period."""
     gaps: tuple[tuple[float, float], ...] = ()
-    """The service's gaps, which count as up.
+    """The gaps of the service, and those of the part alone, which count as up.
 
     They are listed only if counting them as downtime could change the verdict or the credit.
     """
@@ -55,6 +55,8 @@ class MeasuredLine(msgspec.Struct, frozen=True, kw_only=True):
     """If the gaps could change neither, those that may each be longer than the allowed downtime. They hold nothing back."""
     left_out_gaps: tuple[tuple[float, float], ...] = ()
     """Those of ``gaps`` or ``long_gaps`` in which requests did arrive, but only left-out ones, such as with 403."""
+    refused_gaps: tuple[tuple[float, float], ...] = ()
+    """The times among ``gaps`` or ``long_gaps`` in which only this part's requests were refused, and none succeeded."""
     uncounted_run: LongRun | None = None
     """The longest run of failures, as a warning under a contract that counts by intervals.
 

@@ -16,6 +16,8 @@ from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.series import Reading, Series
 
 OUTCOMES: tuple[Outcome, ...] = tuple(Outcome)
+LEFT_OUT_COLUMNS = [column for column, outcome in enumerate(OUTCOMES) if outcome.is_excluded]
+"""The places among the ``OUTCOMES`` of those that are neither good nor bad."""
 BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 WIDTH = len(OUTCOMES) + BUCKETS
 OUTCOME_COLUMNS: tuple[str, ...] = tuple(outcome.value for outcome in OUTCOMES)

@@ -66,8 +66,8 @@ class OwnTime(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class RecordBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """The request to record a time for some services or parts. Those in ``own_times`` get another start and end.
 
-    An idle time is for whole services. If it names none, it is for all that count requests. The kind
-    ``vouched`` says that whole services worked in a past time, which is then neither unknown nor a gap.
+    An idle time that names none is for all services that count requests. The kind ``vouched`` says that whole services
+    worked in a past time, which is then neither unknown nor a gap.
     """
 
     by: str

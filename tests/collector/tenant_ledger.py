@@ -22,8 +22,8 @@ REQUESTS_PER_ZONE = {f"shop/t{number}": 50 for number in range(TENANTS)} | {
 }
 
 
-def write_tenants(folder: Path, hour: int = HOUR, of_t7: Outcome = Outcome.SERVER_FAULT) -> None:
-    """Write the ledger. In its third interval, the tenant t7 has the outcome ``of_t7`` in one of two zones."""
+def write_tenants(folder: Path, hour: int = HOUR, of_t7: Outcome = Outcome.SERVER_FAULT, zones=("az1",)) -> None:
+    """Write the ledger. In its third interval, the tenant t7 has the outcome ``of_t7`` in these of two zones."""
     with contextlib.closing(Ledger(folder)) as ledger, ledger.transaction() as database:
         registry = SeriesRegistry(database)
 
@@ -34,7 +34,7 @@ def write_tenants(folder: Path, hour: int = HOUR, of_t7: Outcome = Outcome.SERVE
 
         healthy = dict(row(table, zone, Outcome.SUCCESS) for table in REQUESTS_PER_ZONE for zone in ("az1", "az2"))
         bodies = [packed_rows.pack(healthy)] * 13
-        bodies[2] = packed_rows.pack(healthy | dict([row("shop/t7", "az1", of_t7)]))
+        bodies[2] = packed_rows.pack(healthy | dict(row("shop/t7", zone, of_t7) for zone in zones))
         for number, body in enumerate(bodies):
             start = hour + 300 * number
             database.execute("INSERT INTO sealed VALUES (?, 1, ?, ?, ?, 'first')", (start, start + 900, body, body))

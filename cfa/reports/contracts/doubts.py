@@ -80,6 +80,7 @@ def _with_own_gaps(member: ServiceUptime, gaps: Gaps, combined: ServiceUptime) -
         gaps=tuple(overlapping(gaps.likely, combined.gaps)),
         long_gaps=tuple(overlapping(gaps.likely, combined.long_gaps)),
         left_out_gaps=tuple(overlapping(gaps.left_out, combined.left_out_gaps)),
+        refused_gaps=tuple(overlapping(gaps.refused, combined.refused_gaps)),
     )
 
 

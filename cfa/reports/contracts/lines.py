@@ -1,6 +1,6 @@
 """Give the timeline of any service or part in one period, and its figure under any contract (pure)."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache, partial
 from typing import NamedTuple
 
@@ -17,7 +17,7 @@ from cfa.uptime.gap_edges import Gaps
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_calculator import PartCalculator
-from cfa.uptime.service_gaps import gaps_of, idle_times
+from cfa.uptime.service_gaps import gaps_of, idle_times, with_tenants_gaps
 from cfa.uptime.timeline import Timeline
 from fivenines_core.model.contracts import Counting
 from fivenines_core.model.spans import Span, clip, intersect, length, subtract, union
@@ -46,14 +46,22 @@ class Lines:
     """The services and parts of a period, with all that has been read for them from the ledger.
 
     ``calculator`` has the counts of whole services, and ``counts`` those of their parts. ``volumes`` has all requests
-    of the lines whose contracts count by the hour or by the period. Where a private method takes ``sources``, None
-    means those that count for the service's own uptime.
+    of the lines whose contracts count by the hour or by the period, and ``tenant_gaps`` the gaps of single parts. Where
+    a private method takes ``sources``, None means those that count for the service's own uptime.
     """
 
-    def __init__(self, calculator: UptimeCalculator, counts: PartCounts, volumes: Volumes, period: Period) -> None:
+    def __init__(
+        self,
+        calculator: UptimeCalculator,
+        counts: PartCounts,
+        volumes: Volumes,
+        period: Period,
+        tenant_gaps: Mapping[Part, Gaps] = frozendict(),
+    ) -> None:
         self.calculator = calculator
         self.counts = counts
         self._volumes = volumes
+        self._tenant_gaps = tenant_gaps
         self._span = (period.start, period.end)
         # These are cached, because a thousand customers may share a service.
         self._parts = cache(self._part_calculator)
@@ -101,9 +109,12 @@ class Lines:
         return max((count for number, count in by_source.items() if TRAFFIC_SOURCES[number] in sources), default=None)
 
     def gaps(self, line: ServiceOrPart, contract: ContractPeriod) -> Gaps:
-        """Return the gaps of a line's service, in the time that a contract counts."""
-        sources = tuple(self.sources(line, contract.customer.sla.counting))
-        return self._gaps(line.service, sources=sources).within(contract.time.spans)
+        """Return the gaps of a line's service, and those of a part alone, in the time that a contract counts."""
+        counting = contract.customer.sla.counting
+        gaps = self._gaps(line.service, sources=tuple(self.sources(line, counting)))
+        if isinstance(line, Part) and line in self._tenant_gaps and self.requests(line, counting) is not None:
+            gaps = with_tenants_gaps(gaps, self._tenant_gaps[line], self.calculator, line)
+        return gaps.within(contract.time.spans)
 
     def longest_silence(self, line: ServiceOrPart, contract: ContractPeriod) -> Span | None:
         """Return the longest time that a contract takes to be up, only because the whole service had no requests."""

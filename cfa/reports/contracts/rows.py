@@ -70,6 +70,7 @@ def _measured(line: ServiceUptime) -> MeasuredLine:
         gaps=line.gaps,
         long_gaps=line.long_gaps,
         left_out_gaps=line.left_out_gaps,
+        refused_gaps=line.refused_gaps,
         uncounted_run=line.uncounted_run,
         has_open_run=line.has_open_run,
         most_downtime_seconds=line.most_downtime_seconds,

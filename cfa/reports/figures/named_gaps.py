@@ -19,6 +19,7 @@ def with_named_gaps(line: ServiceUptime, gaps: Gaps, watched: Sequence[Span], *,
         gaps=tuple(decisive),
         long_gaps=tuple(long),
         left_out_gaps=tuple(overlapping(decisive or long, gaps.left_out)),
+        refused_gaps=tuple(overlapping(gaps.refused, decisive or long)),
         possible_gap_seconds=length(gaps.longest) if are_decisive else 0.0,
         unwatched_gap_seconds=length(subtract(decisive, watched)),
     )

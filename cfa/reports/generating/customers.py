@@ -19,6 +19,7 @@ from cfa.reports.model.report import Report
 from cfa.services.ledgers import LedgerSource
 from cfa.services.part_reading import add_part_counts, add_volumes
 from cfa.services.reading import read_shares
+from cfa.services.refusal_reading import read_tenant_gaps
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
 from cfa.uptime.earlier_record import record_until
 from cfa.uptime.ledger.part_counts import PartCounts
@@ -63,11 +64,12 @@ async def read_lines(
     ledger: LedgerSource,
     period: Period,
     names: Collection[ServiceOrPart],
-    contracts: Iterable[ContractPeriod] = (),
+    contracts: Collection[ContractPeriod] = (),
 ) -> Lines:
     """Read a period's counts of these services and parts. ``calculator`` must hold no counts yet.
 
-    Some ``contracts`` need further counts, which :func:`read_volumes` reads.
+    Some ``contracts`` need further counts, which :func:`read_volumes` reads. Only under a contract does a part have
+    gaps of its own.
     """
     inventory = calculator.inventory
     selected = SelectedLedger(ledger, inventory, {name.service for name in names})
@@ -78,7 +80,11 @@ async def read_lines(
     counts = PartCounts(divided, inventory.renames, only=parts)
     if divided:
         await add_part_counts(counts, selected, calculator, period.start, until)
-    return Lines(calculator, counts, await read_volumes(calculator, selected, period, contracts), period)
+    volumes = await read_volumes(calculator, selected, period, contracts)
+    tenant_gaps = await read_tenant_gaps(
+        counts, selected, calculator, parts if contracts else (), (period.start, period.end)
+    )
+    return Lines(calculator, counts, volumes, period, tenant_gaps)
 
 
 async def read_volumes(

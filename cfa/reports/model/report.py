@@ -292,14 +292,15 @@ class ServiceUptime(Uptime):
     uptime_from: tuple[EvidenceSource, ...] = ()
     """Under a contract, the sources that count."""
     gaps: tuple[tuple[float, float], ...] = ()
-    """The service's gaps, if as downtime they could change this verdict or credit, or that of one of the listed parts."""
+    """Its gaps, if as downtime they could change this verdict or credit, or that of one of the listed parts."""
     unwatched_gap_seconds: float = 0.0
     """The time in those gaps that was not watched, as in a pushed log or in a silence of over a week."""
     possible_gap_seconds: float = 0.0
     """The most downtime that those gaps could be."""
     long_gaps: tuple[tuple[float, float], ...] = ()
     left_out_gaps: tuple[tuple[float, float], ...] = ()
-    """``CustomerLine`` explains this and ``long_gaps``."""
+    refused_gaps: tuple[tuple[float, float], ...] = ()
+    """``CustomerLine`` explains this, ``long_gaps`` and ``left_out_gaps``."""
     uncounted_run: LongRun | None = None
     has_open_run: bool = False
     """This and ``uncounted_run`` are set only under a contract. ``CustomerLine`` explains both."""

@@ -242,6 +242,7 @@ TABLES = {
             "possible_gap_seconds",
             "long_gaps_utc",
             "left_out_gaps_utc",
+            "refused_gaps_utc",
             "most_downtime_seconds",
             "unknown",
             "restart_seconds",

@@ -10,12 +10,13 @@ from cfa.reports.model.report import Report, ServiceUptime
 from cfa.reports.rendering import wording
 from cfa.uptime.service_gaps import could_miss
 from cfa.uptime.timeline import Uptime
-from fivenines_core.model.gap_wording import named_gaps, no_requests
+from fivenines_core.model.gap_wording import named_gaps, no_requests, refused_requests, shared_gaps
 from fivenines_core.model.part_wording import common_label, plural_label
 from fivenines_core.model.spans import Span, length, union
 from fivenines_core.wire.part import Part
 
 MAX_SERVICES = 3
+MAX_TENANTS = 3
 
 
 def gaps_in_brief(gaps: Sequence[Span]) -> str:
@@ -79,14 +80,26 @@ def _gaps_of(lines: Iterable[ServiceUptime]) -> list[Span]:
 
 
 def _described(subject: str, lines: Sequence[ServiceUptime], report: Report) -> str:
-    gaps = _gaps_of(lines)
-    left_out = union(gap for line in lines for gap in line.left_out_gaps)
-    sentences = [no_requests(subject, gaps, report.time_zone, left_out), _how_counted(lines, report)]
+    sentences = [*_what_happened(subject, lines, report), _how_counted(lines, report)]
     possible_seconds = max(line.possible_gap_seconds for line in lines)
     # The reader would wonder how a gap that is shorter than the remaining budget could cause a miss.
     if any(could_miss(line, line.possible_gap_seconds) and not could_miss(line, length(line.gaps)) for line in lines):
         sentences.append(f"As downtime, it could count for up to {wording.duration(possible_seconds)}.")
     return " ".join(sentences)
+
+
+def _what_happened(subject: str, lines: Sequence[ServiceUptime], report: Report) -> Iterator[str]:
+    """Yield a sentence on the gaps of whole services, which the ``subject`` names, and one on those of each tenant."""
+    singles = [each for line in lines for each in line.single_lines]
+    if shared := union(gap for line in singles for gap in shared_gaps(line)):
+        left_out = union(gap for line in lines for gap in line.left_out_gaps)
+        yield no_requests(subject, shared, report.time_zone, left_out)
+    refused = [line for line in singles if line.refused_gaps]
+    for line in refused[:MAX_TENANTS]:
+        tenant = line.service if len({each.about.service for each in singles}) > 1 else line.about.name
+        yield refused_requests(tenant, line.refused_gaps, report.time_zone)
+    if more := refused[MAX_TENANTS:]:
+        yield f"The same happened to {len(more):,} more."
 
 
 def _effect(lines: Sequence[ServiceUptime], report: Report) -> str:

@@ -7,13 +7,10 @@ five-minute interval for one *key*, which says what was counted, such as one che
 
 import numpy as np
 
-from cfa.statistics.counting import good_and_bad
+from cfa.statistics.counting import good_and_bad, left_out
 from fivenines_core.wire.arrays import Floats, Ints
-from fivenines_core.wire.categories import Level, Outcome
-from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.categories import Level
 from fivenines_core.wire.totals import Totals
-
-_LEFT_OUT = [OUTCOMES.index(Outcome.CUSTOMER_FAULT), OUTCOMES.index(Outcome.THROTTLED)]
 
 
 def count_grids(totals: Totals, rows: Ints, columns: Ints, height: int) -> tuple[Floats, Floats]:
@@ -38,8 +35,8 @@ def count_grids(totals: Totals, rows: Ints, columns: Ints, height: int) -> tuple
 def left_out_grid(totals: Totals, rows: Ints, columns: Ints, height: int) -> Floats:
     """Return a grid as :func:`count_grids` does, of the requests that are neither good nor bad, such as those with 403."""
     width = int(columns.max()) + 1
-    left_out = totals.counts[_LEFT_OUT].sum(axis=0)
-    return np.bincount(rows * width + columns, left_out, height * width).reshape(height, width).astype(np.float64)
+    requests = left_out(totals)
+    return np.bincount(rows * width + columns, requests, height * width).reshape(height, width).astype(np.float64)
 
 
 def shares_at_quorum(totals: Totals, step: int, probe_seconds: float, quorum: int | None) -> list[tuple[int, float]]:

@@ -1,7 +1,7 @@
 """Keep what the uptime of many parts needs from the ledger, in little memory (pure).
 
-That is each part's sums, and the intervals in which it had failures. Its counts by one source are a *line*, and
-a source is given as a key of ``TRAFFIC_SOURCES``.
+That is each part's sums, and the intervals in which it had failures or only left-out requests. Its counts by one
+source are a *line*, and a source is given as a key of ``TRAFFIC_SOURCES``.
 
 A run of failures is *lasting* if it has enough failures, spread over enough minutes, hours or days
 (:mod:`cfa.uptime.requests.runs`). The time between its failures then counts as downtime too.
@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cfa.statistics.counting import good_and_bad
+from cfa.statistics.counting import good_and_bad, left_out
 from cfa.uptime.ledger.edge_walk import Summed
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES
 from cfa.uptime.ledger.part_successes import ALWAYS, PartSuccesses
@@ -26,6 +26,8 @@ from cfa.uptime.requests.downtime import Array, spans_of
 from cfa.uptime.requests.runs import LASTING_UNITS, failed_slots
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.spans import Span, clip
+from fivenines_core.wire.categories import Outcome
+from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.part import SUM_OF_PARTS, Part
 from fivenines_core.wire.service_points import SOURCES
 from fivenines_core.wire.slots import SLOTS_PER_INTERVAL
@@ -34,6 +36,7 @@ from fivenines_core.wire.traffic import UNSPLIT
 
 _TRAFFIC_SOURCE_OF = {SOURCES[source]: source for source in TRAFFIC_SOURCES}
 _PACKED_SUMS = np.dtype([("starts", "u4"), ("good", "u4"), ("failed", "u4")])
+_PACKED_REFUSALS = np.dtype([("starts", "u4"), ("refused", "u4")])
 _PACKED_SLOTS = np.dtype(
     [("starts", "u4"), ("good", "f4", SLOTS_PER_INTERVAL), ("failed", "f4", SLOTS_PER_INTERVAL), ("is_late", "?")]
 )
@@ -65,6 +68,8 @@ class PartCounts:
         self._first_counted_at = np.zeros(0)
         self._failing: list[bytearray] = []
         """Each line's failing intervals that have no slots, as ``_PACKED_SUMS``. Arrays would take far more memory."""
+        self._refusals: dict[int, bytearray] = defaultdict(bytearray)
+        """By line, the intervals with left-out requests and no success, as ``_PACKED_REFUSALS``."""
         self._slots: list[list[bytes]] = []
         """Each line's intervals with slots, as compressed chunks of ``_PACKED_SLOTS``."""
         self._slots_without_success = np.zeros(0)
@@ -124,6 +129,12 @@ class PartCounts:
             slots = in_order([Slots(rows["starts"].astype(float), rows["good"], rows["failed"], rows["is_late"])])
         return Requests(in_order([sums]), slots, worked=self.successes.possible(line))
 
+    def refusals_of(self, part: Part) -> tuple[Array, Array]:
+        """Return the starts of the intervals in which a source refused a part and saw no success, and their refusals."""
+        lines = self._lines[part.service].get(part.name, {}).values()
+        rows = np.frombuffer(b"".join(self._refusals.get(line, b"") for line in lines), _PACKED_REFUSALS)
+        return rows["starts"].astype(np.int64), rows["refused"].astype(np.int64)
+
     def first_counted_at(self, part: Part) -> float:
         """Return the time of a part's first counts to within a day, or infinity if it has none."""
         lines = self._lines[part.service].get(part.name, {}).values()
@@ -180,6 +191,8 @@ class PartCounts:
         # These two calls give each new key its line.
         self._lines_of(counted.totals)
         self._lines_of(counted.slots)
+        if only is None:  # otherwise they lie far from the period
+            self._add_refusals(counted.totals)
         line_of = self._line_of_key
         if only is not None:
             line_of = {key: line for key, line in line_of.items() if line in only}
@@ -196,6 +209,17 @@ class PartCounts:
         np.add.at(self._slots_without_success, rows.line_of_slots, has_only_failures.sum(axis=1))
         # If an interval without slots has no success, then none of its slots has one.
         np.add.at(self._slots_without_success, rows.line_of_sums[rows.sums.good == 0], SLOTS_PER_INTERVAL)
+
+    def _add_refusals(self, totals: Totals) -> None:
+        totals = totals.take((left_out(totals) > 0) & (totals.counts[OUTCOMES.index(Outcome.SUCCESS)] == 0))
+        if not totals.key.size:
+            return
+        lines = self._lines_of(totals)[totals.key]
+        order = lines.argsort()
+        records = np.rec.fromarrays([totals.start[order], left_out(totals)[order]], _PACKED_REFUSALS).data
+        for line, rows_of_line in rows_by_line(lines[order]):
+            if line != UNUSED:
+                self._refusals[line] += records[rows_of_line]
 
     def add_intervals(self, span: Span, totals: Totals, unknown: Mapping[int, Sequence[Span]]) -> None:
         """Note which of the lines' ``unknown`` times had no success, given all counts of a ``span``."""
@@ -219,17 +243,24 @@ class PartCounts:
             self._slots_without_success = np.pad(self._slots_without_success, (0, new_lines))
         return np.array(lines, np.int64)
 
-    def _line_of(self, key: TotalKey) -> int:
-        """Return a key's line, which is added if it is new, or ``UNUSED`` if its counts are not wanted."""
+    def part_of(self, key: TotalKey) -> Part | None:
+        """Return the part whose requests a key counts, or None if its counts are not wanted."""
         stored = key.part
-        source = _TRAFFIC_SOURCE_OF.get((key.source, key.level))
-        if stored is None or source is None or key.untrusted or key.at_node:
-            return UNUSED
+        if stored is None or (key.source, key.level) not in _TRAFFIC_SOURCE_OF or key.untrusted or key.at_node:
+            return None
         part = self._renames.of(stored)
         # These are no real parts: all requests of an undivided service, and a sum of parts.
         is_a_sum = part.name in (UNSPLIT, SUM_OF_PARTS)
         if is_a_sum or part.service not in self.services or not self.includes(part):
+            return None
+        return part
+
+    def _line_of(self, key: TotalKey) -> int:
+        """Return a key's line, which is added if it is new, or ``UNUSED`` if its counts are not wanted."""
+        part = self.part_of(key)
+        if part is None:
             return UNUSED
+        source = _TRAFFIC_SOURCE_OF[key.source, key.level]
         lines = self._lines[part.service][part.name]
         if source not in lines:
             lines[source] = self.line_count

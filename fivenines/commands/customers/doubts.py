@@ -7,10 +7,9 @@ from fivenines.commands.display.plain_lines import wrapped
 from fivenines.commands.display.recorded_lines import recorded_in_short
 from fivenines.commands.display.run_notes import run_notes
 from fivenines.commands.shared.gap_commands import events_with_commands
-from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines.commands.shared.unknown_commands import unknown_with_commands
 from fivenines_core.model import unknown_events
-from fivenines_core.model.gap_wording import left_out_by_service
+from fivenines_core.model.gap_wording import gaps_by_name, left_out_by_service
 from fivenines_core.wire.api_customers import CustomerList, CustomerRow
 from fivenines_core.wire.progress import UnknownTime
 from fivenines_core.wire.recorded_times import RecordedTime
@@ -24,7 +23,7 @@ def doubt_lines(listed: CustomerList, client: AlarmEngineClient) -> Iterator[str
         yield from wrapped(sentence)
     # What is unread looks like a gap.
     lines = [line for row in rows for line in row.single_lines if line.about.service not in listed.reading_past]
-    yield from events_with_commands(gaps_by_service(lines), left_out_by_service(lines), listed.time_zone)
+    yield from events_with_commands(gaps_by_name(lines), left_out_by_service(lines), listed.time_zone)
     for note in run_notes(rows):
         yield from wrapped(note)
     recorded = client.recorded_between(min(row.start for row in rows), max(row.end for row in rows))

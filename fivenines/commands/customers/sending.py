@@ -18,13 +18,13 @@ from fivenines.commands.shared.confirming import YesOption, confirm_or_exit
 from fivenines.commands.shared.connecting import COMPUTING_TIMEOUT_SECONDS, find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.flag_kinds import Duration, duration_option, names_argument
-from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines.commands.shared.name_checks import suggest_names
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, operator_name
 from fivenines.commands.shared.output import FINDING, fail
 from fivenines.commands.shared.progress import progress_bar, spinner
 from fivenines_core.model.customer_wording import EXPLANATIONS, inexact_figures, silence
 from fivenines_core.model.formatting import plural
+from fivenines_core.model.gap_wording import gaps_by_name
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.wire.api_customers import SENDABLE, CustomerList, CustomerRow, SendBody
 
@@ -128,7 +128,7 @@ def _print_silences(rows: Sequence[CustomerRow], reading_past: Collection[str]) 
 
     A service is left out if it has gaps, which are printed instead, or if its past is still being read.
     """
-    with_gaps = gaps_by_service(line for row in rows for line in row.single_lines)
+    with_gaps = gaps_by_name(line for row in rows for line in row.single_lines)
     by_text = defaultdict(list)
     for row in rows:
         if row.longest_silence and row.longest_silence.service not in (*with_gaps, *reading_past):

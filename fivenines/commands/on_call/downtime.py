@@ -144,7 +144,9 @@ def vouch(
 def idle(
     start: FromOption,
     end: ToOption,
-    services: Annotated[list[str] | None, names_argument("[SERVICE]...", "The services.")] = None,
+    services: Annotated[
+        list[str] | None, names_argument("[SERVICE]...", "The services, or tenants such as api/acme.")
+    ] = None,
     group: GroupOption = None,
     reason: ReasonOption = "",
     own_times: OwnTimeOption = None,

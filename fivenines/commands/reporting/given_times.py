@@ -19,6 +19,7 @@ from fivenines_core.model.part_name import part_name
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.model.unknown_wording import sentences, spans_of
+from fivenines_core.wire.part import parse_part
 from fivenines_core.wire.progress import UnknownTime
 from fivenines_core.wire.recorded_times import RecordedKind
 lazy from fivenines.commands.shared.name_checks import suggest_names
@@ -42,7 +43,7 @@ def read_given_times(options: LogOptions, zone: str) -> list[GivenTime]:
     given += [_read("idle", text, zone) for text in options.idle or ()]
     given += [_read("vouched", text, zone) for text in options.vouch or ()]
     if not options.part and any(each.part for each in given):
-        raise ValueError("--downtime for a tenant needs --part, which says where the logs have the tenant")
+        raise ValueError("a time for a tenant needs --part, which says where the logs have the tenant")
     return list(dict.fromkeys(given))
 
 
@@ -51,7 +52,7 @@ def _read(kind: RecordedKind, text: str, zone: str) -> GivenTime:
     match = _VALUE.fullmatch(text.strip())
     if match is None:
         raise ValueError(f"{flag}: {text!r} needs a start and an end; write it like '2026-12-22 10:15 to 11:40'")
-    if match["part"] and kind != "downtime":
+    if match["part"] and kind == "vouched":
         raise ValueError(f"{flag} is for the whole service; leave out {'for ' + match['part']!r}")
     start, end = read_past_range(
         Time(f"the start of {flag}", match["start"]), Time(f"the end of {flag}", match["end"]), ZoneInfo(zone)
@@ -66,7 +67,7 @@ def require_known_parts(given: Iterable[GivenTime], parts: Collection[str]) -> N
     for each in given:
         if each.part and each.part not in parts:
             raise ValueError(
-                one_line(f"--downtime: the logs have no tenant {each.part!r}. {suggest_names(each.part, parts)}")
+                one_line(f"--{each.kind}: the logs have no tenant {each.part!r}. {suggest_names(each.part, parts)}")
             )
 
 
@@ -79,10 +80,11 @@ def describe_given(given: Iterable[GivenTime], period: Period) -> Iterator[str]:
         yield text if clip([span], period.start, period.end) else f"{text} That is outside {period.name}."
 
 
-def gaps_with_options(service: str, gaps: Sequence[Span], zone: str, left_out: Sequence[Span]) -> Iterator[str]:
-    """Yield the lines that name a log's gaps, each with the option that counts it as downtime."""
-    option = partial(_option, "downtime", zone)
-    return gap_lines(service, gaps, zone, remedy=_REMEDY, words_for=option, most=MAX_LISTED, left_out=left_out)
+def gaps_with_options(name: str, gaps: Sequence[Span], zone: str, left_out: Sequence[Span]) -> Iterator[str]:
+    """Yield the lines that name the gaps of a log or of one tenant, each with the option that counts it as downtime."""
+    part = parse_part(name)
+    option = partial(_option, "downtime", zone, whose=f" for {one_line(part.name)}" if part else "")
+    return gap_lines(name, gaps, zone, remedy=_REMEDY, words_for=option, most=MAX_LISTED, left_out=left_out)
 
 
 def unknown_with_options(service: str, unknown: Sequence[UnknownTime], zone: str) -> Iterator[str]:
@@ -94,6 +96,6 @@ def unknown_with_options(service: str, unknown: Sequence[UnknownTime], zone: str
     yield from longest_times(spans_of(unknown), partial(_option, "vouched", zone), MAX_LISTED)
 
 
-def _option(kind: RecordedKind, zone: str, span: Span) -> str:
+def _option(kind: RecordedKind, zone: str, span: Span, whose: str = "") -> str:
     start, end = (format_time(at, ZoneInfo(zone)) for at in span)
-    return shlex.join([_FLAGS[kind], f"{start} to {end}"])
+    return shlex.join([_FLAGS[kind], f"{start} to {end}{whose}"])

@@ -19,7 +19,6 @@ from cfa.reports.publishing.schedule import period_at
 from fivenines.commands.reporting import log_options, period_options
 from fivenines.commands.shared.flag_kinds import names_option, warn
 from fivenines.commands.shared.gap_commands import events_with_commands
-from fivenines.commands.shared.gap_lines import gaps_by_service
 from fivenines.commands.shared.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
 from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.progress import spinner
@@ -27,7 +26,7 @@ from fivenines.commands.shared.unknown_commands import unknown_with_commands
 from fivenines.commands.shared.writing import writing_to
 from fivenines.config import Config
 from fivenines.config.status_pages import name_problem, part_doubt
-from fivenines_core.model.gap_wording import MAX_NAMED, left_out_by_service, time_range
+from fivenines_core.model.gap_wording import MAX_NAMED, gaps_by_name, left_out_by_service, time_range
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.part_name import counted_form
 from fivenines_core.model.plain_text import one_line
@@ -312,7 +311,7 @@ def _print_doubts_and_records(content: Report) -> None:
     for line in unknown_with_commands(blocking, content.time_zone):
         typer.echo(line, err=True)
     for line in events_with_commands(
-        gaps_by_service(content.single_lines), left_out_by_service(content.single_lines), content.time_zone
+        gaps_by_name(content.single_lines), left_out_by_service(content.single_lines), content.time_zone
     ):
         typer.echo(line, err=True)
     recorded = [row for row in content.downtime if row.kind == "recorded"]

@@ -57,8 +57,9 @@ from fivenines.log_report.tenants import contracts_of_tenants, report_of_tenants
 from fivenines.log_report.terms import WELL_COVERED, covered_share, default_period
 from fivenines_core.model.contracts import Customer, Sla
 from fivenines_core.model.formatting import join_first_names
-from fivenines_core.model.gap_wording import named_gaps
+from fivenines_core.model.gap_wording import gaps_by_name, shared_gaps
 from fivenines_core.model.spans import union
+from fivenines_core.wire.part import parse_part
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX, OTHER
 
 
@@ -187,10 +188,13 @@ def _with_notes(report: Report, reading: LogReading, config: Config, given: Sequ
 def _print_doubts(report: Report, statements: Sequence[Statement]) -> None:
     """Print each gap and each unknown time once, although the customers' statements may have another name for the service."""
     lines = [*report.uptime, *(line for each in statements for line in each.report.single_lines)]
-    gaps = union(gap for line in lines for gap in named_gaps(line))
+    gaps = union(gap for line in lines for gap in shared_gaps(line))
     left_out = union(gap for line in lines for gap in line.left_out_gaps)
     for text in gaps_with_options(lines[-1].about.service, gaps, report.time_zone, left_out):
         typer.echo(text, err=True)
+    for name, own in gaps_by_name(lines).items():
+        if parse_part(name):
+            typer.echo("\n".join(gaps_with_options(name, own, report.time_zone, left_out)), err=True)
     undecided = (line for line in (*report.uptime, *report.parts) if line.uptime_verdict == "not_enough_watched")
     open_lines = (*undecided, *(line for line in lines if line.is_unknown_decisive))
     unknown = list({time for line in open_lines for time in line.unknown})

@@ -10,7 +10,7 @@ from fivenines.commands.shared.gap_lines import MAX_LISTED
 from fivenines.commands.shared.times import format_time
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.gap_events import GapEvent, gap_events
-from fivenines_core.model.gap_wording import no_requests
+from fivenines_core.model.gap_wording import describe_gaps
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import Span, length
 
@@ -21,22 +21,23 @@ _REMEDY = (
 
 
 def events_with_commands(
-    by_service: Mapping[str, Sequence[Span]], left_out: Mapping[str, Sequence[Span]], zone: str, most: int = MAX_LISTED
+    by_name: Mapping[str, Sequence[Span]], left_out: Mapping[str, Sequence[Span]], zone: str, most: int = MAX_LISTED
 ) -> Iterator[str]:
-    """Yield a sentence on each service's gaps, and then the commands for the ``most`` weightiest events, by time.
+    """Yield a sentence on the gaps of each service or tenant, and the commands for the ``most`` weightiest events, by time.
 
     ``left_out`` has the gaps in which only left-out requests arrived.
     """
-    events = gap_events(by_service)
+    events = gap_events(by_name)
     if not events:
         return
-    for service, gaps in by_service.items():
-        yield from wrapped(no_requests(service, gaps, zone, left_out.get(service, ())))
+    for name, gaps in by_name.items():
+        yield from wrapped(describe_gaps(name, gaps, zone, left_out.get(name, ())))
     yield from wrapped(_REMEDY)
     # An outage is shorter than a holiday, but it silences its services at the same moment.
     weightiest = sorted(events, key=lambda event: (-len(event.gaps), -length([event.span])))
     for event in sorted(weightiest[:most], key=lambda event: event.span):
-        yield f"  {downtime_command('record', 'no requests', event, zone)}"
+        reason = "requests refused" if event.is_of_tenants else "no requests"
+        yield f"  {downtime_command('record', reason, event, zone)}"
     if rest := weightiest[most:]:
         yield f"  and {len(rest):,} more, of {duration(length(event.span for event in rest))} in all"
         month = f"{datetime.fromtimestamp(rest[0].span[0], ZoneInfo(zone)):%Y-%m}"

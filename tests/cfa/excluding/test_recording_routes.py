@@ -102,6 +102,13 @@ async def test_it_follows_a_renamed_service(tmp_path):
         assert (await site.rows())["dune"]["lines"][0]["downtime_seconds"] == seconds - 5_100
 
 
+async def test_a_time_can_be_marked_as_idle_for_one_tenant(tmp_path):
+    async with closed_month(tmp_path) as site:
+        assert (await site.engine("POST", PATH, body=body_for(site, "api/acme", kind="idle"))).status == 201
+        (record,) = (await site.call("GET", PATH))["recorded"]
+        assert (record["kind"], record["service"]) == ("idle", "api/acme")
+
+
 async def test_a_wrong_request_is_refused_with_its_cause(tmp_path):
     async with closed_month(tmp_path) as site:
         for body, status, words in (
@@ -112,7 +119,7 @@ async def test_a_wrong_request_is_refused_with_its_cause(tmp_path):
             (body_for(site, "ap"), 404, "no service is called"),
             (body_for(site, "shop/acme"), 404, "no service or part"),
             (body_for(site, "api", "api/acme"), 422, "only one of them"),
-            (body_for(site, "api/acme", kind="idle"), 422, "whole service"),
+            (body_for(site, "shop/acme", kind="idle"), 404, "no service or part"),
             (body_for(site, "api", reason=" "), 422, "give the reason"),
             (body_for(site, "api", end=0), 422, "after the start"),
             (body_for(site, "api", end=site.now() + 3_600), 422, "in the future"),

@@ -96,6 +96,7 @@ class QuietLog:
         columns["verdict"] = np.where(works, Verdict.GOOD, Verdict.FAILED)
         sums = IntervalSums()
         sums.add(Requests(**columns))
+        self.sums = sums
         self.ledger = CountedLedger("api", names, sums)
         self.record = record_of("api", sums)
         self.now = now or max(times) + DAY

@@ -11,6 +11,7 @@ from collector.ledger.exclusion import Exclusion
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import LedgerReader
 from collector.queries.rollup_file import FILE_NAME
+from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.stored_names import stored_value
 from fivenines_core.wire.totals import KINDS
 from tests.collector.tenant_ledger import HOUR, TENANTS, write_tenants
@@ -52,6 +53,15 @@ async def test_the_sums_are_the_same_before_and_after_the_roll_up(reader, start)
     await assert_exact(reader, start)
     await reader.roll_up_parts()
     await assert_exact(reader, start)
+
+
+@pytest.mark.parametrize(("zones", "expected"), [(["az1"], {}), (["az1", "az2"], {"shop/t7": 100})])
+async def test_a_part_with_only_left_out_requests_is_among_the_failing_ones(tmp_path, zones, expected):
+    write_tenants(tmp_path, of_t7=Outcome.CUSTOMER_FAULT, zones=zones)
+    with contextlib.closing(LedgerReader(tmp_path)) as reader:
+        assert requests_by(await reader.totals("tables", HOUR, END, "failing")) == expected
+        await reader.roll_up_parts()
+        assert requests_by(await reader.totals("tables", HOUR, END, "failing")) == expected
 
 
 async def test_only_the_small_parts_of_a_service_with_many_are_added_up(reader):

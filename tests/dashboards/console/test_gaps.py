@@ -72,6 +72,18 @@ async def test_a_long_gap_is_listed_without_a_word_of_credits_and_says_what_arri
     assert "the verdict or credit of" not in page
 
 
+async def test_a_tenants_own_gap_is_recorded_for_that_tenant_alone():
+    own = (GAP[0] + DAY, GAP[1] + DAY)
+    listed = with_lines({"service": "api/acme", "gaps": [GAP, own], "refused_gaps": [own]}, {"gaps": [GAP]})
+    page = await list_page(listed)
+    of_service, of_tenant = page.partition('id="gaps"')[2].partition("</section>")[0].split("<li>")[1:]
+    assert re.search(r"api</bdi> had no requests.*of 2\scustomers", of_service, re.DOTALL)
+    assert re.search(r"api/acme</bdi> had requests refused.*of 1\scustomer\.", of_tenant, re.DOTALL)
+    assert ("api/acme" in of_service, of_tenant.count("api/acme")) == (False, 3)  # the sentence and two buttons
+    warnings = " ".join(sending_warnings(rows_of(listed), "UTC", ()))
+    assert "api/acme had requests refused" in warnings
+
+
 async def test_a_past_that_is_still_being_read_offers_no_gaps():
     page = await list_page(with_lines({"gaps": [GAP]}) | {"reading_past": ["api"]})
     for text in ("Record as downtime…", "in a gap", "usually has some"):

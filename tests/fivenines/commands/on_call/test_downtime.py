@@ -13,7 +13,7 @@ from msgspec import structs
 
 from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.shared.gap_commands import events_with_commands
-from fivenines.commands.shared.gap_lines import gaps_by_service
+from fivenines_core.model.gap_wording import gaps_by_name
 from fivenines_core.wire.part import parse_name
 from tests.cfa.customers.closed_month import DAY, closed_month
 from tests.cfa.excluding.logged_month import LoggedMonth, starting_month
@@ -23,13 +23,21 @@ from tests.fivenines.commands.at_closed_month import run
 NOON = 1_709_553_600
 
 
+def test_a_tenants_own_gap_is_recorded_for_that_tenant():
+    gaps = [(NOON, NOON + 3_600)]
+    by_name = gaps_by_name([SimpleNamespace(about=parse_name("api/acme"), gaps=gaps, refused_gaps=gaps)])
+    text = "\n".join(events_with_commands(by_name, {}, "UTC"))
+    assert text.startswith("api/acme had requests refused (4xx)")
+    assert "fivenines downtime record api/acme --reason 'requests refused'" in text
+
+
 def test_gaps_are_named_once_for_each_service_and_many_are_summed_up():
     gaps = [(NOON + day * DAY, NOON + day * DAY + 600 * (day + 1)) for day in range(5)]
     judged = [
-        SimpleNamespace(about=parse_name(name), gaps=gaps[first:], long_gaps=())
+        SimpleNamespace(about=parse_name(name), gaps=gaps[first:], long_gaps=(), refused_gaps=())
         for name, first in (("api/a", 0), ("api", 2), ("shop", 5))
     ]
-    assert gaps_by_service(judged) == {"api": gaps}
+    assert gaps_by_name(judged) == {"api": gaps}
 
     text = "\n".join(events_with_commands({"api": gaps}, {}, "Europe/Berlin", most=3))
     assert re.findall(r"--from (\S+)", text) == [f"2024-03-0{day}T13:00:00+01:00" for day in (6, 7, 8)]
@@ -120,7 +128,7 @@ async def test_a_mistake_is_pointed_out(tmp_path):
             (f"record api/brich {times} --reason x", "api/brich is no customer's"),
             ("record api --from '1h ago' --to 'in 2d' --reason x", "once it is over"),
             ("record api --from '21 Dec' --to 11:40 --reason x", "write it like"),
-            (f"idle api/acme {times} --reason x --yes", "name api alone"),
+            (f"idle api api/acme {times} --reason x --yes", "only one of them"),
             (f"idle api {times} --reason x --yes", "undo that first"),
             (f"vouch api {times}", "how you know that it worked"),
             (f"vouch api/acme {times} --reason x --yes", "name api alone"),

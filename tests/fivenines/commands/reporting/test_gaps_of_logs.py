@@ -2,13 +2,14 @@
 
 import json
 import re
+from datetime import timedelta
 from functools import cache
 from pathlib import Path
 
 import pytest
 
 from tests.collector.logs.sample_lines import line
-from tests.fivenines.commands.reporting.logged_april import DAY, judged, minutes, quiet, run, table
+from tests.fivenines.commands.reporting.logged_april import APRIL, DAY, judged, minutes, quiet, run, table
 
 pytestmark = pytest.mark.slow
 
@@ -75,6 +76,49 @@ def test_a_gap_in_which_requests_were_refused_says_so():
     assert "no requests" not in messages
 
 
+def refused_lines(host, span=DEAD, **fields):
+    times = (APRIL + timedelta(minutes=minute) for minute in span)
+    return [line(host=host, time=f"{at:%d/%b/%Y:%H:%M:%S %z}", status=404, **fields) for at in times]
+
+
+def only_birch_is_served():
+    return office_log() + [text for minute in DEAD for text in minutes(minute, host="birch", total=1)]
+
+
+def test_a_tenant_that_alone_is_refused_has_a_gap_of_its_own():
+    lines = only_birch_is_served() + refused_lines("acme") + refused_lines("invented")
+    parts, messages = judged(lines, "--part host --format csv,json,html")
+    assert parts == [("acme", "0.0", "met", "0.0"), ("birch", "0.0", "met", "0.0")]
+    assert re.findall("--downtime '(.*?)'", messages) == [f"{TIME} for acme"]
+    assert [bool(each["refused_gaps"]) for each in document("*.json")["uptime"]] == [True, False]
+    (page,) = Path("reports").glob("*.html")
+    assert "acme had requests refused" in page.read_text()
+
+    for kind, seconds in (("downtime", "5100.0"), ("idle", "0.0")):
+        parts, messages = judged(lines, f"--part host --{kind} '{TIME} for acme'")
+        assert [each[:2] for each in parts] == [("acme", seconds), ("birch", "0.0")]
+        assert "refused" not in messages
+
+
+def test_only_the_refused_tenants_statement_tells_of_it():
+    run(only_birch_is_served() + refused_lines("acme"), "--part host --month 2024-04 --format html", more=CUSTOMERS)
+    of_acme, of_birch = (path.read_text() for path in sorted(Path("reports").glob("statements-log/*.html")))
+    assert ("acme had requests refused" in of_acme, "as a whole had" in of_acme) == (True, False)
+    assert ("acme" in of_birch, "refused (4xx)" in of_birch) == (False, False)
+
+
+def test_refusals_are_found_in_a_file_that_is_read_before_the_tenants_successes():
+    Path("access.log.1").write_text("".join(only_birch_is_served()))
+    _, messages = judged(refused_lines("acme"), "access.log.1 --part host")
+    assert "acme had requests refused" in messages
+
+
+@pytest.mark.parametrize(("path", "options"), [("/healthz", ""), ("/old", "--excluded 'path=\"/old\"'")])
+def test_health_checks_and_excluded_requests_are_no_refusals(path, options):
+    _, messages = judged(only_birch_is_served() + refused_lines("acme", path=path), f"--part host {options}")
+    assert "refused" not in messages
+
+
 def test_a_missed_objective_hides_no_long_gap():
     _, messages = run(office_log() + minutes(9 * 60, 30, failed=20), "--month 2024-04 --format json")
     assert "had no requests for 1 h 27 min" in messages
@@ -116,7 +160,7 @@ def test_a_tenants_downtime_is_in_the_report_and_in_their_statement_alone():
         ("--downtime '1h ago to in 1h'", "ends in the future"),
         (f"--downtime '{TIME} for acme'", "needs --part"),
         (f"--part host --downtime '{TIME} for acmee'", "Did you mean acme?"),
-        (f"--part host --idle '{TIME} for acme'", "whole service"),
+        (f"--part host --idle '{TIME} for acmee'", "--idle: the logs have no tenant"),
     ],
 )
 def test_a_wrong_time_is_refused_with_a_remedy(options, message):

@@ -1,0 +1,33 @@
+"""Sum the requests that were refused with 4xx by part and five-minute interval, in whatever order they come (pure)."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+
+import numpy as np
+from numpy.typing import NDArray
+
+from collector.logs.lines.columns import Column
+from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
+
+
+class RefusalSums:
+    """Parts are kept by name. A part gets a number only with a request that counts, which may be in a later file."""
+
+    def __init__(self) -> None:
+        self._by_start: defaultdict[int, Counter[str]] = defaultdict(Counter)
+
+    def add(self, parts: Column, ended_at: NDArray[np.float64]) -> None:
+        """Add some refused requests, given the part and the time of each."""
+        intervals = ended_at.astype(np.int64) // INTERVAL_SECONDS
+        # An interval and a part are packed into one number, so that equal pairs can be counted.
+        cells, counts = np.unique(intervals * len(parts.values) + parts.indexes, return_counts=True)
+        for cell, requests in zip(cells.tolist(), counts.tolist(), strict=True):
+            interval, index = divmod(cell, len(parts.values))
+            self._by_start[interval * INTERVAL_SECONDS][parts.values[index]] += requests
+
+    def between(self, start: float, end: float) -> Iterator[tuple[int, str, int]]:
+        """Yield the start, the part and the requests of the intervals that begin in ``[start, end)``."""
+        for at in range(*whole_intervals(start, end), INTERVAL_SECONDS):
+            if at >= start and at in self._by_start:
+                for part, requests in self._by_start[at].items():
+                    yield at, part, requests
