@@ -51,7 +51,7 @@ def test_left_out_requests_are_noted(known):
 def test_the_gaps_of_several_services_are_united():
     one = Gaps([(100, 700)], [(0, 900)])
     other = Gaps([(600, 1_300)], [(600, 1_500)], [(600, 1_300)])
-    assert Gaps.united([one, other, Gaps()]) == Gaps([(100, 1_300)], [(0, 1_500)], [(600, 1_300)])
+    assert Gaps.united([one, other, Gaps()]) == Gaps([(100, 1_300)], [(0, 1_500)], [(600, 1_300)], [])
     assert Gaps.united([]) == Gaps()
 
 
