@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
     ],
 )
 def test_those_who_have_left_stay_away(
-    fixture: str, table: str, subject: str, expected: object, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    *, fixture: str, table: str, subject: str, expected: object, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     unpack(tmp_path, fixture)
     monkeypatch.chdir(tmp_path / "centre")

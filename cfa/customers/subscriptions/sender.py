@@ -93,9 +93,7 @@ class SubscriptionSender:
         return heapq.nsmallest(count, ready, key=lambda each: (each.done_number, each.retry_at))
 
     def _is_ready(self, subscription: Subscription, now: float) -> bool:
-        if (
-            subscription.page not in self._letters
-        ):  # its page is missing or has no public address, so no link would work
+        if subscription.page not in self._letters:  # its page is missing or has no public address for its links
             return False
         return subscription.retry_at <= now and subscription.token not in self._under_way
 

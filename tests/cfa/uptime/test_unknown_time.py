@@ -43,7 +43,10 @@ BY_MINUTE = "interval: 1m, down_at: 5 %,"
 
 
 class Ledger(CountedLedger):
+    """A ledger without exclusions."""
+
     async def excluded_times(self):
+        """Return none."""
         return []
 
 
@@ -58,9 +61,11 @@ class Month:
     recorded: list = field(default_factory=list)
 
     def spans(self, *kinds):
+        """Return the times that are hidden in one of these ways."""
         return union(span for span, kind in self.hidden.items() if kind in kinds)
 
     def ledger(self):
+        """Return the counts that have arrived."""
         unread = subtract(self.spans("stop", "unreadable", "late"), self.read_back)
         failing = subtract(self.outages, self.spans("lost file"))  # only the other server's successes are left
         rows, readings = [], []
@@ -74,6 +79,7 @@ class Month:
         return Ledger(readings, rows)
 
     def recorder(self, inventory):
+        """Return what the alarm engine has recorded."""
         recorder = UptimeRecorder(inventory)
         recorder.watched.receiving = subtract([(BEGAN, NOW)], self.spans("stop"))
         for since, until in subtract([(BEGAN, NOW)], self.spans("stop", "unreadable")):
@@ -90,6 +96,7 @@ class Month:
         return recorder
 
     async def judged(self, terms):
+        """Return acme's row, and the line of its report."""
         config = configured(terms)
         record = UptimeRecord(watched=self.recorder(config.inventory).watched, recorded_times=self.recorded)
         figures = CustomerFigures(config, record, NOW)

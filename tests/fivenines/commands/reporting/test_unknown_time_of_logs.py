@@ -63,7 +63,8 @@ def test_failures_in_an_unknown_format():
     garbled = ['upstream said "GET /orders HTTP/1.1" 502 at some time\n'] * 3
     lines = [*steady(-60, 9 * DAY), *garbled, *steady(9 * DAY + 60, 31 * DAY)]
     ((start, end),) = (each.split(" to ") for each in open_times(lines))
-    assert "2024-04-09T23:30" < start < "2024-04-10T00:00" and "2024-04-10T01:00" < end < "2024-04-10T01:30"
+    assert "2024-04-09T23:30" < start < "2024-04-10T00:00"
+    assert "2024-04-10T01:00" < end < "2024-04-10T01:30"
 
 
 def test_the_usual_night_at_either_end_is_no_doubt():
