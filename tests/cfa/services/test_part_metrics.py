@@ -7,7 +7,7 @@ from cfa.uptime.part_calculator import PartUptime
 
 def flawless(name):
     figures = {"uptime": 1.0, "uptime_verdict": "met", "downtime_seconds": 0.0, "requests": 5, "failed_requests": 0}
-    return PartUptime(service="shop", label="tenant", part=name, objective=0.999, **figures)
+    return PartUptime(service="shop", label="tenant", part=name, objective=0.999, most_downtime_seconds=60.0, **figures)
 
 
 def exported(lines):
@@ -21,6 +21,7 @@ def test_ten_tenants_are_listed_even_if_none_has_downtime():
         "cfa_service_parts_missed": [0],
         "cfa_worst_part_uptime_ratio": [1] * 10,
         "cfa_worst_part_downtime_seconds": [0] * 10,
+        "cfa_worst_part_most_downtime_seconds": [60] * 10,
         "cfa_worst_part_uptime_verdict": [0] * 10,
     }
 

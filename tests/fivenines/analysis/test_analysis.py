@@ -342,7 +342,8 @@ def test_a_second_process_changes_no_figure(site: Path, live) -> None:
     until = f"{WEEK.local(WEEK.start + 97 * DAY):%Y-%m-%d}"
     printed = json.loads(trends(site / "fivenines.yaml", "--weeks", "30", "--until", until, "--json").stdout)
     weeks = {one["service"]: week for one in printed["services"] for week in one["weeks"] if week["week"] == WEEK.name}
-    assert weeks == {one.service: msgspec.to_builtins(one.weeks[-1]) for one in live[0].trends.services}
+    reported = {one.service: one.weeks[-1] for one in live[0].trends.services}
+    assert weeks == json.loads(msgspec.json.encode(reported))
 
 
 @pytest.mark.slow
