@@ -154,9 +154,22 @@ async def test_a_services_page_names_its_gaps_and_leads_to_them():
 @pytest.mark.slow
 async def test_a_services_page_names_the_time_in_which_a_server_was_not_scraped():
     answers = sample_traffic.few_services()
-    answers["services"][0]["unscraped"] = [GAP]
+    answers["services"][0]["unknown"] = [{"service": "shop", "start": GAP[0], "end": GAP[1], "reason": "unscraped"}]
     (page,) = await pages(answers, "/services/shop")
-    assert not missing(page, "(1 h 25 min) have not all been read. Prometheus could not scrape a server")
+    assert not missing(page, "1 h 25 min of", "is unknown, because Prometheus could not scrape one of its servers")
+
+
+@pytest.mark.slow
+async def test_a_services_page_says_that_owed_time_settles_itself():
+    answers = sample_traffic.few_services()
+    answers["services"][0] |= {
+        "uptime_verdict": "not_enough_watched",
+        "most_downtime_seconds": 5_100,
+        "unknown": [{"service": "shop", "start": GAP[0], "end": GAP[1], "reason": "owed"}],
+    }
+    (page,) = await pages(answers, "/services/shop")
+    assert not missing(page, "its requests have not been read yet", "This settles itself")
+    assert 'id="unknown"' not in page
 
 
 async def test_a_tenants_page_says_who_recorded_an_outage():
