@@ -107,8 +107,8 @@ class UnknownTimes:
                 if has_ended or source not in self._pushed:
                     yield "owed", "", self._unless_lagging([(owed.until, self.at)])
         unwatched = self._unless_lagging(self._unwatched)
-        yield "not_yet_watched", "", unwatched[:1]  # the first has no beginning
-        yield "not_watched", "", unwatched[1:]
+        yield "not_yet_watched", "", [(start, end) for start, end in unwatched if start == -inf]
+        yield "not_watched", "", [(start, end) for start, end in unwatched if start != -inf]
 
     def _unless_lagging(self, spans: Sequence[Span]) -> list[Span]:
         return [(start, end) for start, end in spans if start < self.at - LAG_SECONDS or end < self.at]

@@ -221,7 +221,9 @@ async def test_the_properties_of_a_combined_figure_hold_under_every_recipe(seed)
 
         for name in names:
             alone = asdict(lines.figures(parse_name(name), contract).figure.uptime(*whole)) | {"failed_requests": 0}
-            assert asdict(combined(name).uptime(*whole)) == pytest.approx(alone, abs=0.0011), (recipe, name)
+            together = asdict(combined(name).uptime(*whole))
+            assert together.pop("unknown") == alone.pop("unknown")
+            assert together == pytest.approx(alone, abs=0.0011), (recipe, name)
 
         figure = combined(*names)
         total = figure.uptime(*whole)

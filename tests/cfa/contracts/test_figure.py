@@ -16,6 +16,7 @@ from cfa.uptime.record import WatchedTime
 from fivenines_core.model.contracts import Counting, CreditTier, Sla, Threshold
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.part import Part, WholeService, parse_name
+from fivenines_core.wire.progress import LostTime
 from tests.cfa.contracts.support import HOUR, REQUESTS, figure, work
 from tests.cfa.uptime.logged import DAY, failed, good, steady
 from tests.cfa.uptime.uptime_support import START, outage
@@ -113,6 +114,7 @@ async def test_a_quiet_log_gives_a_verdict_unless_it_could_not_be_read():
     watched = WatchedTime(traffic={"shop": [(START, START + 10)]}, logged_until={"shop": START + DAY})
     assert (await uptime(BY_MINUTES, good("acme", [5]), watched=watched)).uptime_verdict == "met"
     watched.unreadable["shop"] = [(START + HOUR, START + 4 * HOUR)]
+    watched.lose("shop", "servers", LostTime(START + HOUR, START + 4 * HOUR, "unreadable"))
     assert (await uptime(BY_MINUTES, good("acme", [5]), watched=watched)).uptime_verdict == "not_enough_watched"
 
 

@@ -10,8 +10,9 @@ from cfa.reports.rendering.layout import one_line_summary
 from cfa.reports.rendering.page import render
 from cfa.state import file as state_file
 from cfa.state.file import NotStoredError
-from fivenines_core.model.unread import unread_warnings
-from fivenines_core.wire.progress import ReadProgress, UnreadTime, Unstored
+from cfa.uptime.record import Loss
+from fivenines_core.model import unknown_events
+from fivenines_core.wire.progress import ReadProgress, UnknownTime, Unstored
 from tests.cfa.customers.office import CLOSED_AT, DECEMBER, office_in
 from tests.collector.ledger.ledger_samples import no_writes
 
@@ -27,6 +28,7 @@ customers:
   birch: {sla: probed, services: [shop], to: it@birch.example}
 """
 EVENING = DECEMBER.end - 6 * 3600
+OWED_END = UnknownTime("shop", EVENING, DECEMBER.end, "owed")
 
 
 @pytest.fixture
@@ -73,16 +75,16 @@ async def test_an_unread_end_holds_a_report_until_it_has_been_read(office):
 
 async def test_an_end_that_was_skipped_holds_a_report_although_the_source_is_up_to_date(office):
     read_until(office, CLOSED_AT)
-    office.skipped = {"shop": {"clients": [(EVENING, CLOSED_AT - 60)]}}
+    office.lost = {"shop": [Loss("clients", "unreadable", "", [(EVENING, CLOSED_AT - 60)])]}
     assert await released(office) == ["birch"]
 
 
 async def test_a_server_that_was_not_scraped_holds_a_report_anywhere_in_the_period(office):
     read_until(office, CLOSED_AT)
     hole = (DECEMBER.start + 86_400, DECEMBER.start + 90_000)
-    office.unscraped = {"shop": {"clients": [hole]}}
+    office.lost = {"shop": [Loss("clients", "unscraped", "", [hole])]}
     assert await released(office) == ["birch"]
-    assert (await office.acme()).lines[0].unread == (UnreadTime("shop", *hole),)
+    assert (await office.acme()).lines[0].unknown == (UnknownTime("shop", *hole, "unscraped"),)
 
 
 async def test_one_unread_service_holds_a_combined_report(tmp_path):
@@ -92,7 +94,7 @@ async def test_one_unread_service_holds_a_combined_report(tmp_path):
         read_until(office, EVENING)
         assert await released(office) == ["birch"]
         (line,) = (await office.acme()).lines
-        assert (line.unread, line.is_unread_decisive) == ((UnreadTime("shop", EVENING, DECEMBER.end),), True)
+        assert (line.unknown, line.is_unknown_decisive) == ((OWED_END,), True)
         read_until(office, CLOSED_AT)
         assert await released(office) == ["acme", "birch"]
 
@@ -100,14 +102,14 @@ async def test_one_unread_service_holds_a_combined_report(tmp_path):
 async def test_an_unread_end_that_could_change_nothing_holds_nothing(office):
     read_until(office, DECEMBER.end - 600)
     assert await released(office) == ["acme", "birch"]
-    assert (await office.acme()).lines[0].unread == ()
+    assert not (await office.acme()).lines[0].is_unknown_decisive
 
 
 async def test_a_long_unread_end_is_named_although_the_highest_credit_is_owed(office):
     office.outages = [office.outage(EVENING - 7_200, EVENING)]
     read_until(office, EVENING)
     assert await released(office) == ["acme", "birch"]
-    assert (await office.acme()).lines[0].unread == (UnreadTime("shop", EVENING, DECEMBER.end),)
+    assert (await office.acme()).lines[0].unknown == (OWED_END,)
 
 
 async def test_a_report_does_not_go_in_the_middle_of_a_backlog(office):
@@ -123,19 +125,21 @@ async def test_a_report_does_not_go_in_the_middle_of_a_backlog(office):
 async def test_operator_and_customer_read_that_the_time_is_unread(office):
     read_until(office, EVENING)
     draft, _ = (await office.desk.drafts(DECEMBER)).drafts
-    sentence = "The requests of shop from 31 Dec 18:00 to 1 Jan 00:00 UTC (6 h) have not all been read."
-    (warning,) = unread_warnings([draft.row], "UTC", reading_past=())
-    assert warning.startswith(f"{sentence} They could change a verdict or a credit.")
+    sentence = (
+        "6 h of shop is unknown, because its requests have not been read yet: from 31 Dec 18:00 to 1 Jan 00:00 UTC."
+    )
+    (warning,) = unknown_events.owed_sentences(unknown_events.of_customers([draft.row], reading_past=()), "UTC")
+    assert warning.startswith(sentence)
     letter = " ".join(render(unpack(draft.document)).split())
     assert sentence in letter
     assert "By what we have measured, no credit is due." in letter
-    assert "unread requests could change a result" in one_line_summary(unpack(draft.document))
+    assert "no verdict" in one_line_summary(unpack(draft.document))
 
 
-async def test_a_running_period_has_no_unread_end(office):
+async def test_a_running_period_does_not_miss_the_counts_that_are_on_their_way(office):
     office.now = DECEMBER.end - 1
-    read_until(office, EVENING)
-    assert (await office.acme()).lines[0].unread == ()
+    read_until(office, office.now - 60)
+    assert (await office.acme()).lines[0].unknown == ()
 
 
 @pytest.mark.parametrize(

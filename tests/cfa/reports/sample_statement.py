@@ -48,6 +48,7 @@ async def report_of(
     watched = WatchedTime(spans, {"api": spans, "shop": spans}, {"api": spans})
     # The sample has requests on only a few days, and the others would be gaps.
     idle = [quiet_weeks.recorded("api", MONTH.start, MONTH.end, "idle")]
-    record = with_migrated(UptimeRecord(watched=watched, recorded_times=idle, **recorded), outages)
+    recorded_times = [*idle, *recorded.pop("recorded_times", ())]
+    record = with_migrated(UptimeRecord(watched=watched, recorded_times=recorded_times, **recorded), outages)
     incidents = [sample.SHARED, sample.OF_CHECKS]
     return await compute_report(config, MONTH, Ledger(rows, readings), incidents, now, record=record, audience=audience)

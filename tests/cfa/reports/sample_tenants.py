@@ -16,6 +16,7 @@ from fivenines_core.model.spans import Stretch
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.incident import TimelineEntry
+from fivenines_core.wire.progress import LostTime
 from fivenines_core.wire.series import Series
 from tests.cfa.migrations.old_outages import with_migrated
 from tests.cfa.sample_company import Ledger
@@ -119,7 +120,8 @@ async def tenants_report(
     """The report of these services and parts, which were watched all year."""
     always = [(YEAR.start, now)]
     watched = WatchedTime(always, {"api": always, "shop": always}, {"api": always})
-    watched.unscraped = {"api": {"servers": list(unscraped)}}
+    for span in unscraped:
+        watched.lose("api", "servers", LostTime(*span, "unscraped"))
     record = UptimeRecord(since=incidents_needed_from(period, now), watched=watched, windows=WINDOWS)
     record = with_migrated(record, OUTAGES)
     ledger = Ledger(rows, FAILURES_IN_WORK if rows else ())

@@ -103,6 +103,7 @@ def test_time_in_which_fivenines_was_off_is_neither_up_nor_down():
     story.run(60, between((20, 650)))
     uptime = figures(story)
     assert (uptime.downtime_seconds, uptime.watched_seconds, uptime.uptime_verdict) == (30, 100, "not_enough_watched")
+    assert uptime.most_downtime_seconds == 630
 
 
 def test_a_service_without_results_has_no_uptime():

@@ -26,7 +26,8 @@ from tests.worlds.world import CLOCK_STEPS, OBJECTIVE, OUTAGES, RELOADS, Event, 
 
 ALWAYS = [(0.0, inf)]
 MAX_VOUCHED_SECONDS = 300.0
-MIN_WATCHED_SHARE = 0.9
+RESTARTS_SHARE = 0.002
+LATEST_SECONDS = 600.0
 ROUNDING = Allowance.ROUNDING.seconds
 
 
@@ -109,19 +110,28 @@ def _wrong_figures(truth: Truth, service: Service, downtime: Downtime) -> Iterat
         yield from check(abs(downtime.uptime - (1 - downtime.seconds / watched)) < 1e-6, "uptime", text)
     if downtime.verdict:
         text = f'is judged "{downtime.verdict}", with {downtime.seconds:g} s down of {downtime.period_seconds:g} s'
-        yield from check(downtime.verdict == _verdict(downtime), "verdict", text)
+        yield from check(downtime.verdict in _verdicts(truth, service, downtime), "verdict", text)
     if not truth.acts(("restore", *CLOCK_STEPS)) and not any(truth.edits(service, kind) for kind in ("add", "remove")):
         least, most = _watched_seconds(truth, service)
         text = f"was watched for {least:.0f} to {most:.0f} s, not {watched:g} s"
         yield from check(least <= watched <= most, "watched_time", text)
 
 
-def _verdict(downtime: Downtime) -> str:
-    """Return the manual's verdict: missed above the period's budget, and otherwise met if enough was watched."""
+def _verdicts(truth: Truth, service: Service, downtime: Downtime) -> list[str]:
+    """Return the manual's verdict: missed above the period's budget, and met if that also covers the unknown time.
+
+    Restarts, the latest minutes and planned work are unwatched but may not be unknown. Where they decide, both will do.
+    """
     budget_seconds = round((1 - OBJECTIVE) * downtime.period_seconds, 6)
     if downtime.seconds > budget_seconds:
-        return "missed"
-    return "met" if downtime.watched_seconds >= MIN_WATCHED_SHARE * downtime.period_seconds else "not_enough_watched"
+        return ["missed"]
+    excess = downtime.seconds + downtime.period_seconds - downtime.watched_seconds - budget_seconds
+    if excess <= 0:
+        return ["met"]
+    _, maybe_excluded = _excluded(truth, service)
+    planned_seconds = sum(end - start for start, end in maybe_excluded)
+    may_be_known = RESTARTS_SHARE * downtime.period_seconds + LATEST_SECONDS + planned_seconds
+    return ["not_enough_watched"] if excess > may_be_known else ["met", "not_enough_watched"]
 
 
 def _watched_seconds(truth: Truth, service: Service) -> tuple[float, float]:

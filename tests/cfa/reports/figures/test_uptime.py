@@ -201,9 +201,9 @@ def test_a_needed_service_is_the_cause_only_if_most_of_the_downtime_fell_into_it
 
 def test_two_good_days_are_no_good_week():
     text = mail(report_of(watched=(at(0, 0), at(2, 3))))
-    assert "2 services were not watched long enough for a verdict." in text
+    assert "2 services have no verdict, because too much of the time is unknown." in text
     assert "What was missed\n- Nothing, as far as is known." in text
-    assert "What is unknown\n- Not watched: shop (4 d 21 h), wiki (4 d 21 h)." in text
+    assert "What is unknown\n- 4 d 21 h of shop is unknown, because it was not monitored: from 9 Dec 03:00" in text
 
 
 def test_a_running_week_is_not_said_to_be_poorly_watched():
@@ -211,9 +211,10 @@ def test_a_running_week_is_not_said_to_be_poorly_watched():
     good = mail(report_of(watched=(WEEK.start, friday), now=friday))
     bad = mail(report_of(down(at(1, 9), 36_000), watched=(WEEK.start, friday), now=friday))
     assert "2 of 2 services are within the allowed downtime so far" in good
-    assert "for only" not in good + bad
-    assert "Not watched" not in good + bad
-    assert "watched for only 1 day" in mail(report_of(watched=(at(3, 0), friday), now=friday))
+    assert "not monitored" not in good + bad
+    assert "it was not monitored from 7 Dec 00:00 to 10 Dec 00:00 CET" in mail(
+        report_of(watched=(at(3, 0), friday), now=friday)
+    )
 
 
 def test_a_long_cause_stays_out_of_an_events_first_line_and_cuts_no_name():

@@ -60,8 +60,8 @@ async def test_a_year_has_the_outages_from_before_the_weeks_of_its_trends():
 @pytest.mark.parametrize("name", ["api", "api/acme"])
 async def test_a_report_names_the_time_of_its_period_in_which_a_server_was_not_scraped(name):
     holes = [(MONTH.start - DAY, MONTH.start + 3_600), (MONTH.end + DAY, MONTH.end + 2 * DAY)]
-    (note,) = (await tenants_report(name, public=False, unscraped=holes)).missing
-    assert "(1 h) have not all been read. Prometheus could not scrape a server" in note
+    text, _ = render_mail_body(await tenants_report(name, public=False, unscraped=holes), "")
+    assert "is unknown, because Prometheus could not scrape one of its servers: from 1 Feb 00:00 to 01:00" in text
 
 
 async def test_time_whose_outages_have_expired_is_not_flawless():

@@ -64,7 +64,7 @@ async def test_only_observed_time_is_assessed_and_the_page_says_how_much_it_was(
     assert [day.ratio for day in report.days if day.scope == "shop"] == [1.0, 1.0, 0.0, 1.0, 1.0, None, None]
     page = words_of(render(report))
     assert "Downtime: shop 24 h (1 min allowed)" in page
-    assert "Not watched: shop (2 d)." in page
+    assert "2 d of shop is unknown, because it was not monitored" in page
 
 
 @pytest.mark.slow

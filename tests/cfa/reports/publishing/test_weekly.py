@@ -173,7 +173,7 @@ async def test_the_report_comes_on_monday_at_eight_with_the_ledgers_figures(site
     assert list(shop["weeks"].values()) == [(all_ - failed) / all_ for all_, failed in weeks]
     assert shop["budget_left"] == pytest.approx(1 - month_bad / (month * 0.01))
     for text in (mail["Subject"], *(mail.get_body((kind,)).get_content() for kind in ("plain", "html"))):
-        assert "shop was watched for only 30 minutes" in text.replace("\N{NO-BREAK SPACE}", " ")
+        assert "no verdict" in text.replace("\N{NO-BREAK SPACE}", " ")
     attached = {one.get_filename(): one.get_payload(decode=True) for one in mail.iter_attachments()}
     names = ("fivenines-2026-W43.html", "fivenines-2026-W43.xlsx")
     assert attached == {name: (site.folder / "out" / name).read_bytes() for name in names}
@@ -188,6 +188,7 @@ async def test_the_report_comes_on_monday_at_eight_with_the_ledgers_figures(site
 async def test_after_a_stop_a_report_waits_up_to_an_hour_for_its_counts(
     site: Site, read_at: str, sent_at: str, is_provisional: bool
 ) -> None:
+    site.service_settings = {"clients": {"log": "shop.log"}}
     site.unread_until = utc(read_at)
     await site.run("10-14T12:00", "10-15T00:00")
     async with site.collector():
@@ -221,7 +222,7 @@ async def test_a_tenants_quarterly_report_is_mailed_once(site: Site) -> None:
         await site.run("09-30T12:00", "10-02T00:00", entries=entries)
         await site.run("11-01T00:00", "11-02T00:00", entries=entries)
     (mail,) = site.mailbox.mails
-    assert mail["Subject"] == "Acme, Q3 2026: shop was not watched; no requests to shop were counted"
+    assert mail["Subject"] == "Acme, Q3 2026: no verdict; data is missing"
 
 
 @pytest.mark.slow
@@ -323,7 +324,8 @@ async def test_an_alarm_engine_catches_up_lists_and_serves_its_report(
                 await asyncio.sleep(0.1)
             listed = await (await http.get("/v1/reports")).json()
             (one,) = listed["reports"]
-            assert (listed["next_at"], one["headline"]) == (utc("11-02T07:00"), "shop was not watched")
+            assert listed["next_at"] == utc("11-02T07:00")
+            assert one["headline"].startswith("shop has no verdict, because it was not monitored from 19 Oct")
             assert len(one["files"]) == 3
             for name in one["files"]:
                 served, kept = (

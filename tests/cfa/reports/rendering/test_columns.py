@@ -6,8 +6,7 @@ from pathlib import Path
 from cfa.reports.rendering.columns import TABLES, UTC_SUFFIX
 
 ONLY_IN_JSON = {
-    "unread",
-    "is_unread_decisive",
+    "is_unknown_decisive",
     "unwatched",
     "outages",
     "planned",

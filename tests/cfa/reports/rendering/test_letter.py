@@ -44,7 +44,8 @@ async def test_the_verdict_and_the_credit_come_first():
 async def test_what_was_not_measured_is_never_called_met_or_free_of_credit():
     assert opening(await report_of(unwatched_days=14)) == (
         "For Orders API, we measured too little to say whether the agreed uptime of 99.9 % was met. "
-        "By what we have measured, no credit is due."
+        "By what we have measured, no credit is due. "
+        "For some of the time we have no record, which could change this result."
     )
 
 

@@ -8,6 +8,7 @@ import pytest
 from cfa.reports.rendering import page as as_sent
 from cfa.reports.rendering.overview import build_overview
 from cfa.reports.rendering.tenants import tenant_rows
+from fivenines_core.wire.progress import UnknownTime
 from tests.cfa.reports.as_read import render, render_mail_body
 from tests.cfa.reports.silent_week import BY_MINUTES, WEEK, downtime_of, report_of, words_of
 from tests.cfa.uptime.quiet_weeks import HOUR
@@ -36,11 +37,14 @@ async def test_a_week_with_a_gap_is_no_all_clear():
     assert list(answers["What is unknown"]) == ["Gap"]
 
 
-@pytest.mark.parametrize(("unwatched", "down", "is_named"), [(20, 0, False), (20, 600, True), (90, 0, True)])
-async def test_seconds_without_data_are_named_only_if_they_could_change_the_verdict(unwatched, down, is_named):
+@pytest.mark.parametrize(
+    ("seconds", "verdict", "is_named"), [(20, "met", False), (20, "not_enough_watched", True), (90, "met", True)]
+)
+async def test_seconds_without_data_are_named_only_if_they_could_change_the_verdict(seconds, verdict, is_named):
     report = await report_of(silences=())
-    line = replace(report.uptime[0], watched_seconds=WEEK.end - WEEK.start - unwatched, downtime_seconds=down)
-    assert ("Not watched" in answers_of(replace(report, uptime=(line,)))["What is unknown"]) == is_named
+    unknown = UnknownTime(report.uptime[0].service, WEEK.start, WEEK.start + seconds, "not_watched")
+    line = replace(report.uptime[0], unknown=(unknown,), uptime_verdict=verdict)
+    assert ("was not monitored" in answers_of(replace(report, uptime=(line,)))["What is unknown"][""]) == is_named
 
 
 @pytest.mark.slow

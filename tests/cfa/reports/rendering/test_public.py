@@ -25,6 +25,7 @@ from tests.cfa.reports.sample_statement import ACME, CONTRACT, EXCLUSION, LOGO, 
 from tests.cfa.reports.sample_tenants import DAY, MONTH
 from tests.cfa.sample_company import Ledger
 from tests.cfa.sample_requests import reading
+from tests.cfa.uptime import quiet_weeks
 
 
 async def eventful_report(audience=ACME):
@@ -75,7 +76,8 @@ async def test_rounding_agrees_with_the_credit_at_the_edge_of_a_tier(seconds, up
 
 
 async def test_an_uptime_below_a_target_that_was_met_is_explained():
-    text = mail(await report_of(down(2400), unwatched_days=2))
+    vouched = quiet_weeks.recorded("api", MONTH.start, MONTH.start + 2 * DAY, "vouched")
+    text = mail(await report_of(down(2400), unwatched_days=2, recorded_times=[vouched]))
     assert "Target met" in text
     assert "the uptime is below 99.9 %. What decides is the downtime, which is within the 40 min 19 s" in text
 

@@ -216,7 +216,7 @@ def test_a_host_that_only_got_4xx_gets_no_statement_even_if_those_count_as_good(
 @pytest.mark.slow
 def test_the_last_line_explains_a_verdict_that_seems_to_contradict_its_uptime():
     lines = requests(range(-36_000, 45_000, 60)) + requests(range(1000, 1140), status=503)
-    _, messages = report(lines, "--objective", "99.84 %", *DAY)
+    _, messages = report(lines, "--objective", "99.84 %", "--vouch", "2024-03-04 22:00 to 2024-03-05 00:00", *DAY)
     assert "that meets the objective, which allows 2 min 18 s in the whole period" in messages
 
 

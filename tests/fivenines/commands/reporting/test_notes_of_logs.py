@@ -78,9 +78,9 @@ def test_requests_for_a_removed_route_are_counted_in_their_period():
     lost = {"status": 404, "router": ""}
     lines = [traefik("03-04"), traefik("03-09", **lost) * 2, traefik("04-04", host="b"), traefik("04-05", **lost) * 3]
     lines.append(traefik("05-04", host="b"))
-    assert "as if it had been removed: 2." in said(lines, MARCH)
-    assert "as if it had been removed: 3." in said(lines, APRIL)
-    assert "as if it had been removed" not in said(lines, APRIL.replace(month=5))
+    assert "over a day are left out: 2." in said(lines, MARCH)
+    assert "over a day are left out: 3." in said(lines, APRIL)
+    assert "over a day are left out" not in said(lines, APRIL.replace(month=5))
 
 
 def test_services_of_compose_are_named_only_if_both_have_logged_in_the_period():
