@@ -10,7 +10,7 @@ from cfa.uptime.record import FailingTime, RecordedOutage
 from cfa.uptime.source_requests import SourceRequests
 from cfa.uptime.unknown import Unknown, UnknownTimes
 from fivenines_core.model.late_counts import LATE_SECONDS
-from fivenines_core.model.spans import Span, Stretch, subtract, union
+from fivenines_core.model.spans import Span, Stretch, intersect, subtract, union
 from fivenines_core.wire.recorded_times import RecordedTime
 from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource, TrafficSource
 
@@ -79,7 +79,9 @@ class UptimeEvidence:
         if self.unknown is None or not counted or not self.unknown.has_any(counted):
             return Unknown()
         excused = times_masked_for_all(self.masks_of(self.excuses))
-        down = (stretch.span for outage in self.outages for stretch in outage.stretches if stretch.share == 1)
+        total = union(stretch.span for outage in self.outages for stretch in outage.stretches if stretch.share == 1)
+        # An outage of the checks may span a stop of the canaries, which is then no downtime.
+        down = [*intersect(total, self.probed_time), *self.recorded_downtime]
         return self.unknown.within(counted, self.part, explained=[*excused, *down])
 
     def is_over(self, counted: Sequence[Span]) -> bool:

@@ -203,6 +203,7 @@ TABLES = {
             "failed_requests",
             "has_only_failures",
             "most_downtime_seconds",
+            "unknown",
         ),
     ),
     "locations": ExportedTable(
@@ -280,6 +281,8 @@ TABLES = {
             "credit_rests_on_estimate",
             "credit_days",
             "most_downtime_seconds",
+            "unknown",
+            "restart_seconds",
         ),
     ),
     "exclusions": ExportedTable(

@@ -133,7 +133,7 @@ async def test_the_summary_names_the_worst(failing, expected):
 
 async def test_the_summary_names_a_bad_part_that_has_not_spent_the_budget_yet():
     watched = WatchedTime(traffic={"shop": [(START, START + 300)]})
-    parts = await parts_of([servers(0, 99, 1)], watched=watched, sample_seconds={"servers": 5})
+    parts = await parts_of([servers(0, 99, 1)], watched=watched, polled_sources=frozenset({"servers"}))
     assert summary_of([parts.uptime("acme")]) == "1 of 1 tenant below the objective so far: acme 99.0000 %"
 
 
