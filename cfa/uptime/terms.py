@@ -14,7 +14,7 @@ from zoneinfo import ZoneInfo
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.uptime.service_settings import ServiceSettings
+from cfa.uptime.recorded_settings import RecordedSettings
 from fivenines_core.model.contracts import Customer, Sla
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.model.renames import Renames
@@ -44,7 +44,7 @@ class ServiceTerms(msgspec.Struct, frozen=True, tag="service"):
     name: str
     objective: float
     group: str = ""
-    settings: ServiceSettings | None = None
+    settings: RecordedSettings | None = None
     is_removed: bool = False
 
 
@@ -108,7 +108,7 @@ class TermsHistory:
         if _is_new(general, self._general):
             yield general
         for name, service in services.items():
-            of_service = ServiceTerms(now, name, service.objective, service.group, ServiceSettings.of(service))
+            of_service = ServiceTerms(now, name, service.objective, service.group, RecordedSettings.of(service))
             if _is_new(of_service, self._services.get(name, [])):
                 yield of_service
         for customer in config.customers:
@@ -142,7 +142,7 @@ class TermsHistory:
         general = _in_force(self._general, end)
         return general.resources.get(service, general.default)
 
-    def settings_at(self, service: str, end: float) -> ServiceSettings | None:
+    def settings_at(self, service: str, end: float) -> RecordedSettings | None:
         """Return a service's settings for a period with this end, or None if none are on record."""
         history = self._services.get(service, [])
         earlier = [terms.settings for terms in history if terms.settings and terms.since < end]

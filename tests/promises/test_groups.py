@@ -146,7 +146,10 @@ def test_sending_all_reports_mails_only_the_draft(upgrade: Upgrade) -> None:
 
 def test_the_groups_have_the_same_services_and_figures(upgrade: Upgrade) -> None:
     assert_unchanged(upgrade, "groups")
-    assert_unchanged(upgrade, "groups in the report")
+    # The hosts were discovered after the report's week. The release listed their groups for it, without any figure.
+    product, *of_hosts = upgrade.before["groups in the report"]
+    assert [group["uptime"] for group in of_hosts] == [None, None]
+    assert only_recorded_fields(upgrade.after["groups in the report"], [product]) == [product]
 
 
 def test_the_discovered_hosts_are_watched_although_the_cluster_cannot_be_listed(upgrade: Upgrade) -> None:

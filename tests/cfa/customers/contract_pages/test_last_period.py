@@ -120,7 +120,8 @@ async def test_after_its_last_day_a_page_says_so_and_shows_nothing_later(tmp_pat
         assert (await site.engine("POST", "/v1/subscriptions/request", body=request)).status == 404
         assert not any(each["idle_parts"] for each in (await site.call("GET", "/v1/status-pages"))["pages"])
         assert [each["customer"] for each in (await site.call("GET", "/v1/status-pages/for-notice"))["pages"]] == [None]
-        assert await site.rows(site.this_month) == {}
+        removed_today = CUSTOMERS.keys() - {"acme"}
+        assert (await site.rows(site.this_month)).keys() == removed_today
         row = (await site.rows())["acme"]
 
     assert (last["name"], last["lines"][0]["downtime_seconds"]) == (

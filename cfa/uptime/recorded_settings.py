@@ -23,7 +23,7 @@ class SourceSettings(msgspec.Struct, frozen=True, kw_only=True):
     probed_parts: dict[str, str]
 
 
-class ServiceSettings(msgspec.Struct, frozen=True, kw_only=True):
+class RecordedSettings(msgspec.Struct, frozen=True, kw_only=True):
     """The fields are those of :class:`MonitoredService`, but what it keeps by source is together in ``sources``."""
 
     title: str
