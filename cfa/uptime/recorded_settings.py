@@ -18,6 +18,7 @@ class SourceSettings(msgspec.Struct, frozen=True, kw_only=True):
 
     part_label: str
     is_log: bool
+    is_polled: bool
     sample_seconds: float | None
     failure_rule: str | None
     probed_parts: dict[str, str]
@@ -44,6 +45,7 @@ class RecordedSettings(msgspec.Struct, frozen=True, kw_only=True):
             source: SourceSettings(
                 part_label=label,
                 is_log=source in service.logged_sources,
+                is_polled=source in service.polled_sources,
                 sample_seconds=service.sample_seconds.get(source),
                 failure_rule=service.failure_rules.get(source),
                 probed_parts=dict(service.probed_parts) if source == "servers" else {},
@@ -78,6 +80,7 @@ class RecordedSettings(msgspec.Struct, frozen=True, kw_only=True):
             has_tables=self.has_tables,
             part_labels={name: source.part_label for name, source in sources},
             logged_sources=frozenset(name for name, source in sources if source.is_log),
+            polled_sources=frozenset(name for name, source in sources if source.is_polled),
             sample_seconds={name: source.sample_seconds for name, source in sources if source.sample_seconds},
             failure_rules={name: source.failure_rule for name, source in sources if source.failure_rule},
             probed_parts={check: part for _, source in sources for check, part in source.probed_parts.items()},

@@ -153,3 +153,9 @@ async def test_a_page_is_reported_by_what_notify_said_at_its_time(tmp_path):
             assert paged(await load_incidents(office.database, *span)) == [(True, True), (False, False)]
             assert paged(read_incidents(tmp_path / "cfa.sqlite", *span)) == [(True, True), (False, False)]
             office.now += 2 * DAY
+
+
+async def test_a_removed_source_is_still_one_that_the_collector_read_by_itself(tmp_path):
+    async with office_in(tmp_path, SETTINGS.replace("shop: {", WITH_LOG)) as office:
+        await office.start()
+        assert [inventory.services["shop"].polled_sources for inventory in inventories(office)] == [{"servers"}, set()]
