@@ -169,14 +169,15 @@ async def test_each_view_of_a_gap_has_the_command_that_settles_it(tmp_path, monk
         ):
             shown = (await run(site, command, answer="n\n", status=status)).output
             assert shown.count("api had no requests for 2 h, from") == 1, shown
-            offered.add(re.search(r"fivenines (downtime record .*)\\\n(.*)", shown).expand(r"\1\2"))
+            offered.add(re.search(r"fivenines (downtime record .*'no requests' )\\\n(.*)", shown).expand(r"\1\2"))
 
         (record,) = offered
         assert "0 s → 2 h" in (await run(site, record, answer="n\n", status=2)).stdout
         await run(site, f"{record.replace('record', 'idle')} --yes")
         listed = (await run(site, f"customers {month}")).stdout
         assert "Recorded as idle for api" in listed
-        assert "downtime record" not in listed
+        assert "--reason 'no requests'" not in listed
+        assert listed.count("fivenines downtime vouch api") == 1  # for the days before the log begins
 
 
 @pytest.mark.slow
