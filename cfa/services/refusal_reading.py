@@ -34,7 +34,7 @@ async def read_tenant_gaps(
     suspects = [part for part, own in starts.items() if own.size]
     if not suspects:
         return {}
-    table = _Table(counts, suspects, *compared_time(period, calculator.at))
+    table = _TenantTable(counts, suspects, *compared_time(period, calculator.at))
     gaps = {}
     for part in suspects:
         traffic = table.traffic_of(part, starts[part], calculator.traffic(part.service).readable)
@@ -44,7 +44,7 @@ async def read_tenant_gaps(
     return gaps
 
 
-class _Table:
+class _TenantTable:
     """The requests of some tenants at all sources, with a row for each interval and a column for each tenant.
 
     The ledger always answers for all tenants, so what is read for one is kept for the others.

@@ -212,7 +212,7 @@ class UptimeCalculator:
 
     def _unknown(self, evidence: UptimeEvidence) -> UnknownTimes:
         service = evidence.service
-        failures = [*self._outages(service), *self.failing_times(service)]
+        failures: list[RecordedOutage | FailingTime] = [*self._outages(service), *self.failing_times(service)]
         return UnknownTimes(
             service=service,
             sources=evidence.sources,

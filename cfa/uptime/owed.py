@@ -16,7 +16,7 @@ from fivenines_core.wire.traffic import ALL_SOURCES, EvidenceSource
 ProgressByService = Mapping[str, Mapping[str, ReadProgress]]
 
 
-class Owed(NamedTuple):
+class Backlog(NamedTuple):
     """A source has been read ``until`` a time, apart from some ``earlier`` times."""
 
     earlier: list[Span]
@@ -40,17 +40,17 @@ def counted_sources(
     return counted
 
 
-def owed_by(progress: ProgressByService, inventory: Inventory, service_source: ServiceSource) -> Owed:
+def owed_by(progress: ProgressByService, inventory: Inventory, service_source: ServiceSource) -> Backlog:
     """Return what a source owes. One that is not configured, or that has never reported, owes nothing."""
     service, source = service_source
     settings = inventory.services.get(service)
     if settings is None or source not in settings.part_labels:
-        return Owed([], inf)
+        return Backlog([], inf)
     names = inventory.renames.all_names(service)
     targets = [each for name in names for each in progress.get(name, {}).values() if each.source == source]
     # One target is enough, because nobody knows whether the others have left.
     until = max((target.until for target in targets), default=inf)
-    return Owed(union(span for target in targets for span in target.owed), until)
+    return Backlog(union(span for target in targets for span in target.owed), until)
 
 
 def sources_that_owe(

@@ -13,7 +13,7 @@ from math import ceil, floor, inf
 from typing import NamedTuple
 
 from cfa.uptime.ledger.estimate import TRAFFIC_SOURCES, SourceCounts
-from cfa.uptime.owed import Owed, owed_by
+from cfa.uptime.owed import Backlog, owed_by
 from cfa.uptime.record import Loss, WatchedTime
 from cfa.uptime.requests.downtime import slot_times
 from cfa.uptime.traffic_times import MAX_IDLE_SECONDS
@@ -129,7 +129,7 @@ class UnknownTimes:
         return subtract(loss.spans, union(span for spans in read_back for span in spans))
 
     @cached_property
-    def _owed(self) -> dict[TrafficSource, Owed]:
+    def _owed(self) -> dict[TrafficSource, Backlog]:
         settings = self.inventory.services.get(self.service)
         configured = settings.part_labels if settings else ()
         return {each: owed_by(self.watched.progress, self.inventory, (self.service, each)) for each in configured}

@@ -7,7 +7,7 @@ import shutil
 import sqlite3
 import tempfile
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -51,7 +51,7 @@ class Restored:
     """
 
     kept: Kept
-    roles_by_user: dict[str, str] = field(default_factory=dict)
+    roles_by_user: Mapping[str, str] = field(default_factory=dict)
     subscriber_count: int = 0
     cancelled_count: int = 0
     set_aside: Path | None = None

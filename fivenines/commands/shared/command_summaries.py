@@ -17,7 +17,7 @@ SUMMARIES = {
     "restore": "Verify a backup and restore it here.",
     "status": "Show the live status of all services, worst first.",
     "incidents": "List, show, acknowledge, annotate, resolve or exclude incidents, or post a public update.",
-    "downtime": "Record downtime that left no failed request, or mark a gap as idle.",
+    "downtime": "Record downtime that left no failed request, vouch that a service worked, or mark a gap as idle.",
     "silence": "Mute notifications about known problems.",
     "maintenance": "Schedule and manage maintenance windows.",
     "notice": "Post notices on the status page, without an incident.",

@@ -28,7 +28,7 @@ OF_NO_KIND = {
     "a period of the calendar": "--week --month --quarter --year --until",
     "values that may hold commas": "urls... what... settings... --scope... --history... --allow-command... --group...",
     "addresses, read like the setting scrape": "--counters... --clients...",
-    "a start and an end, each read as a time": "--downtime... --idle... --own-time...",
+    "a start and an end, each read as a time": "--downtime... --idle... --vouch... --own-time...",
     "files and matchers": "--log... further_logs... --excluded... --bad... --good...",
 }
 """The flags that take text or a number of another sort. Dots mark those that can be repeated."""
