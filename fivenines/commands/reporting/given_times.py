@@ -32,7 +32,8 @@ _REMEDY = (
 )
 _UNKNOWN_REMEDY = (
     "If you have more logs of that time, name them too. If you know that the service worked, run this again with the "
-    "option below. If it was down, write --downtime instead of --vouch."
+    "option below. If it was down, write --downtime instead of --vouch. If only one tenant was, also add "
+    "'for TENANT' to the time."
 )
 _FLAGS: dict[RecordedKind, str] = {"downtime": "--downtime", "idle": "--idle", "vouched": "--vouch"}
 
