@@ -4,6 +4,7 @@
 """
 
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from math import inf
 from typing import NamedTuple
 
@@ -16,7 +17,7 @@ from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime
 from cfa.uptime.requests.sections import BY_INTERVAL, Sections, event_edges_of
 from cfa.uptime.requests.worst import worst_source
 from cfa.uptime.source_requests import Charged
-from fivenines_core.model.spans import added_up, union
+from fivenines_core.model.spans import Stretch, added_up, union
 from fivenines_core.wire.traffic import TrafficSource
 
 
@@ -74,11 +75,16 @@ def charge(
 
     # A piece counts if it has no excuse, or one that is not applied here.
     recorded = [piece.stretch for piece in pieces if piece.excuse is None or piece.excuse not in excuses]
-    checks = Downtime.of_stretches(added_up([*recorded, *of_probes.stretches([(-inf, inf)])]))
+    checks = _downtime_of_checks((*recorded, *of_probes.stretches([(-inf, inf)])))
     if sections is None:
         has_several_sources = bool(checks) or len(compared) > 1
         sections = Sections(_event_edges(evidence, checks, by_source), late) if has_several_sources else BY_INTERVAL
     return Charges(of_probes, worst_source(compared.values(), sections, checks), by_source, compared, sections)
+
+
+@lru_cache(maxsize=4)  # all tenants have the checks of their service
+def _downtime_of_checks(stretches: tuple[Stretch, ...]) -> Downtime:
+    return Downtime.of_stretches(added_up(stretches))
 
 
 def _event_edges(evidence: UptimeEvidence, checks: Downtime, by_source: Sequence[Charged]) -> Array:

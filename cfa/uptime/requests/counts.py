@@ -124,9 +124,10 @@ class Requests:
     @property
     def undated_time(self) -> list[Span]:
         """The intervals with many failures of unknown time: those of late counts, and those that lack their slots."""
-        detailed = self.detailed_intervals
-        without_slots = detailed[~are_among(detailed, self.slots.starts)]
-        return union([*self.late_time, *spans_of(without_slots)])
+        bad = self._bad_among_sums
+        if not bad.size:
+            return self.late_time
+        return union([*self.late_time, *spans_of(bad[~are_among(bad, self.slots.starts)])])
 
     @property
     def has_failures(self) -> bool:
@@ -136,9 +137,12 @@ class Requests:
     @property
     def detailed_intervals(self) -> Array:
         """The intervals that have slots, or so many failures that they should have."""
+        return merged(self.slots.starts, self._bad_among_sums)
+
+    @property
+    def _bad_among_sums(self) -> Array:
         sums = self.sums
-        is_bad = 100 * sums.failed >= BAD_MINUTE_PERCENT * (sums.good + sums.failed)
-        return merged(self.slots.starts, sums.starts[is_bad])
+        return np.asarray(sums.starts[100 * sums.failed >= BAD_MINUTE_PERCENT * (sums.good + sums.failed)])
 
     def between(self, start: float, end: float) -> Requests:
         """Return the intervals that a period touches."""

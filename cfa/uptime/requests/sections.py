@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cfa.uptime.requests.downtime import Array, Downtime, merged, overlap_seconds, steps_between
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime, overlap_seconds, steps_between
 from fivenines_core.model.spans import Span
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.slots import SLOT_SECONDS
@@ -22,6 +22,7 @@ from fivenines_core.wire.slots import SLOT_SECONDS
 EVENT_SHARE = 0.05
 LONGEST_WHOLE_EVENT_SECONDS = 600
 """A longer event is cut, so that a day of mild errors at one source swallows no outage that another has seen."""
+_EVENT_SECONDS = EVENT_SHARE * SLOT_SECONDS
 _NOISE = 1e-9
 """A share of exactly 5 % may be computed as slightly less."""
 
@@ -56,16 +57,15 @@ BY_INTERVAL = Sections()
 
 def event_edges_of(sources: Sequence[Downtime], undated: Sequence[Span] = ()) -> Array:
     """Return the times at which events begin and end. ``undated`` time, whose failures are only spread, has none."""
-    slots = merged(*map(_slots_in_events, sources))
-    if undated:
-        slots = slots[overlap_seconds(undated, slots, slots + SLOT_SECONDS) == 0]
-    # Where one slot ends and the next begins, there is no edge.
-    return np.setxor1d(slots, slots + SLOT_SECONDS, assume_unique=True)
-
-
-def _slots_in_events(source: Downtime) -> Array:
-    """Return the starts of the slots in which a source has enough downtime for an event."""
+    starts, ends, seconds = np.hstack([(each.start, each.end, each.seconds) for each in (NO_DOWNTIME, *sources)])
     # A slot can reach the share only if one of its stretches does, which leaves out nearly all scattered failures.
-    is_severe = source.seconds >= (EVENT_SHARE - _NOISE) * (source.end - source.start)
-    slots = steps_between(source.start[is_severe], source.end[is_severe], SLOT_SECONDS)
-    return np.asarray(slots[source.seconds_in(slots, slots + SLOT_SECONDS) >= EVENT_SHARE * SLOT_SECONDS])
+    is_severe = seconds >= (EVENT_SHARE - _NOISE) * (ends - starts)
+    if not is_severe.any():
+        return np.zeros(0)
+    slots = steps_between(starts[is_severe], ends[is_severe], SLOT_SECONDS)
+    slot_ends = slots + SLOT_SECONDS
+    is_in_event = np.maximum.reduce([each.seconds_in(slots, slot_ends) for each in sources]) >= _EVENT_SECONDS
+    if undated:
+        is_in_event &= overlap_seconds(undated, slots, slot_ends) == 0
+    # Where one slot ends and the next begins, there is no edge.
+    return np.setxor1d(slots[is_in_event], slot_ends[is_in_event], assume_unique=True)
