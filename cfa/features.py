@@ -279,7 +279,7 @@ class Features:
 
     @cached_property
     def _recording(self) -> RecordingApi:
-        return RecordingApi(self.engine, self.uptime, self.operators, self._computer)
+        return RecordingApi(self.engine, self.uptime, self.operators, self._computer, self.terms)
 
     @cached_property
     def _computer(self) -> Computer:

@@ -6,7 +6,7 @@ blocks the event loop, so it needs its own process.
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from math import ceil
+from math import ceil, inf
 
 from msgspec import structs
 
@@ -75,7 +75,8 @@ class _Comparison:
         self._record = record
         self._now = now
         self._history = TermsHistory(record.terms, config.inventory.renames)
-        self._services = proposal.services.intersection(config.inventory.services)
+        then = self._history.inventory_during(config.inventory, -inf, proposal.end)  # with removed services
+        self._services = proposal.services.intersection(then.services)
         self._ledger = ledger
         self._compared: set[Period | ContractPeriod] = set()
         self.changes: list[Change] = []
@@ -99,7 +100,8 @@ class _Comparison:
                 self.changes += changes_of_customer(contract, names, before, after)
             if period in months:
                 other_parts = {*before.parts(), *after.parts()} - parts_of_customers
-                others: list[ServiceOrPart] = list(map(WholeService, self._services))
+                services = self._services.intersection(before.calculator.inventory.services)
+                others: list[ServiceOrPart] = list(map(WholeService, services))
                 others += [part for part in other_parts if part.service in self._services]
                 self.changes += changes_of_services(period, others, before, after)
             self.runs += [run for run in self._runs_in(before) if clip([run], self._proposal.start, self._proposal.end)]

@@ -1,6 +1,7 @@
 """HTTP endpoints that record a time as downtime, as idle, vouched for or explained, undo that, and preview either (shell)."""
 
 from collections.abc import Sequence
+from functools import partial
 from math import ceil, floor, inf, isfinite
 
 from aiohttp import web
@@ -17,7 +18,9 @@ from cfa.incidents.recorded_times import ACTION_OF_KIND, recorded_after
 from cfa.services.live import LiveUptime
 from cfa.uptime.part_calculator import divided_services
 from cfa.uptime.record import RETENTION_SECONDS
+from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.outage_id import OutageTime, record_id
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -36,8 +39,11 @@ from fivenines_core.wire.recorded_times import (
 class RecordingApi:
     """Handlers for recorded times."""
 
-    def __init__(self, engine: Engine, uptime: LiveUptime, operators: OperatorApi, computer: Computer) -> None:
+    def __init__(
+        self, engine: Engine, uptime: LiveUptime, operators: OperatorApi, computer: Computer, history: TermsHistory
+    ) -> None:
         self._engine = engine
+        self._history = history
         self._uptime = uptime
         self._operators = operators
         self._computer = computer
@@ -86,7 +92,7 @@ class RecordingApi:
         if neighbours and start is not None and end is not None:
             now = self._engine.now()
             silent = await self._computer.silent_services(min(max(start, now - RETENTION_SECONDS), now), min(end, now))
-        services = tuple(sorted(filter(self._has_uptime, self._inventory.services)))
+        services = tuple(sorted(filter(partial(_has_uptime, self._inventory), self._inventory.services)))
         silent_too = tuple(sorted(neighbours.intersection(silent)))
         return json_response(
             RecordingChoices(services=services, with_requests=self._with_requests(), silent_too=silent_too)
@@ -112,9 +118,10 @@ class RecordingApi:
         names = tuple(dict.fromkeys(map(self._current, typed)))
         if not names:
             raise RequestRejected(422, "bad_value", "name a service, or some of its tenants, such as api or api/acme")
-        for name in names:
-            self._check_name(body.kind, name, names)
         _check_times(body.kind, body.start, body.end, self._engine.now())
+        then = self._history.inventory_during(self._inventory, -inf, body.end)  # it has removed services too
+        for name in names:
+            _check_name(body.kind, name, names, self._inventory if name.service in self._inventory.services else then)
         # The order of the names must not matter, or the same request could be recorded twice.
         first_service = min(name.service for name in names)
         return OperatorAction(
@@ -127,21 +134,6 @@ class RecordingApi:
             own_times=tuple(self._checked_time(body.kind, own, names) for own in body.own_times),
         )
 
-    def _check_name(self, kind: RecordedKind, name: ServiceOrPart, names: Sequence[ServiceOrPart]) -> None:
-        service = name.service
-        if service not in self._inventory.services:
-            raise RequestRejected(404, "unknown_service", f"no service is called {service!r}")
-        if not self._has_uptime(service):
-            raise RequestRejected(422, "bad_value", f"{service} has no uptime, since it has no checks and no traffic")
-        if isinstance(name, WholeService):
-            return
-        if WholeService(service) in names:
-            raise RequestRejected(422, "bad_value", f"{service} includes {name}; name only one of them")
-        if kind == "vouched":
-            raise RequestRejected(422, "bad_value", f"only a whole service can be vouched for; name {service} alone")
-        if service not in divided_services(self._inventory) or not name.name:
-            raise RequestRejected(404, "unknown_service", f"no service or part is called {str(name)!r}")
-
     def _checked_time(self, kind: RecordedKind, own: OwnTime, names: Sequence[ServiceOrPart]) -> OwnTime:
         """Return a service's own time in whole seconds, like that in an id, and under its current name."""
         name = self._current(own.service)
@@ -150,12 +142,9 @@ class RecordingApi:
         _check_times(kind, own.start, own.end, self._engine.now())
         return OwnTime(str(name), floor(own.start), ceil(own.end))
 
-    def _has_uptime(self, service: str) -> bool:
-        return bool(self._inventory.services[service].checks) or self._inventory.has_traffic_alert(service)
-
     def _with_requests(self) -> tuple[str, ...]:
         counted = (name for name, service in self._inventory.services.items() if service.part_labels)
-        return tuple(sorted(filter(self._has_uptime, counted)))
+        return tuple(sorted(filter(partial(_has_uptime, self._inventory), counted)))
 
     async def _refuse_to_replace_downtime(self, action: OperatorAction) -> None:
         """Refuse a record that would take the place of recorded downtime, since nobody has seen a preview of that."""
@@ -187,6 +176,26 @@ class RecordingApi:
 
     async def _with_id(self, name: str) -> RecordedTimes:
         return RecordedTimes(recorded=tuple(each for each in await self._in_force() if each.id == name))
+
+
+def _check_name(kind: RecordedKind, name: ServiceOrPart, names: Sequence[ServiceOrPart], inventory: Inventory) -> None:
+    service = name.service
+    if service not in inventory.services:
+        raise RequestRejected(404, "unknown_service", f"no service is called {service!r}")
+    if not _has_uptime(inventory, service):
+        raise RequestRejected(422, "bad_value", f"{service} has no uptime, since it has no checks and no traffic")
+    if isinstance(name, WholeService):
+        return
+    if WholeService(service) in names:
+        raise RequestRejected(422, "bad_value", f"{service} includes {name}; name only one of them")
+    if kind == "vouched":
+        raise RequestRejected(422, "bad_value", f"only a whole service can be vouched for; name {service} alone")
+    if service not in divided_services(inventory) or not name.name:
+        raise RequestRejected(404, "unknown_service", f"no service or part is called {str(name)!r}")
+
+
+def _has_uptime(inventory: Inventory, service: str) -> bool:
+    return bool(inventory.services[service].checks) or inventory.has_traffic_alert(service)
 
 
 def _check_times(kind: RecordedKind, start: float, end: float, now: float) -> None:

@@ -19,7 +19,7 @@ from fivenines_core.wire.progress import LostTime
 from fivenines_core.wire.series import PartReadings, Series
 from fivenines_core.wire.totals import Totals
 
-START, SERIES, GOOD, FAILED = range(4)
+START, SERIES, GOOD, FAILED, REFUSED = range(5)
 _OUTCOMES = {GOOD: Outcome.SUCCESS, FAILED: Outcome.SERVER_FAULT}
 
 
@@ -28,6 +28,7 @@ class PastCounts:
     """The counts of the time ``span``. ``watched`` are the times within it for which the source has results.
 
     Each of the ``rows`` has an interval's ``START``, an index into ``series``, and the ``GOOD`` and ``FAILED`` requests.
+    Those that were ``REFUSED`` with 4xx serve only to find the gaps of single tenants.
     """
 
     span: Span
@@ -83,6 +84,7 @@ class PastCounts:
             count_columns = table[COUNTS]
             for column, outcome in _OUTCOMES.items():
                 count_columns[OUTCOMES.index(outcome)] = rows[:, column]
+            count_columns[OUTCOMES.index(Outcome.CUSTOMER_FAULT)] = rows[:, REFUSED]
             yield start, table
 
     def hourly_sums(self) -> Iterator[PartReadings]:

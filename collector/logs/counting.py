@@ -153,8 +153,9 @@ class LineCounter:
         """Take in the routes that were served before counting began."""
         self._judge.routes.add(successes)
 
-    def add(self, text: str, writer: str, valid: ValidTimes, header: str = "") -> None:
-        """Count whole lines from one file or shipper. ``header`` is an earlier line that may name their columns."""
+    def add(self, text: str, writer: str, valid: ValidTimes, header: str = "") -> list[NDArray[np.float64]]:
+        """Count whole lines from one file or shipper, and return their times. ``header`` may name their columns."""
+        times = []
         reader = self._reader_of(writer)
         reader.stream.take_header(header)
         wants_leads = self._leads.are_wanted(valid.now)
@@ -167,6 +168,8 @@ class LineCounter:
                 self._absent.add(lines)
                 self._add_requests(requests, writer, valid.now)
                 self._add_to_leads(lines, requests, writer, valid.now)
+                times.append(requests.ended_at)
+        return times
 
     def _add_for_alerts(self, judged: Requests, writer: str) -> None:
         requests = judged.where(~np.isin(judged.verdict, (Verdict.UNREADABLE, Verdict.OTHER_SERVICE)))

@@ -49,6 +49,7 @@ class NewLines(NamedTuple):
     data: bytes
     origin: str
     heading: bytes
+    path: str
 
 
 class _Start(msgspec.Struct):
@@ -206,7 +207,7 @@ class Follower:
             heading = file.heading_before(offset)
             lines = file.read(offset)
         if lines is None:  # the next look finds the rest in the file's copy
-            return NewLines(b"", seen.origin, b"")
+            return NewLines(b"", seen.origin, b"", seen.path)
         self._advance(name, lines.offset)
         if lines.data:
             self._needed_at[file] = now
@@ -214,7 +215,7 @@ class Follower:
             self.unfinished.append(name)
         elif seen.is_packed:
             self._positions[name] = structs.replace(self._positions[name], finished_size=seen.size)
-        return NewLines(lines.data, seen.origin, heading)
+        return NewLines(lines.data, seen.origin, heading, seen.path)
 
     def note_up_to_date(self, since: float, now: float) -> None:
         """Note that all files have been read, for the first time ``since`` an earlier one. Some may have been lost meanwhile."""

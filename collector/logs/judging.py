@@ -156,11 +156,14 @@ class Judge:
         """Return each line's tenant if the settings cut it out of the path, as in ``/t/acme``, and otherwise None."""
         if self._settings.part != PATH or not self._settings.part_pattern:
             return None
-        return self.part_names(lines.columns[PATH])
+        return self.part_names(lines)
 
-    def part_names(self, field: Column) -> Column:
-        """Return the part that each line names in the field of the setting ``part``, whether it has a place or not."""
-        return Column(list(map(self._name_within_time, field.values)), field.indexes)
+    def part_names(self, lines: ParsedLines) -> Column | None:
+        """Return the part that each line names, whether it has a place or not, or None if the log has no parts."""
+        if self._settings.part is None:
+            return None
+        values, indexes = lines.columns[self._settings.part]
+        return Column(list(map(self._name_within_time, values)), indexes)
 
     def _verdict_and_status(self, values: tuple[str, ...]) -> tuple[int, int]:
         logged_status, flags, method, *_ = values

@@ -3,6 +3,7 @@
 import time
 from collections.abc import Collection, Mapping
 from dataclasses import replace
+from pathlib import PurePath
 
 from msgspec import msgpack
 
@@ -13,13 +14,15 @@ from collector.logs.blocks import Blocks, decoded, header_in
 from collector.logs.condition import UNREADABLE_FILE, Problem
 from collector.logs.counting import Counted, LineCounter
 from collector.logs.files import BLOCK_BYTES
-from collector.logs.following import Follower
+from collector.logs.following import Follower, NewLines
+from collector.logs.lost_lines import LostLines
 from collector.logs.reader import ValidTimes
 from collector.logs.served_routes import Successes
 from collector.logs.time_limit import PatternTimeLimit
 from fivenines_core.model.formatting import duration
 from fivenines_core.model.late_counts import FRESH_SECONDS
 from fivenines_core.wire.marks import NEVER
+from fivenines_core.wire.series import TrafficTimes
 
 ROUND_SECONDS = 2.0
 BACKLOG_SECONDS = 15
@@ -48,7 +51,8 @@ class FileLines:
         self._follower = Follower(log, bookmarks, self._counter.condition.arrived_at)
         self._oldest = self._follower.began_at - late_seconds
         self._caught_up_at = self._counter.condition.arrived_at or self._follower.began_at
-        self._name = log.name
+        self._log = log
+        self._backlog = LostLines()
         self._read_until = read_until_in(bookmarks)
 
     def learn_routes(self, successes: Successes) -> None:
@@ -63,11 +67,11 @@ class FileLines:
         deadline = time.monotonic() + ROUND_SECONDS
         while follower.unfinished and not self._counter.is_full and time.monotonic() < deadline:
             self._time_limit.begin_block()
-            new = follower.next_block(now)
-            self._counter.add(decoded(new.data), new.origin, valid, header_in(new.heading))
-        if not follower.unfinished:
-            self._caught_up_at = now
+            self._add(follower.next_block(now), valid)
         counted = self._counter.take(now)
+        if not follower.unfinished:
+            counted = self._with_lost_times(counted, now)
+            self._caught_up_at = now
         problem = self._problem_of_files() or counted.problem
         if not follower.unfinished and (problem is None or problem.is_about_time):
             follower.note_up_to_date(self._read_until, now)
@@ -75,8 +79,8 @@ class FileLines:
         counted = counted.with_bookmarks(follower.finish(now))
         # The time is saved only with counts, so that an idle log causes no writes. A restart that loses counts, as on
         # a full disk, then also goes back to the time from which they have to be read again.
-        if counted.submission.bookmarks:
-            counted = counted.with_bookmarks([Bookmark(self._name, _READ_UNTIL, msgpack.encode(self._read_until))])
+        if counted.submission.bookmarks or counted.submission.traffic_times:
+            counted = counted.with_bookmarks([Bookmark(self._log.name, _READ_UNTIL, msgpack.encode(self._read_until))])
 
         warnings = [*counted.warnings, *follower.listing.warnings]
         lag_seconds = self._counter.condition.lag_seconds
@@ -95,11 +99,32 @@ class FileLines:
             skipped=follower.skipped,
         )
 
+    def _add(self, new: NewLines, valid: ValidTimes) -> None:
+        if not self._has_backlog(valid.now):
+            self._counter.add(decoded(new.data), new.origin, valid, header_in(new.heading))
+            return
+        file = PurePath(new.path)
+        for data in self._backlog.damage.cut(file, new.data):
+            for times in self._counter.add(decoded(data), new.origin, valid, header_in(new.heading)):
+                self._backlog.add(self._backlog.damage.piece_of(file), times)
+
+    def _with_lost_times(self, counted: Counted, now: float) -> Counted:
+        """Add what the files of a backlog lack. That is known only now that all of them have been read."""
+        lost = self._backlog.within((self._caught_up_at, now))
+        self._backlog = LostLines()
+        if not lost:
+            return counted
+        submission = counted.submission
+        times = submission.traffic_times or TrafficTimes(service=self._log.service, source=self._log.counted_by)
+        return replace(counted, submission=replace(submission, traffic_times=replace(times, lost=(*times.lost, *lost))))
+
+    def _has_backlog(self, now: float) -> bool:
+        return now - self._caught_up_at > FRESH_SECONDS
+
     def _valid_times(self, now: float) -> ValidTimes:
         # A line from the future is usually dated by its arrival. In a backlog it is refused instead, because it may
         # have been written long before it is read, and an old outage would pass for a new one.
-        is_backlog = now - self._caught_up_at > FRESH_SECONDS
-        return ValidTimes(now, self._oldest, FUTURE_SECONDS if is_backlog else WRONG_CLOCK_SECONDS)
+        return ValidTimes(now, self._oldest, FUTURE_SECONDS if self._has_backlog(now) else WRONG_CLOCK_SECONDS)
 
     def _left_writers(self) -> tuple[str, ...]:
         """Return the files that had lines of late, and have been removed."""

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from collector.config.logs import LoggedRequests
 from collector.ingest.batch import FUTURE_SECONDS
-from collector.ledger.past_counts import PastCounts
+from collector.ledger.past_counts import SERIES, PastCounts
 from collector.logs.blocks import decoded
 from collector.logs.files import LogFileError
 from collector.logs.following import positions_in
@@ -136,7 +136,7 @@ class PastLines:
                 raise LogFileError(f"{file.path} was rotated while it was read; reading begins again")
             lines = further
             self._time_limit.begin_block()
-            for data in self._whole.damage.cut(file.listed_as, lines.data):
+            for data in self._whole.lost_lines.damage.cut(file.listed_as, lines.data):
                 for block in reader.stream.blocks(decoded(data)):
                     tally.add(add(block))
             yield file.fraction_before(lines.offset)
@@ -151,7 +151,7 @@ class PastLines:
 
     def _add(self, file: PurePath, reader: StreamReader, valid: ValidTimes, block: Block) -> Tally:
         judged = reader.judge(self._parser.parse(block), valid)
-        self._whole.add(block, judged, self._whole.damage.piece_of(file))
+        self._whole.add(block, judged, self._whole.lost_lines.damage.piece_of(file))
         return judged.tally
 
     def unreadable_lines(self) -> int:
@@ -165,15 +165,17 @@ class PastLines:
 
     def server_gaps(self) -> list[ServerGap]:
         """Return the times that single servers lack, once all files have been read."""
-        return self._whole.servers.gaps()
+        return self._whole.lost_lines.servers.gaps()
 
     def counts(self, since: float, until: float) -> PastCounts:
         """Return the counts of a time, once all files have been read."""
         sums = self._sums.between(interval_of(since), until)
+        begins_at = min(max(since, self._sums.first_at), until)
+        refusals = self._sums.refusals.rows(interval_of(begins_at), until, self._judge.parts)
+        rows = np.vstack([np.column_stack([*sums, np.zeros_like(sums.start)]), refusals])
         # The result lists only the series that occur in this time, and each row has an index into that list.
-        numbers, indexes = np.unique(self._stored_numbers[sums.part], return_inverse=True)
+        numbers, rows[:, SERIES] = np.unique(self._stored_numbers[rows[:, SERIES]], return_inverse=True)
         series = [self._series[number] for number in numbers]
-        rows = np.column_stack([sums.start, indexes, sums.good, sums.failed])
         watched = clip(self._watched, since, until)
         return PastCounts((since, until), watched, series, rows, self._slots(sums, until), lost=self._whole.lost)
 

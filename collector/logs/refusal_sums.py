@@ -1,12 +1,13 @@
 """Sum the requests that were refused with 4xx by part and five-minute interval, in whatever order they come (pure)."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Mapping
 
 import numpy as np
 from numpy.typing import NDArray
 
 from collector.logs.lines.columns import Column
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 
 
@@ -25,9 +26,15 @@ class RefusalSums:
             interval, index = divmod(cell, len(parts.values))
             self._by_start[interval * INTERVAL_SECONDS][parts.values[index]] += requests
 
-    def between(self, start: float, end: float) -> Iterator[tuple[int, str, int]]:
-        """Yield the start, the part and the requests of the intervals that begin in ``[start, end)``."""
-        for at in range(*whole_intervals(start, end), INTERVAL_SECONDS):
-            if at >= start and at in self._by_start:
-                for part, requests in self._by_start[at].items():
-                    yield at, part, requests
+    def rows(self, start: float, end: float, numbers: Mapping[str, int]) -> Ints:
+        """Return the intervals that begin in ``[start, end)``, each as its start, its part, two zeros and its requests.
+
+        The zeros are its good and failed requests. A part without one of the ``numbers`` is a name that a scanner has tried.
+        """
+        rows = [
+            (at, numbers[part], 0, 0, requests)
+            for at in range(*whole_intervals(start, end), INTERVAL_SECONDS)
+            for part, requests in self._by_start.get(at, Counter()).items()
+            if at >= start and part in numbers
+        ]
+        return np.array(rows, np.int64).reshape(-1, 5)

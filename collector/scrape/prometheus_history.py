@@ -99,6 +99,7 @@ class HistoryCounter:
         samples = tally.sample_rows()
         all_rows = np.concatenate([samples[:, :_COVERED_SINCE], tally.hole_rows()])
         rows = np.column_stack(self._added_up(all_rows[:, [START, SERIES]], all_rows))
+        rows = np.pad(rows, ((0, 0), (0, 1)))  # no request is known to have been refused
         watched = clip(union([*_scraped_time(scrapes.values()), *tally.holes]), *span)
         counts = PastCounts(span, watched, list(series_numbers), rows, holes=tally.holes)
 

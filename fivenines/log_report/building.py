@@ -90,10 +90,7 @@ class LogLedger:
         return _with_all_outcomes(self._as_totals(kind, rows))
 
     def _refusals(self, start: float, end: float) -> Ints:
-        """Return the refused requests of the parts that have a number. Any other is a name that a scanner has tried."""
-        refusals = self._sums.refusals.between(max(start, interval_of(self._sums.first_at)), end)
-        rows = [(at, self._numbers[part], 0, 0, count) for at, part, count in refusals if part in self._numbers]
-        return np.array(rows, np.int64).reshape(-1, 5).T
+        return self._sums.refusals.rows(max(start, interval_of(self._sums.first_at)), end, self._numbers).T
 
     def _as_totals(self, kind: str, rows: Ints) -> Totals:
         """Add up some starts, numbers of parts, and good, failed and refused requests."""

@@ -98,9 +98,9 @@ def caveats(reading: LogReading, period: Period) -> Iterator[str]:
     span = period.start, period.end
     for note in unreadable_lines(reading.unreadable.count_in(span)):
         yield f"{note} One is in {reading.unreadable.place_in(span)}."
-    if damaged := sorted(map(str, reading.damage.places)):
+    if damaged := sorted(map(str, reading.lost_lines.damage.places)):
         yield f"Damaged files, with NUL bytes or nothing in place of lines: {join_first_names(damaged)}."
-    yield from describe_gaps(reading.servers.gaps(), span, period.zone)
+    yield from describe_gaps(reading.lost_lines.servers.gaps(), span, period.zone)
     services = [name for name, times in reading.compose_services.items() if _count_in(period, times)]
     if len(services) > 1:
         yield (

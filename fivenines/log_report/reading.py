@@ -14,7 +14,7 @@ from collector.config.logs import LoggedRequests
 from collector.logs.damage import Piece
 from collector.logs.files import FoundFiles, LogFileError
 from collector.logs.judging import Judge, Requests
-from collector.logs.lines.columns import Column, ParsedLines
+from collector.logs.lines.columns import ParsedLines
 from collector.logs.lines.log_format import PATH
 from collector.logs.lines.parsing import LogParser, ParsedBlock
 from collector.logs.lines.streams import Block, Stream
@@ -99,10 +99,6 @@ class LogReading(WholeLog):
         """Also count the requests by kind."""
         super().count(lines, requests)
         self.kinds.add(lines, requests)
-        is_refused = requests.verdict == Verdict.CALLERS_FAULT
-        if self._log.part and is_refused.any():
-            names, indexes = self.judge.part_names(lines.columns[self._log.part])
-            self.sums.refusals.add(Column(names, indexes[is_refused]), requests.ended_at[is_refused])
         is_4xx = requests.status // 100 == 4
         is_success = (requests.verdict == Verdict.GOOD) & ~is_4xx
         is_real = is_success | have_verdict(requests.verdict, FAILURES)
@@ -122,12 +118,12 @@ class LogReading(WholeLog):
         for path, size in sizes.items():
             stream = Stream(self._parser.formats)
             overlaps = [each for each in self.overlaps if each.path == path]
-            for text, position in read_text(path, noting_damage(path, self.damage)):
+            for text, position in read_text(path, noting_damage(path, self.lost_lines.damage)):
                 for block in stream.blocks(text):
-                    yield self.damage.piece_of(path), without_repeats(block, overlaps)
+                    yield self.lost_lines.damage.piece_of(path), without_repeats(block, overlaps)
                 if not has_pipe:
                     show_progress((done_bytes + position) / all_bytes)
-            yield self.damage.piece_of(path), stream.finish()
+            yield self.lost_lines.damage.piece_of(path), stream.finish()
             done_bytes += size
 
     def _judge_files(self, results: Iterable[tuple[Piece, Block, ParsedBlock]], valid: ValidTimes) -> None:

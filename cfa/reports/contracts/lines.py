@@ -135,6 +135,7 @@ class Lines:
         # An operator has explained a silence that has idle time. If its rest is unusual, that is a gap.
         idle = idle_times(self.calculator, service)
         silences = subtract((each for each in silences if not clip(idle, *each)), evidence.recorded_downtime)
+        silences = subtract(silences, evidence.unknown_in(time.spans).spans)
         return max(silences, key=lambda span: length([span]), default=None)
 
     def _part_calculator(self, service: str, sources: tuple[EvidenceSource, ...] | None) -> PartCalculator:

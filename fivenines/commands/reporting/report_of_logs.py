@@ -160,7 +160,7 @@ def _counted(
 
 def _require_one_service(sla: Sla, reading: LogReading) -> None:
     """Refuse to add up logs that a combined contract may judge apart, since a busy service would hide a small one."""
-    if sla.combined and (logs := reading.servers.side_by_side()):
+    if sla.combined and (logs := reading.lost_lines.servers.side_by_side()):
         raise ValueError(
             f"the SLA {sla.name} is combined, so it judges each service by itself, but {join_first_names(logs)} may be "
             "the logs of several services, whose requests would be added up.\n"

@@ -49,6 +49,20 @@ async def test_it_changes_what_was_announced_and_undoing_it_restores_every_figur
         assert await site.rows() == before
 
 
+async def test_the_time_of_a_service_that_was_removed_since_can_be_recorded(tmp_path):
+    async with closed_month(tmp_path) as site:
+        site.configure(services={"api": site.settings["services"]["api"]}, customers={"birch": CUSTOMERS["birch"]})
+        await site.restart()
+        body = body_for(site, "shop")
+        query = f"service=shop&start={body['start']}&end={body['end']}"
+        changes = (await site.call("GET", f"{PATH}/preview?{query}"))["changes"]
+        await site.call("POST", PATH, body)
+        (change,) = (each for each in changes if each["customer"] == "acme")
+        (line,) = (each for each in (await site.rows())["acme"]["lines"] if each["service"] == "shop")
+        assert change["after"].items() <= line.items()
+        assert line["downtime_seconds"] >= 5_100
+
+
 async def test_several_services_are_one_action_in_which_each_keeps_its_own_time(tmp_path):
     async with closed_month(tmp_path) as site:
         body = body_for(site, "shop", "api")

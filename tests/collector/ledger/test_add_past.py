@@ -28,7 +28,7 @@ async def world(tmp_path):
 
 def past(*starts):
     span = (DAY + starts[0] + 10, DAY + starts[-1] + 290)
-    return PastCounts(span, [span], [ACME], np.array([[DAY + start, 0, 9, 1] for start in starts]))
+    return PastCounts(span, [span], [ACME], np.array([[DAY + start, 0, 9, 1, 0] for start in starts]))
 
 
 async def add(world, counts, at=DAY + 1_500):

@@ -201,7 +201,7 @@ async def test_the_past_meets_the_first_live_interval(world):
     await count(world, FAILING)
     span = (DAY, DAY + 100)
     series = [reading.series for reading in HEALTHY.readings()]
-    rows = np.array([[DAY, 0, 5, 0], [DAY, 1, 1_000, 0]])
+    rows = np.array([[DAY, 0, 5, 0, 0], [DAY, 1, 1_000, 0, 0]])
     past = PastCounts(span, [span], series, rows, totals_of(sums_of(HEALTHY).sheets))
     await world.writer.work(lambda ledger: ledger.add_past(past, ScrapeSubmission(zone=""), at=END, after_seconds=600))
     assert await slots(world) == expected(HEALTHY, FAILING)

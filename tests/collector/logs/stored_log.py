@@ -72,6 +72,7 @@ class StoredLog:
         self.unreadable = 0
         self.watched = []
         """In seconds after ``BEGIN``."""
+        self.lost = []
 
     @property
     def config(self):
@@ -95,6 +96,7 @@ class StoredLog:
                 self.counts[outcome].update(by_part)
         if times := counted.submission.traffic_times:
             self.watched = union([*self.watched, *((start - BEGIN, end - BEGIN) for start, end in times.watched)])
+            self.lost += times.lost
         return counted
 
 

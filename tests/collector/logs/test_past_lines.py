@@ -4,12 +4,16 @@ import os
 
 import pytest
 
+from collector.ledger.columns import COUNTS
 from collector.logs import past_lines
 from collector.logs.files import LogFileError
 from collector.logs.past_lines import PastLines
+from fivenines_core.wire.categories import Outcome
+from fivenines_core.wire.counts import OUTCOMES
 from tests.collector.logs.stored_log import BEGIN, append, compress, copy, copytruncate, lines, once, rename
 
 SINCE = BEGIN - 3_600
+REFUSALS = OUTCOMES.index(Outcome.CUSTOMER_FAULT)
 
 
 def past_of(log, **settings):
@@ -21,7 +25,14 @@ def past_of(log, **settings):
 
 def rows_of(past):
     """Return the seconds after ``SINCE``, the table, and the good and failed requests."""
-    return sorted((start - SINCE, past.series[index].resource, *sums) for start, index, *sums in past.rows.tolist())
+    rows = past.rows.tolist()
+    return sorted((start - SINCE, past.series[index].resource, good, failed) for start, index, good, failed, _ in rows)
+
+
+def test_the_past_has_the_refusals_of_a_tenant_but_not_those_of_a_scanner(path, follow):
+    append(path, lines("a", SINCE) + lines("a a scan", SINCE + 600, status=403) + lines("a", SINCE + 900))
+    refused = {start - SINCE: table[COUNTS][REFUSALS].sum() for start, table in past_of(follow(path)).tables()}
+    assert refused == {0: 0, 600: 2, 900: 0}
 
 
 def test_the_past_is_summed_by_interval_and_only_intervals_with_requests_are_watched(path, follow):

@@ -52,8 +52,8 @@ class History:
         span = (max(since, interval_of(until - HOUR)), until)
         self.spans.append(span)
         if until <= self.kept_since:
-            return PastCounts(span, [], [], np.zeros((0, 4), np.int64))
-        return PastCounts(span, [span], [self.series], np.array([[interval_of(span[0]), 0, 0, 100]]))
+            return PastCounts(span, [], [], np.zeros((0, 5), np.int64))
+        return PastCounts(span, [span], [self.series], np.array([[interval_of(span[0]), 0, 0, 100, 0]]))
 
     async def close(self):
         """Do nothing."""
