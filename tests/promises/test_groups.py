@@ -103,6 +103,17 @@ def assert_unchanged(upgrade: Upgrade, fact: str) -> None:
     assert only_recorded_fields(upgrade.after[fact], upgrade.before[fact]) == upgrade.before[fact], fact
 
 
+def without_unread(value: Any) -> Any:
+    """Return some JSON without the two fields that ``unknown`` has replaced, after checking that they said nothing."""
+    if isinstance(value, list):
+        return list(map(without_unread, value))
+    if not isinstance(value, dict):
+        return value
+    replaced = ("unread", "is_unread_decisive")
+    assert not any(value.get(name) for name in replaced)
+    return {name: without_unread(each) for name, each in value.items() if name not in replaced}
+
+
 def outages(facts: dict[str, Any]) -> dict[str, list[tuple[str, float]]]:
     """Return the id and downtime of the finished week's outages, for each service and tenant."""
     return {
@@ -115,7 +126,7 @@ def test_the_saved_state_is_read_and_not_rebuilt(upgrade: Upgrade) -> None:
     assert upgrade.troubles & {"state_lost", "data_damaged", "evaluation_failed", "component_failed"} == set()
     errors = [line for line in upgrade.log.splitlines() if " ERROR " in line]
     # The cluster refuses the token on purpose. On a busy machine that lasts long enough to be reported.
-    assert [line for line in errors if "discovery failed: HTTP 401" not in line] == []
+    assert [line for line in errors if "HTTP 401 for ingresses" not in line] == []
 
 
 def test_the_data_is_intact(upgrade: Upgrade) -> None:
@@ -125,7 +136,8 @@ def test_the_data_is_intact(upgrade: Upgrade) -> None:
 
 
 def test_no_uptime_downtime_or_credit_moves(upgrade: Upgrade) -> None:
-    assert_unchanged(upgrade, "customers")
+    before = without_unread(upgrade.before["customers"])
+    assert only_recorded_fields(upgrade.after["customers"], before) == before
     assert outages(upgrade.after) == outages(upgrade.before)
     assert_past_uptime(upgrade.folder, f"{RELEASE}-groups", upgrade.before["stopped_at"])
 

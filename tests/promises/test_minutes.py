@@ -38,12 +38,10 @@ MOVED: dict[str, dict[str, tuple[Any, Any]]] = {
         "uptime": (1 - 104_430 / 123_001, 1 - 207_610 / 575_995),
         "credit_is_minimum": (True, False),
     },
-    # The log's idle time is watched.
-    "portal/fir": {
-        "watched_seconds": (44_701, 575_995),
-        "uptime_verdict": ("not_enough_watched", "met"),
-        "credit_is_minimum": (True, False),
-    },
+    # The log's idle time is watched, but the eight hours before its first line are unknown.
+    "portal/fir": {"watched_seconds": (44_701, 575_995)},
+    # Its downtime is at the very edge of a tier, and the first five seconds of its hours are unknown.
+    "portal/gum": {"credit_is_minimum": (False, True)},
 }
 """The figures of a customer's line for the finished week that differ, as they were sent and as they are now."""
 MOVED_OUTAGES: dict[str, list[tuple[str, float]]] = {
