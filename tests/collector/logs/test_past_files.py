@@ -48,7 +48,7 @@ def past_in(*patterns):
         pass
     counts = past.counts(CUT - DAY, CUT)
     requests = Counter()
-    for _, index, good, failed in counts.rows.tolist():
+    for _, index, good, failed, _ in counts.rows.tolist():
         requests[counts.series[index].resource.removeprefix("shop/")] += good + failed
     return requests
 

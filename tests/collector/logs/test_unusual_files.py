@@ -213,5 +213,5 @@ def test_new_lines_come_with_their_heading_which_is_not_stored(path, follow, hea
     follower = Follower(log.config, log.bookmarks)
     with closing(follower.listing):
         follower.look(BEGIN)
-        assert follower.next_block(BEGIN) == (b"new\n", str(path), heading)
+        assert follower.next_block(BEGIN) == (b"new\n", str(path), heading, str(path))
         assert [b"status" in body for _, _, body in follower.finish(BEGIN)] == [False]

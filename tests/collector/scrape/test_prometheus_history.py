@@ -35,7 +35,7 @@ def read(*all_series, since=0, until=3000, **changes):
 
 def counted(*all_series, **options):
     """Return the good and the failed requests by the start of their interval."""
-    return {start - START: (good, failed) for start, _, good, failed in read(*all_series, **options).rows.tolist()}
+    return {start - START: (good, failed) for start, _, good, failed, _ in read(*all_series, **options).rows.tolist()}
 
 
 def test_an_increase_belongs_to_the_interval_that_its_sample_ends():
@@ -120,14 +120,14 @@ def restarted_in_a_hole(good, failed):
 
 def test_the_requests_after_a_restart_in_a_hole_are_spread_over_the_time_that_they_usually_take():
     counts = restarted_in_a_hole(good=2_400, failed=600)
-    failing = {start - START: (good, failed) for start, _, good, failed in counts.rows.tolist() if failed}
+    failing = {start - START: (good, failed) for start, _, good, failed, _ in counts.rows.tolist() if failed}
     assert failing == dict.fromkeys(range(3_600, 6_600, 300), (240, 60))
     assert counts.watched == [(START, START + 660), (START + 3_600, START + 6_900)]
 
 
 def test_the_first_failures_of_a_process_that_was_dead_are_not_spread_over_that_time():
     counts = restarted_in_a_hole(good=10, failed=40)
-    assert {start - START: failed for start, _, _, failed in counts.rows.tolist() if failed} == {6_300: 40}
+    assert {start - START: failed for start, _, _, failed, _ in counts.rows.tolist() if failed} == {6_300: 40}
     assert counts.watched == [(START, START + 660), (START + 6_600, START + 6_900)]
 
 

@@ -208,7 +208,7 @@ async def read_history(url, since, until):
     """Return the good requests by the start of their interval."""
     good = Counter()
     async for counts in ranges_of(url, since, until):
-        good.update({start - START: count for start, _, count, _ in counts.rows.tolist()})
+        good.update({start - START: count for start, _, count, _, _ in counts.rows.tolist()})
     return good
 
 
@@ -271,14 +271,14 @@ async def test_one_process_has_the_same_counts_in_its_hole_wherever_reading_is_i
         while unread_until > 3 * HOUR:
             async with contextlib.aclosing(ranges_of(server.base, 3 * HOUR, unread_until)) as ranges:
                 counts = await anext(ranges)
-            good.update({start - START: count for start, _, count, _ in counts.rows.tolist()})
+            good.update({start - START: count for start, _, count, _, _ in counts.rows.tolist()})
             unread_until = counts.span[0] - START
         assert good == pytest.approx(dict.fromkeys(range(3 * HOUR, until, 300), 300), abs=60)
 
 
 async def good_and_failed(url, since, until):
     rows = [row async for counts in ranges_of(url, since, until) for row in counts.rows.tolist()]
-    return sum(good for _, _, good, _ in rows), sum(failed for _, _, _, failed in rows)
+    return sum(good for _, _, good, _, _ in rows), sum(failed for _, _, _, failed, _ in rows)
 
 
 def pods_with_a_hole(since, until):
@@ -310,8 +310,8 @@ async def test_a_hole_that_is_longer_than_any_range_is_counted_once(server):
         counts = await history.read(max(START + HOUR, until - HOUR), until)
         rows += counts.rows.tolist()
         until, _ = counts.span
-    assert sum(good for _, _, good, _ in rows) == 12 * HOUR - 1_800
-    assert sum(failed for _, _, _, failed in rows) == 1_800
+    assert sum(good for _, _, good, _, _ in rows) == 12 * HOUR - 1_800
+    assert sum(failed for _, _, _, failed, _ in rows) == 1_800
 
 
 async def test_a_pod_that_gets_an_earlier_pods_address_has_no_hole(server):
@@ -447,7 +447,7 @@ async def test_of_envoys_resets_only_those_that_were_no_websockets_have_failed(s
     counters = counters_at(server.base, errors=RESETS)
     history = PrometheusHistory(counters, counters.targets[0], Network(60), CollectorConfig())
     counts = await history.read(START + 2 * HOUR, START + 3 * HOUR)
-    assert {start - START: failed for start, _, _, failed in counts.rows.tolist() if failed} == {2 * HOUR + 600: 40}
+    assert {start - START: failed for start, _, _, failed, _ in counts.rows.tolist() if failed} == {2 * HOUR + 600: 40}
 
 
 async def test_samples_that_were_missing_from_the_beginning_of_the_past_count_once_they_are_back(
