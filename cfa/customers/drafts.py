@@ -1,6 +1,7 @@
 """Have the drafts of all customers computed in a child process, and keep them for a while (shell)."""
 
 import asyncio
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache, partial
@@ -23,12 +24,15 @@ from cfa.state.database import EngineDatabase
 from cfa.uptime.owed import ProgressByService, counted_sources, sources_that_owe
 from cfa.uptime.requests.runs import SURROUNDING_SECONDS
 from cfa.uptime.terms import TermsHistory
+from cfa.uptime.unknown import LAG_SECONDS
 from fivenines_core.io.handover import outlive_reloads
 from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.exclusion import LedgerExclusion
 from fivenines_core.wire.progress import ServiceSource, Unstored
 
+FIRST_REPORT_SECONDS = 20.0
+"""How long after a start the drafts wait for each source's first report. Until then, it owes all the time of the stop."""
 MIN_KEPT_SECONDS = 30.0
 KEPT_FACTOR = 10
 """Drafts are used for this many times as long as they took, so that an open console cannot keep a core busy."""
@@ -83,6 +87,7 @@ class Drafts:
         self._clock = clock
         self._computations: dict[Period, _Computation] = {}
         self._computing = asyncio.Lock()
+        self._first_reports_due = time.monotonic() + FIRST_REPORT_SECONDS
 
     async def get(self, period: Period) -> Computed:
         """Return current drafts. The work goes on if the caller gives up. Raises ``ReportFailed`` or ``FeedUnavailable``."""
@@ -130,8 +135,19 @@ class Drafts:
         if len(finished) >= MAX_PERIODS:
             del self._computations[finished[0]]
 
+    def _lacks_a_first_report(self, period: Period) -> bool:
+        """Return whether a source that the collector reads has owed some of a period since before the start."""
+        evaluator = self._engine.evaluator
+        inventory = self._engine.config.inventory
+        polled = ((name, source) for name, service in inventory.services.items() for source in service.polled_sources)
+        silent = (each for each in polled if evaluator.recorder.reported_at.get(each, -inf) < evaluator.started_at)
+        past = (period.start, min(period.end, self._clock() - LAG_SECONDS))
+        return bool(sources_that_owe(evaluator.recorder.watched.progress, inventory, silent, past))
+
     async def _compute(self, period: Period, basis: _DraftBasis) -> Computed:
         async with self._computing:
+            while time.monotonic() < self._first_reports_due and self._lacks_a_first_report(period):
+                await asyncio.sleep(0.2)
             config = self._engine.config
             now = self._clock()
             contracts = periods_for(config.customers, self._history, period, now)

@@ -16,7 +16,7 @@ from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.marks import NEVER
-from fivenines_core.wire.progress import LostTime, ReadProgress
+from fivenines_core.wire.progress import LostTime, ReadProgress, ServiceSource
 from fivenines_core.wire.series import CutOff, Reading, TrafficTimes
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
 
@@ -54,6 +54,8 @@ class UptimeRecorder:
         self.earlier_downtime: dict[str, float] = {}
         """By failing service, its seconds of downtime in the 30 days before (:mod:`cfa.services.earlier_downtime`)."""
         self._unsaved_times: dict[str, FailingTime] = {}
+        self.reported_at: dict[ServiceSource, float] = {}
+        """When the collector last said how far it has read each source."""
         self._has_closed_removed_sources = False
         self._changed_at: dict[float, float] = {}
         """Maps the start of a day to when the ledger last received old counts that reach back into that day."""
@@ -132,6 +134,7 @@ class UptimeRecorder:
     def record_progress(self, service: str, target: str, progress: ReadProgress, at: float) -> None:
         """Note how far the collector has read a target. If it does not know, the time on record stays."""
         by_target = self.watched.progress.setdefault(service, {})
+        self.reported_at[service, progress.source] = at
         self._note_skipped(service, progress.source, progress.since)
         if progress.until:
             until = min(progress.until, at)  # the clock of a Prometheus may be ahead
