@@ -32,7 +32,10 @@ KEYS_MAX = 10_000
 _KEY = "key "
 """The latest batches have a bookmark each, whose name begins with this."""
 DISTINCTIVE_LINES = 10
-"""A batch without an ``Idempotency-Key`` is remembered from this size. A smaller one may recur by chance."""
+"""A batch without an ``Idempotency-Key`` is remembered if it has so many different lines.
+
+Another may recur by chance, as when one client retries hundreds of times within a second.
+"""
 
 
 class TooManyBatchesError(Exception):
@@ -158,9 +161,14 @@ class PushedLog:
         except LogFileError as error:
             self.source.fail(error)
             return error
-        is_distinctive = bool(key) or counted.lines >= DISTINCTIVE_LINES
+        is_distinctive = bool(key) or counted.lines - _repeated_lines(body) >= DISTINCTIVE_LINES
         await self.source.store(counted.with_bookmarks(self._keys.add(name) if is_distinctive else ()))
         return counted
+
+
+def _repeated_lines(body: bytes) -> int:
+    lines = body.splitlines()
+    return len(lines) - len(set(lines))
 
 
 def _name_of(body: bytes, key_or_shipper: str) -> str:

@@ -306,8 +306,10 @@ def test_syslog_ng_delivers_each_line_once_through_a_restart_of_the_collector(tm
         assert in_ledger(folder, settings, "api", at_least=caller.sent) == caller.sent
         fivenines.stop(signal.SIGTERM)
         # With syslog-ng's default window, this backlog would take four minutes, and the wait for it would fail.
+        # Each copy gets request ids of its own, or its batches would be taken for retries.
+        originals = log.read_bytes().splitlines()
         with log.open("ab", buffering=0) as file:
-            file.write(120 * log.read_bytes())
+            file.write(b"".join(b"%s%03d\n" % (each[:-3], copy) for copy in range(120) for each in originals))
         backlog = Counts({key: 120 * count for key, count in caller.sent.items()})
         eventually(lambda: "error sending HTTP request" in output.read_text(), output.read_text)
         fivenines = up(folder)

@@ -120,17 +120,19 @@ async def test_a_repeated_batch_counts_once_across_a_kill_and_a_rename(collector
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("size", "second_shipper", "times"), [(10, "web1", 1), (10, "web2", 2), (9, "web1", 2)], ids=str
+    ("paths", "second_shipper", "times"),
+    [(range(10), "web1", 1), (range(10), "web2", 2), (range(9), "web1", 2), ([1, 2] * 10, "web1", 2)],
+    ids=str,
 )
-async def test_without_a_key_a_shippers_repeated_batch_counts_once_unless_it_is_small(
-    collector, size, second_shipper, times
+async def test_without_a_key_a_shippers_repeated_batch_counts_once_unless_it_has_few_different_lines(
+    collector, paths, second_shipper, times
 ):
-    body = batch("a " * size)
+    body = "".join(lines("a", time.time(), path=f"/{path}") for path in paths).encode()
     async with collector(run=process) as client:
         await post(client, body, to="shop?from=web1")
     async with collector() as client:
         await post(client, gzip.compress(body), GZIP, to=f"shop?from={second_shipper}")
-        assert await stored(client) == {"shop/a": size * times}
+        assert await stored(client) == {"shop/a": len(paths) * times}
 
 
 @pytest.mark.slow

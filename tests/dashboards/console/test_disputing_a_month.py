@@ -92,6 +92,10 @@ async def send_the_correction(page):
 async def test_disputed_minutes_are_excluded_and_the_correction_goes_with_its_workbook(tmp_path):
     async with closed_month(tmp_path, **SETTINGS) as site, browser() as page:
         acme = page.locator("#customer-acme")
+        # In Tokyo, the month began nine hours before the services were first watched.
+        unwatched = {"start": site.month.start - 9 * 3_600, "end": site.month.start}
+        vouched = {"kind": "vouched", "services": ["api", "shop"], "by": "ada", "reason": "all was well"}
+        await site.call("POST", "/v1/recorded-times", vouched | unwatched)
         await site.send("acme")
         await open_the_list(page, site)
         await expect(acme.locator(".state")).to_have_text("sent")
