@@ -3,7 +3,7 @@
 :mod:`cfa.uptime.stages` says which choices are needed.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from math import inf
 from typing import NamedTuple
@@ -13,11 +13,12 @@ from cfa.uptime.excuses import Excuse
 from cfa.uptime.ledger.interval_shares import NO_SHARES, IntervalShares
 from cfa.uptime.masks import times_masked_for_all
 from cfa.uptime.pieces import Piece
-from cfa.uptime.requests.downtime import NO_DOWNTIME, Array, Downtime
-from cfa.uptime.requests.sections import BY_INTERVAL, Sections, event_edges_of
+from cfa.uptime.requests.comparison import LineSources, compare
+from cfa.uptime.requests.downtime import NO_DOWNTIME, Downtime
+from cfa.uptime.requests.sections import BY_INTERVAL, Sections
 from cfa.uptime.requests.worst import worst_source
 from cfa.uptime.source_requests import Charged
-from fivenines_core.model.spans import Stretch, added_up, union
+from fivenines_core.model.spans import Span, Stretch, added_up, union
 from fivenines_core.wire.traffic import TrafficSource
 
 
@@ -44,16 +45,44 @@ class Charges(NamedTuple):
         return round(max((failed for _, failed in counts), default=0.0))
 
 
-def charge(
-    evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[Excuse], sections: Sections | None = None
-) -> Charges:
-    """Return the downtime from the ledger's counts if only these ``excuses`` apply.
+def charge_without_excuses(lines: Iterable[tuple[UptimeEvidence, Sequence[Piece]]]) -> list[Charges]:
+    """Return the downtime from the ledger's counts of each line, given its recorded outages of checks.
 
-    ``pieces`` are the recorded outages of checks. Requests add only the downtime that they have beyond the checks'.
-
-    With excuses, pass the ``sections`` that were found without them. An excuse could otherwise split an event in two,
-    and so add downtime.
+    Requests add only the downtime that they have beyond the checks'.
     """
+    all_charges = []
+    with_several_sources = {}
+    for number, (evidence, pieces) in enumerate(lines):
+        charges = _by_source(evidence, excuses=[])
+        if charges.compared:
+            checks = _downtime_of_checks(pieces, [], charges.of_probes)
+            if checks or len(charges.compared) > 1:
+                with_several_sources[number] = _sources_of(evidence, charges, checks)
+            else:
+                (of_only_source,) = charges.compared.values()
+                charges = charges._replace(of_requests=of_only_source)
+        all_charges.append(charges)
+    comparisons = compare(list(with_several_sources.values()))
+    for number, (sections, added) in zip(with_several_sources, comparisons, strict=True):
+        all_charges[number] = all_charges[number]._replace(of_requests=added, sections=sections)
+    return all_charges
+
+
+def charge(evidence: UptimeEvidence, pieces: Sequence[Piece], excuses: Sequence[Excuse], sections: Sections) -> Charges:
+    """Return the same for one line, if only these ``excuses`` apply.
+
+    The ``sections`` are those that were found without them. An excuse could otherwise split an event in two, and so add
+    downtime.
+    """
+    charges = _by_source(evidence, excuses)
+    if not charges.compared:
+        return charges
+    checks = _downtime_of_checks(pieces, excuses, charges.of_probes)
+    return charges._replace(of_requests=worst_source(charges.compared.values(), sections, checks), sections=sections)
+
+
+def _by_source(evidence: UptimeEvidence, excuses: Sequence[Excuse]) -> Charges:
+    """Return the charges as far as they are known before the sources are compared."""
     of_probes = evidence.estimated
     if not (of_probes.failures.size or evidence.requests):
         return Charges()  # most of ten thousand services have only checks
@@ -62,32 +91,33 @@ def charge(
     if of_probes.failures.size:
         of_probes = of_probes.outside(times_masked_for_all(masks))
     by_source = [source.charged(masks) for source in evidence.requests]
-    failing = [
-        (each.source, own.downtime) for each, own in zip(evidence.requests, by_source, strict=True) if own.downtime
-    ]
-    if not failing:
-        return Charges(of_probes, NO_DOWNTIME, by_source)
-    late = union(span for source in evidence.requests for span in source.requests.late_time)
-    # Clients may count their attempts and their whole calls. Those are the same outages, so they need no events.
     compared: dict[TrafficSource, Downtime] = {}
-    for source, downtime in failing:
-        compared[source] = worst_source([compared.get(source, NO_DOWNTIME), downtime], Sections(late=late))
+    for each, own in zip(evidence.requests, by_source, strict=True):
+        if each.source in compared:
+            # Clients may count their attempts and their whole calls. Those are the same outages, and need no events.
+            compared[each.source] = worst_source([compared[each.source], own.downtime], Sections(late=_late(evidence)))
+        elif own.downtime:
+            compared[each.source] = own.downtime
+    return Charges(of_probes, NO_DOWNTIME, by_source, compared)
 
+
+def _downtime_of_checks(pieces: Sequence[Piece], excuses: Sequence[Excuse], of_probes: IntervalShares) -> Downtime:
     # A piece counts if it has no excuse, or one that is not applied here.
     recorded = [piece.stretch for piece in pieces if piece.excuse is None or piece.excuse not in excuses]
-    checks = _downtime_of_checks((*recorded, *of_probes.stretches([(-inf, inf)])))
-    if sections is None:
-        has_several_sources = bool(checks) or len(compared) > 1
-        sections = Sections(_event_edges(evidence, checks, by_source), late) if has_several_sources else BY_INTERVAL
-    return Charges(of_probes, worst_source(compared.values(), sections, checks), by_source, compared, sections)
+    return _added_up((*recorded, *of_probes.stretches([(-inf, inf)])))
 
 
 @lru_cache(maxsize=4)  # all tenants have the checks of their service
-def _downtime_of_checks(stretches: tuple[Stretch, ...]) -> Downtime:
+def _added_up(stretches: tuple[Stretch, ...]) -> Downtime:
     return Downtime.of_stretches(added_up(stretches))
 
 
-def _event_edges(evidence: UptimeEvidence, checks: Downtime, by_source: Sequence[Charged]) -> Array:
+def _sources_of(evidence: UptimeEvidence, charges: Charges, checks: Downtime) -> LineSources:
     undated = [span for source in evidence.requests for span in source.requests.undated_time]
     undated += [each.span for each in evidence.estimated.stretches([(-inf, inf)])]
-    return event_edges_of([checks, *(each.without_scattered() for each in by_source)], union(undated))
+    dated = [each.without_scattered() for each in charges.by_source]
+    return LineSources(checks, list(charges.compared.values()), dated, union(undated), _late(evidence))
+
+
+def _late(evidence: UptimeEvidence) -> list[Span]:
+    return union(span for source in evidence.requests for span in source.requests.late_time)

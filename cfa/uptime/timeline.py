@@ -10,7 +10,7 @@ from functools import cached_property
 from math import inf
 from typing import Literal
 
-from cfa.uptime.charges import Charges, charge
+from cfa.uptime.charges import Charges, charge, charge_without_excuses
 from cfa.uptime.evidence import UptimeEvidence
 from cfa.uptime.excuses import Excuse
 from cfa.uptime.masks import masks_of
@@ -115,15 +115,18 @@ class Timeline:
       that has worked them out already passes them as ``pieces``.
     * The *charges* are what the ledger's counts add to those: the downtime of requests, and an estimate from probes for
       the times without a record. ``stages`` holds them three times: with nothing excused (``everything``), with planned
-      work excused (``unplanned``), and with the exclusions excused too (``unexcused``), which is what counts.
+      work excused (``unplanned``), and with the exclusions excused too (``unexcused``), which is what counts. A
+      caller may pass the first too.
     """
 
-    def __init__(self, evidence: UptimeEvidence, pieces: Sequence[Piece] | None = None) -> None:
+    def __init__(
+        self, evidence: UptimeEvidence, pieces: Sequence[Piece] | None = None, everything: Charges | None = None
+    ) -> None:
         self.service = evidence.service
         self.planned = evidence.planned_time
         self.evidence = evidence
         self.pieces = pieces_of(evidence) if pieces is None else pieces
-        self._without_excuses = charge(evidence, self.pieces, [])
+        self._without_excuses = everything or charge_without_excuses([(evidence, self.pieces)])[0]
         self.stages = stages_of(evidence, self.charges)
 
         self.watched = evidence.watched_time
@@ -335,7 +338,8 @@ def timelines_of(several: Sequence[UptimeEvidence]) -> Iterator[Timeline]:
             masks = evidence.masks_of(excuses)
             wanted += [(source, masks) for source in evidence.requests]
     SourceRequests.charge_together(wanted)
-    return map(Timeline, several, pieces_of_each(several), strict=True)
+    pieces = list(pieces_of_each(several))
+    return map(Timeline, several, pieces, charge_without_excuses(zip(several, pieces, strict=True)), strict=True)
 
 
 def _excluded_times(masked: Sequence[Span], before: Downtime, after: Downtime) -> list[Span]:

@@ -32,7 +32,7 @@ def downtimes_of(lines: Sequence[DowntimeInputs]) -> list[Downtime]:
     readable = [span for each in lines for span in each.readable]
     if len(lines) == 1 or not readable:
         return [downtime_of(*each) for each in lines]
-    layout = _EndToEnd(len(lines), min(start for start, _ in readable), max(end for _, end in readable))
+    layout = EndToEnd(len(lines), min(start for start, _ in readable), max(end for _, end in readable))
     requests = Requests(
         sums=layout.table([each.requests.sums for each in lines]),
         slots=layout.table([each.requests.slots for each in lines]),
@@ -47,8 +47,8 @@ def downtimes_of(lines: Sequence[DowntimeInputs]) -> list[Downtime]:
     return layout.split(downtime_of(requests, readable, masked, shared))
 
 
-class _EndToEnd:
-    """Moves each of ``count`` lines into a time of its own. None is readable before ``since`` or after ``until``.
+class EndToEnd:
+    """Moves each of ``count`` lines into a time of its own. None has anything before ``since`` or after ``until``.
 
     :meth:`spans`, :meth:`table` and :meth:`downtime` take one value for each line, move it by that line's shift,
     and join the results. :meth:`split` reverses that. The last line stays where it is, and the others lie before it.
@@ -61,6 +61,7 @@ class _EndToEnd:
         self._shifts = np.arange(1 - count, 1) * (self._until - self._since + DAY_SECONDS)
 
     def spans(self, by_line: Iterable[Sequence[Span]]) -> list[Span]:
+        """Join the lines' times."""
         return [
             (start + shift, end + shift)
             for own, shift in zip(by_line, self._shifts.tolist(), strict=True)
@@ -68,6 +69,7 @@ class _EndToEnd:
         ]
 
     def table[SumsOrSlots: (IntervalSums, Slots)](self, by_line: Sequence[SumsOrSlots]) -> SumsOrSlots:
+        """Join the lines' counts."""
         starts, *counts = map(np.concatenate, zip(*by_line, strict=True))
         columns = [starts + self._shift_of_rows([each.starts for each in by_line]), *counts]
         is_inside = (self._since <= starts) & (starts < self._until)
@@ -76,6 +78,7 @@ class _EndToEnd:
         return type(by_line[0])(*columns)
 
     def downtime(self, by_line: Sequence[Downtime]) -> Downtime:
+        """Join the lines' downtime."""
         inside = [each.between(self._since, self._until) for each in by_line]
         shifts = self._shift_of_rows([each.start for each in inside])
         columns = zip(*((each.start, each.end, each.seconds, each.estimated) for each in inside), strict=True)
@@ -90,6 +93,11 @@ class _EndToEnd:
             own = together.take(slice(first, stop))
             by_line.append(Downtime(own.start - shift, own.end - shift, own.seconds, own.estimated))
         return by_line
+
+    def split_times(self, together: Array) -> list[Array]:
+        """Return each line's moments among some sorted ones, at their real time."""
+        by_line = np.split(together, together.searchsorted(self._since + self._shifts[1:]))
+        return [own - shift for own, shift in zip(by_line, self._shifts.tolist(), strict=True)]
 
     def _shift_of_rows(self, by_line: Sequence[Array]) -> Array:
         return np.repeat(self._shifts, [len(rows) for rows in by_line])

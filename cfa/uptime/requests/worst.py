@@ -15,6 +15,16 @@ from cfa.uptime.requests.sections import Sections
 
 def worst_source(sources: Iterable[Downtime], sections: Sections, checks: Downtime = NO_DOWNTIME) -> Downtime:
     """Return the downtime that some sources of requests add to that of the ``checks``."""
+    return worst_of_ranked(most_measured_first(sources), sections, checks)
+
+
+def most_measured_first(sources: Iterable[Downtime]) -> list[Downtime]:
+    """Rank some sources. Of two that are equally bad, the one with the least estimated downtime is to be chosen."""
+    return sorted(sources, key=lambda source: source.estimated_seconds)
+
+
+def worst_of_ranked(sources: Iterable[Downtime], sections: Sections, checks: Downtime) -> Downtime:
+    """Return the same as :func:`worst_source`. Of equally bad sources, the first is chosen."""
     failing = [source for source in sources if source]
     if not failing:
         return NO_DOWNTIME
@@ -26,8 +36,6 @@ def worst_source(sources: Iterable[Downtime], sections: Sections, checks: Downti
 
 
 def _worst_in_each_section(sources: Sequence[Downtime], sections: Sections) -> Downtime:
-    # Of equally bad sources the first is chosen, which should be the one that has measured the most.
-    sources = sorted(sources, key=lambda source: source.estimated_seconds)
     starts = [sections.around(source.start)[0] for source in sources]
     all_starts = merged(*starts)
     # For each source, the number of the section in which each of its stretches lies.
