@@ -96,7 +96,9 @@ def _with_counts(proof: Proof, grid: Grid, evidence: UptimeEvidence, stages: Sta
     seconds = [each.downtime.seconds_in(*grid) for each in stages.unexcused.by_source]
     readable = evidence.requests[0].readable  # any source's will do, as it only matters where rows divide an interval
     counts = [counts_in(grid, each.requests, readable) for each in stages.everything.by_source]
-    unexcused = [counts_in(grid, each.requests, readable).failed for each in stages.unexcused.by_source]
+    unexcused = [each.failed for each in counts]
+    if stages.unexcused is not stages.everything:
+        unexcused = [counts_in(grid, each.requests, readable).failed for each in stages.unexcused.by_source]
     # Each row shows the source with the most seconds. Among equals, it is the one with the most failed requests.
     has_most_seconds = seconds == np.max(seconds, axis=0)
     worst = np.where(has_most_seconds, [each.failed for each in counts], -1).argmax(axis=0)

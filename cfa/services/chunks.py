@@ -27,9 +27,12 @@ def chunk_seconds(inventory: Inventory, kind: str) -> int:
 
 def failing_chunk_seconds(summed: Totals, seconds: int) -> int:
     """Return the longest part of a day for reading the parts' failing intervals, given their sums over some ``seconds``."""
-    # A part has no more such intervals than failed or left-out requests. Without those, even thousands of parts have few.
-    _, failed = good_and_bad(summed)
-    rows = int((failed + left_out(summed)).clip(max=seconds // INTERVAL_SECONDS).sum())
+    # A part has no more failing intervals than failed requests. Without errors, even thousands of parts have few.
+    good, failed = good_and_bad(summed)
+    # Left-out requests add only the intervals without a success, which are rare unless they are a large share.
+    refused = left_out(summed)
+    alone = refused * (refused / (good + refused).clip(min=1))
+    rows = int((failed + alone).clip(max=seconds // INTERVAL_SECONDS).sum())
     if rows <= FAILING_ROWS:
         return _part_of_a_day(24)
     rows_per_hour = rows * 3600 / seconds

@@ -55,9 +55,10 @@ class Downtime:
         cuts = times[self.end.searchsorted(times, "right") < self.start.searchsorted(times)]
         if not cuts.size:
             return self
-        start = merged(self.start, cuts)
-        end = merged(self.end, cuts)
-        whole = self.take(self.start.searchsorted(start, "right") - 1)
+        rows = self.end.searchsorted(cuts, "right")
+        start = np.insert(self.start, rows + 1, cuts)
+        end = np.insert(self.end, rows, cuts)
+        whole = self.take(np.insert(np.arange(len(self.start)), rows, rows))
         return Downtime(start, end, whole.seconds, whole.estimated).scaled((end - start) / (whole.end - whole.start))
 
     def between(self, start: float, end: float) -> Downtime:

@@ -38,7 +38,8 @@ class Sections(NamedTuple):
     def around(self, times: Array) -> tuple[Array, Array]:
         """Return the start and the end of the section in which each of some sorted times lies."""
         edges = np.concatenate([[-inf], self.event_edges, [inf]])
-        edges_passed = self.event_edges.searchsorted(times, "right")
+        # The few edges are looked up among the many times, which is quicker than the other way round.
+        edges_passed = np.bincount(times.searchsorted(self.event_edges), minlength=len(times) + 1).cumsum()[:-1]
         since = edges[edges_passed]
         until = edges[edges_passed + 1]
         is_whole_event = (edges_passed % 2 == 1) & (until - since <= LONGEST_WHOLE_EVENT_SECONDS)
