@@ -14,6 +14,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.incidents.notification import Notification
 from cfa.migrations.readers.traffic_outages import OldOutage
 from cfa.statistics.count_policy import VANISHED_SECONDS
+from fivenines.config import parse
 from tests.cfa.detectors.checks.story import Story, down
 from tests.cfa.detectors.diagnosis.customer_calls import calls
 from tests.cfa.detectors.rules.archive_samples import archive_entry
@@ -224,3 +225,20 @@ def assert_continues(story, version, at, known, rest):
     for one in (evaluator, again):
         events = with_kinds([event for entry in entries for event in one.step(entry)], paged)
         assert [(e.event, kind, e.incident.id[name:]) for e, kind in events if kind or e.reason != "figures"] == rest
+
+
+def test_the_times_that_sources_had_skipped_or_could_not_read_are_lost():
+    config = parse("services: {api: {clients: {log: api.log}}}", "fivenines.yaml").cfa
+    state = msgspec.msgpack.decode(Evaluator(config).snapshot())
+    state["version"] = 18
+    watched = state["checks"]["watched"]
+    del watched["lost"]
+    watched["skipped"] = {"api": {"clients": [(10, 20)]}}
+    watched["unscraped"] = {"api": {"servers": [(30, 40)]}}
+    watched["unreadable"] = {"api": [(50, 60)]}
+    lost = restore_old(config, msgspec.msgpack.encode(state)).recorder.watched.lost["api"]
+    assert [(each.source, each.reason, each.spans) for each in lost] == [
+        ("clients", "unreadable", [(10, 20)]),
+        ("servers", "unscraped", [(30, 40)]),
+        ("clients", "unreadable", [(50, 60)]),
+    ]
