@@ -1,7 +1,6 @@
 """Have the drafts of all customers computed in a child process, and keep them for a while (shell)."""
 
 import asyncio
-import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache, partial
@@ -87,7 +86,7 @@ class Drafts:
         self._clock = clock
         self._computations: dict[Period, _Computation] = {}
         self._computing = asyncio.Lock()
-        self._first_reports_due = time.monotonic() + FIRST_REPORT_SECONDS
+        self._first_reports_due = asyncio.get_running_loop().time() + FIRST_REPORT_SECONDS
 
     async def get(self, period: Period) -> Computed:
         """Return current drafts. The work goes on if the caller gives up. Raises ``ReportFailed`` or ``FeedUnavailable``."""
@@ -135,6 +134,11 @@ class Drafts:
         if len(finished) >= MAX_PERIODS:
             del self._computations[finished[0]]
 
+    async def _wait_for_first_reports(self, period: Period) -> None:
+        loop = asyncio.get_running_loop()
+        while loop.time() < self._first_reports_due and self._lacks_a_first_report(period):
+            await asyncio.sleep(0.2)
+
     def _lacks_a_first_report(self, period: Period) -> bool:
         """Return whether a source that the collector reads has owed some of a period since before the start."""
         evaluator = self._engine.evaluator
@@ -146,8 +150,7 @@ class Drafts:
 
     async def _compute(self, period: Period, basis: _DraftBasis) -> Computed:
         async with self._computing:
-            while time.monotonic() < self._first_reports_due and self._lacks_a_first_report(period):
-                await asyncio.sleep(0.2)
+            await self._wait_for_first_reports(period)
             config = self._engine.config
             now = self._clock()
             contracts = periods_for(config.customers, self._history, period, now)

@@ -125,7 +125,7 @@ def test_drafts_that_take_over_a_minute_are_computed_once(monkeypatch):
 
     async def engine():
         config = next(each_config)
-        running = SimpleNamespace(config=config, evaluator=SimpleNamespace(triage=SimpleNamespace(applied=0)))
+        running = SimpleNamespace(config=config, evaluator=Evaluator(config))
         computer = drafts.Drafts(running, None, uptime, TermsHistory([], config.inventory.renames), now)
         try:
             computed = await computer.get(DECEMBER)

@@ -65,9 +65,15 @@ async def run_upgrade(folder: Path) -> Upgrade:
             upgrade.sent = await about_services(stack)
             return len(resolutions(upgrade.sent)) >= 2
 
+        async def ticket_has_new_figures() -> bool:
+            ticket = before["ids"]["ticket"]
+            now = await stack.get(f"/v1/incidents/{ticket}")
+            return now["evidence"]["failures"] > before["incidents"][ticket]["evidence"]["failures"]
+
         settled_at = stack.now() + SETTLE_SECONDS
         for host in HOSTS:
             await stack.wait_for_probes(host, settled_at)
+        await poll(ticket_has_new_figures)
         upgrade.after = await read_groups_facts(stack)
         upgrade.sent_while_slow = await about_services(stack)
         (stack.folder / "token").write_text(cluster.token, encoding="utf-8")
