@@ -26,14 +26,14 @@ class LineSources(NamedTuple):
     late: Sequence[Span]
 
 
-class Comparison(NamedTuple):
+class ComparedSources(NamedTuple):
     """A line's ``sections``, and the downtime that its worst source of requests has ``added`` in them."""
 
     sections: Sections
     added: Downtime
 
 
-def compare(lines: Sequence[LineSources]) -> list[Comparison]:
+def compare(lines: Sequence[LineSources]) -> list[ComparedSources]:
     """Return the result for each line."""
     ranked = [line._replace(requests=most_measured_first(line.requests)) for line in lines]
     if len(ranked) <= 1:
@@ -56,9 +56,9 @@ def compare(lines: Sequence[LineSources]) -> list[Comparison]:
         )
     )
     results = zip(ranked, layout.split_times(together.sections.event_edges), layout.split(together.added), strict=True)
-    return [Comparison(Sections(edges, line.late), added) for line, edges, added in results]
+    return [ComparedSources(Sections(edges, line.late), added) for line, edges, added in results]
 
 
-def _compare_one(line: LineSources) -> Comparison:
+def _compare_one(line: LineSources) -> ComparedSources:
     sections = Sections(event_edges_of([line.checks, *line.dated], line.undated), line.late)
-    return Comparison(sections, worst_of_ranked(line.requests, sections, line.checks))
+    return ComparedSources(sections, worst_of_ranked(line.requests, sections, line.checks))
