@@ -3,7 +3,7 @@
 Twenty tables, four reads and four writes a second each. Requests fail by chance, one by one or in bursts, and once a week each table's
 leader dies: then all its writes of 3 to 5 seconds fail. Both together are what the objective allows.
 
-The detector goes through all failures. Wherever it comes near its threshold, :class:`cfa.detectors.tables_and_latency.request_failures.RequestFailureDetector` lives through the time with
+The detector goes through all failures. Wherever it comes near its threshold, :class:`cfa.dynamodb.tables.request_failures.RequestFailureDetector` lives through the time with
 all gates, ten seconds by ten seconds, from five minutes before until nothing is open.
 """
 
@@ -14,7 +14,7 @@ import numpy as np
 
 from benchmarks.probe_streams import Chain, Ints
 from cfa.config import CfaConfig
-from cfa.detectors.tables_and_latency.table_index import VANTAGES
+from cfa.dynamodb.tables.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.statistics.count_evidence import BulkSequentialTest, log_threshold

@@ -13,9 +13,9 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.bulk_frames import BOOT, HOST, OPERATIONS, ZONE, table
-from cfa.detectors.tables_and_latency.counter_set import CounterSet
-from cfa.detectors.tables_and_latency.incidents import TableIncidents
-from cfa.detectors.tables_and_latency.policy import SEGMENTS
+from cfa.dynamodb.tables.counter_set import CounterSet
+from cfa.dynamodb.tables.incidents import TableIncidents
+from cfa.dynamodb.tables.policy import SEGMENTS
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from collector.dynamodb.bulk.admission import AdmissionLimits

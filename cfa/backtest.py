@@ -19,12 +19,12 @@ import msgspec
 from cfa.backtest_failures import OVERLAP_SECONDS, PagedFailure, first_paged_at, outages_by_service, paged_failures
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS
-from cfa.detectors.tables_and_latency.describe import is_from_bulk_counters
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.alert_status import WHOLE_INCIDENT
 from cfa.incidents.incident import Incident, IncidentEvent, alerts_of
 from cfa.incidents.source import DetectorKind
 from fivenines_core.wire.series import FeedEntry
+lazy from cfa.engine.dynamodb_wiring import is_from_bulk_counters
 
 WARM_SECONDS = 1800.0
 """Warm-up before the replayed span, in which the evaluator learns its baselines. Its pages are not counted."""

@@ -45,7 +45,7 @@ lazy from cfa.delivery.fire_drills.runner import FireDrillRunner
 lazy from cfa.deployments.gate.routes import GateApi
 lazy from cfa.deployments.mitigation import hooks
 lazy from cfa.deployments.mitigation.mitigator import Journal, Mitigator
-lazy from cfa.detectors.tables_and_latency.routes import TablesApi
+lazy from cfa.engine.dynamodb_wiring import TablesApi
 lazy from cfa.excluding.computing import Computer
 lazy from cfa.excluding.recording_routes import RecordingApi
 lazy from cfa.excluding.routes import ExclusionsApi

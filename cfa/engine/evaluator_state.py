@@ -44,12 +44,13 @@ from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 from fivenines_core.wire.marks import NEVER
-lazy from cfa.detectors.tables_and_latency import slow as slow_responses
-lazy from cfa.detectors.tables_and_latency.request_failures import RequestFailureDetector
-lazy from cfa.detectors.tables_and_latency.slow import SlowResponseDetector
-lazy from cfa.detectors.tables_and_latency.suspects import newly_failing_tables
 lazy from cfa.detectors.traffic.detector import TrafficDetector
-lazy from cfa.engine.dynamodb_wiring import TableProbeDetector
+lazy from cfa.engine.dynamodb_wiring import (
+    RequestFailureDetector,
+    SlowResponseDetector,
+    TableProbeDetector,
+    newly_failing_tables,
+)
 
 
 class Detector(Protocol):
@@ -139,7 +140,7 @@ class EvaluatorState:
         self.counters: RequestFailureDetector | None = None
         self.slow: SlowResponseDetector | None = None
         if slow := config.objectives.slow:
-            self.slow = slow_responses.SlowResponseDetector(
+            self.slow = SlowResponseDetector(
                 config.region, slow, config.false_pages_each, self.triage, config.inventory
             )
         self.at = NEVER

@@ -12,7 +12,7 @@ from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.wire.api_status import WindowCounts
-lazy from cfa.detectors.tables_and_latency.counter_set import CounterSet
+lazy from cfa.engine.dynamodb_wiring import CounterSet
 lazy from cfa.engine.evaluator import Evaluator
 
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]

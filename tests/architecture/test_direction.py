@@ -77,7 +77,6 @@ def test_what_shows_or_stores_uptime_imports_no_detector_for_it():
         names,
         "detectors.jobs.state",
         "detectors.rules.expiring_certificates",
-        "detectors.tables_and_latency.counter_set",
         "detectors.traffic.counts.writers",
         "detectors.traffic.model.thresholds",
     )

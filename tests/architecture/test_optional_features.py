@@ -11,7 +11,7 @@ from tests.ports import free_port
 OPTIONAL = {
     "canary": "dynamodb joining probes.function reporting.jetstream",
     "cfa": "api.openapi customers.contract_pages customers.subscriptions delivery.fire_drills deployments "
-    "detectors.tables_and_latency dynamodb pagerduty reports standby",
+    "dynamodb pagerduty reports standby",
     "cluster": "api contract node storage",
     "collector": "audit clients.metric_receivers dynamodb.bulk.storage dynamodb.sdk export gateway.routes history "
     "jetstream logs scrape",

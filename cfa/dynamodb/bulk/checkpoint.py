@@ -16,11 +16,11 @@ from typing import Any
 import msgspec
 from numpy.typing import NDArray
 
-from cfa.detectors.tables_and_latency.block import RowBlock
-from cfa.detectors.tables_and_latency.columns import PackedColumn
-from cfa.detectors.tables_and_latency.counter_set import CounterSet
-from cfa.detectors.tables_and_latency.rings import SlotChunk, Slots
 from cfa.dynamodb.bulk.array_file import read_arrays, write_arrays
+from cfa.dynamodb.tables.block import RowBlock
+from cfa.dynamodb.tables.columns import PackedColumn
+from cfa.dynamodb.tables.counter_set import CounterSet
+from cfa.dynamodb.tables.rings import SlotChunk, Slots
 from cfa.migrations.readers.checkpoints import upgrade_manifest
 
 VERSION = 4

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
-from cfa.detectors.tables_and_latency.assessment import VERDICTS
-from cfa.detectors.tables_and_latency.counter_set import CounterSet
-from cfa.detectors.tables_and_latency.policy import SEGMENTS
+from cfa.dynamodb.tables.assessment import VERDICTS
+from cfa.dynamodb.tables.counter_set import CounterSet
+from cfa.dynamodb.tables.policy import SEGMENTS
 from cfa.statistics.metric_families import counter, gauge
 
 

@@ -19,14 +19,14 @@ from typing import Self
 import msgspec
 
 from cfa.delivery.committing.commit import Committer
-from cfa.detectors.tables_and_latency.causes import CAUSE_LINGER_SECONDS, causes_of
-from cfa.detectors.tables_and_latency.counter_set import CounterSet
-from cfa.detectors.tables_and_latency.describe import is_from_bulk_counters
-from cfa.detectors.tables_and_latency.incidents import TableIncidents
-from cfa.detectors.tables_and_latency.operator_actions import CounterTriage
 from cfa.dynamodb.bulk.checkpoint import CheckpointFolder
 from cfa.dynamodb.bulk.metrics import CounterPipelineMetrics
 from cfa.dynamodb.bulk.source import CountersSource, Entry
+from cfa.dynamodb.tables.causes import CAUSE_LINGER_SECONDS, causes_of
+from cfa.dynamodb.tables.counter_set import CounterSet
+from cfa.dynamodb.tables.describe import is_from_bulk_counters
+from cfa.dynamodb.tables.incidents import TableIncidents
+from cfa.dynamodb.tables.operator_actions import CounterTriage
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.incidents.counter_inputs import ActionPosition, CausesAtTick, TableInputs
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent

@@ -3,7 +3,7 @@
 A version that fails a fifth of one router's writes costs the region little, so its probes give only a ticket at first.
 But each busy table loses 3 % of its writes, and calls for a page. The tables know that the fault cannot wait, and the
 probes know where it is. So a table's page waits while probes fail about as often, and their ticket pages instead. That
-page then mutes the tables, as any other does (:mod:`cfa.detectors.tables_and_latency.causes`).
+page then mutes the tables, as any other does (:mod:`cfa.dynamodb.tables.causes`).
 """
 
 from collections.abc import Iterable
@@ -11,10 +11,10 @@ from collections.abc import Iterable
 import numpy as np
 
 from cfa.config.policy import KINDS, SETTLED_SECONDS, WRONG_ANSWERS_PAGE
-from cfa.detectors.tables_and_latency.causes import as_cause
 from cfa.dynamodb.probes.alert import ProbeAlert, ProbeShare
 from cfa.dynamodb.probes.context import EvaluationContext
 from cfa.dynamodb.probes.scan import scope_mask
+from cfa.dynamodb.tables.causes import as_cause
 from cfa.incidents.counter_inputs import MAX_RATIO_FACTOR
 from cfa.incidents.incident import Incident
 from cfa.statistics.attempts import Rows

@@ -32,9 +32,8 @@ from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.marks import NEVER
+lazy from cfa.engine.dynamodb_wiring import adopt_counter_incident, move_part_incidents
 lazy from cfa.migrations.snapshots.check_incidents import move_check_incidents
-lazy from cfa.migrations.snapshots.counter_incidents import adopt_counter_incident
-lazy from cfa.migrations.snapshots.part_incidents import move_part_incidents
 lazy from cfa.migrations.snapshots.traffic_counts import as_version_15, upgrade_service
 
 FIRST_VERSION = 5

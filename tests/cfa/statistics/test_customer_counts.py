@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.detectors.tables_and_latency.table_index import VANTAGES
+from cfa.dynamodb.tables.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.categories import Connection, Level, OperationClass, Outcome, Source
 from fivenines_core.wire.codec import UnobservedRow

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import numpy as np
 
-from cfa.detectors.tables_and_latency.counter_set import CounterSet
-from cfa.detectors.tables_and_latency.table_index import VANTAGES
+from cfa.dynamodb.tables.counter_set import CounterSet
+from cfa.dynamodb.tables.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.state.database import Commit, EngineDatabase, Snapshot
 from cfa.statistics.cube import NO_NODE, SIDES, path_of

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from cfa.detectors.tables_and_latency.request_failures import MAX_SUBJECTS
+from cfa.dynamodb.tables.request_failures import MAX_SUBJECTS
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from tests.cfa.detectors.traffic.story import ALL_THREE, ROLES, TrafficStory

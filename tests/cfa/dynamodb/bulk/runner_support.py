@@ -13,15 +13,15 @@ from cfa.config import CfaConfig
 from cfa.delivery.committing.commit import Committer
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
-from cfa.detectors.tables_and_latency.views import table_view
 from cfa.dynamodb.bulk.runner import CounterPipeline
 from cfa.dynamodb.bulk.source import Entry
+from cfa.dynamodb.tables.views import table_view
 from cfa.feeds.port import FeedGap
 from cfa.migrations.database.steps import migrate
 from cfa.state.database import EngineDatabase
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import Frame, Increments
-from tests.cfa.detectors.tables_and_latency.feeding import BEGIN, FeedBuilder
+from tests.cfa.dynamodb.tables.feeding import BEGIN, FeedBuilder
 
 TABLES = 60
 ROUTES = Routes.everywhere(("log", "webhook"))

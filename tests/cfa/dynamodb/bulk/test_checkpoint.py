@@ -5,12 +5,12 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cfa.detectors.tables_and_latency.counter_set import CounterSet
 from cfa.dynamodb.bulk import checkpoint
 from cfa.dynamodb.bulk.checkpoint import MANIFEST, CheckpointFolder
+from cfa.dynamodb.tables.counter_set import CounterSet
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import FeedHeader, Increments
-from tests.cfa.detectors.tables_and_latency.feeding import BEGIN, FeedBuilder
+from tests.cfa.dynamodb.tables.feeding import BEGIN, FeedBuilder
 
 Entry = tuple[FeedHeader, tuple[Increments, ...]]
 PATTERN = r"^(\w)"

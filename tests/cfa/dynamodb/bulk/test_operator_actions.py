@@ -18,9 +18,9 @@ from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
 from cfa.state.database import Commit, EngineDatabase
 from cfa.statistics.objective import Objective
-from tests.cfa.detectors.tables_and_latency.feeding import BEGIN
 from tests.cfa.dynamodb.bulk.notifications import lines, webhook_messages
 from tests.cfa.dynamodb.bulk.runner_support import Collector, committer_of, crash_after, outcome, run_pipeline, story
+from tests.cfa.dynamodb.tables.feeding import BEGIN
 from tests.cfa.incidents.empty_feed import EmptyFeed
 
 
@@ -128,7 +128,7 @@ async def test_a_table_that_keeps_failing_after_a_manual_resolve_opens_a_new_inc
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Earlier counts no longer apply, so the failure must last long enough again."""
-    monkeypatch.setattr("cfa.detectors.tables_and_latency.tracker.SUSTAINED_SECONDS", 10.0)
+    monkeypatch.setattr("cfa.dynamodb.tables.tracker.SUSTAINED_SECONDS", 10.0)
     found = await run_script(tmp_path, (14, "resolve", {"text": "rolled back"}))
     newest, first = found["incidents"]
     assert (first["closed_reason"], lines(first)[-1]) == ("resolved_by_hand", ("closed", "resolved_by_hand", "ann"))

@@ -8,14 +8,13 @@ from typing import Any
 
 import pytest
 
-from cfa.detectors.tables_and_latency.counter_set import CounterSet
-from cfa.detectors.tables_and_latency.routes import TablesApi
-from cfa.detectors.tables_and_latency.views import table_view
 from cfa.dynamodb.bulk import runner
 from cfa.dynamodb.bulk.runner import CounterPipeline
+from cfa.dynamodb.tables.counter_set import CounterSet
+from cfa.dynamodb.tables.routes import TablesApi
+from cfa.dynamodb.tables.views import table_view
 from cfa.state.database import EngineDatabase
 from cfa.statistics.objective import Objective
-from tests.cfa.detectors.tables_and_latency.feeding import BEGIN
 from tests.cfa.dynamodb.bulk.runner_support import (
     TABLES,
     Collector,
@@ -25,6 +24,7 @@ from tests.cfa.dynamodb.bulk.runner_support import (
     run_pipeline,
     story,
 )
+from tests.cfa.dynamodb.tables.feeding import BEGIN
 
 
 @pytest.fixture(autouse=True)

@@ -1,0 +1,1 @@
+"""Convert what the snapshots of earlier releases hold of the detector for tables."""

@@ -1,0 +1,55 @@
+"""Serve per-table availability from request counters: ``GET /v1/tables`` and ``GET /v1/tables/NAME`` (shell)."""
+
+import asyncio
+import re
+from collections.abc import Callable
+
+import msgspec
+from aiohttp import web
+
+from cfa.dynamodb.tables.counter_set import CounterSet
+from cfa.dynamodb.tables.table_index import VANTAGES
+from cfa.dynamodb.tables.views import ORDERS, table_view, tables_view
+
+MAX_LIMIT = 1000
+
+
+class TablesApi:
+    """Handlers that query the request counters of all database tables.
+
+    If a separate pipeline updates the counters, it passes the ``lock`` that it holds during updates. Queries then take
+    that lock and run in a thread.
+    """
+
+    def __init__(self, counter_set: Callable[[], CounterSet], lock: asyncio.Lock | None = None) -> None:
+        self._counter_set, self._lock = counter_set, lock
+
+    async def tables(self, request: web.Request) -> web.Response:
+        """List tables, worst first, by ``order=burned`` (30-day budget used) or a window's name; ``limit=20``."""
+        order, limit = request.query.get("order", "burned"), request.query.get("limit", "20")
+        if order not in ORDERS:
+            raise web.HTTPBadRequest(text=f"order must be one of {', '.join(ORDERS)}")
+        if not re.fullmatch("[0-9]{1,9}", limit) or not 1 <= int(limit) <= MAX_LIMIT:
+            raise web.HTTPBadRequest(text=f"limit must be from 1 to {MAX_LIMIT}")
+        return await self._respond(lambda counters: tables_view(counters, order, int(limit)))
+
+    async def table(self, request: web.Request) -> web.Response:
+        """Show one table, once for each source (server or client) that counts its requests."""
+        name = request.match_info["name"]
+
+        def view(counters: CounterSet) -> dict[str, object]:
+            found = (counters.table_index.find_subject(vantage, name) for vantage in VANTAGES)
+            subjects = [subject for subject in found if subject is not None]
+            if not subjects:
+                raise web.HTTPNotFound(text=f"there are no counters for the table {name}")
+            return {"at": counters.at, "views": [table_view(counters, subject) for subject in subjects]}
+
+        return await self._respond(view)
+
+    async def _respond(self, view: Callable[[CounterSet], dict[str, object]]) -> web.Response:
+        if self._lock is None:
+            body = view(self._counter_set())
+        else:
+            async with self._lock:
+                body = await asyncio.to_thread(view, self._counter_set())
+        return web.Response(body=msgspec.json.encode(body), content_type="application/json")
