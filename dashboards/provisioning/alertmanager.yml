@@ -1,7 +1,7 @@
 # For the alerts of `fivenines rules build`: one cause sends one alert. Add your receiver, or copy inhibit_rules into your own file.
 route:
   receiver: on-call
-  group_by: [region, severity]
+  group_by: [region, service, severity]
   # Longer than one evaluation of the rules, so that a cause arrives before its symptoms are sent.
   group_wait: 45s
 receivers:
@@ -22,3 +22,13 @@ inhibit_rules:
   - source_matchers: ['alertname=~"Fivenines.+BudgetBurn"', 'long_window="6h"']
     target_matchers: ['long_window="3d"']
     equal: [alertname, region, zone, endpoint, objective]
+  # The same for each objective of a service.
+  - source_matchers: ['alertname=~"FiveninesService.+Burn"', 'long_window="1h"']
+    target_matchers: ['long_window=~"6h|1d|3d"']
+    equal: [alertname, region, service]
+  - source_matchers: ['alertname=~"FiveninesService.+Burn"', 'long_window="6h"']
+    target_matchers: ['long_window=~"1d|3d"']
+    equal: [alertname, region, service]
+  - source_matchers: ['alertname=~"FiveninesService.+Burn"', 'long_window="1d"']
+    target_matchers: ['long_window="3d"']
+    equal: [alertname, region, service]

@@ -7,7 +7,7 @@ from typing import Any
 
 import yaml
 
-from dashboards.rules import alerting, recording, unit_tests
+from dashboards.rules import alerting, recording, services, unit_tests
 from dashboards.rules.policy import OBJECTIVES
 
 GENERATED = Path(__file__).parents[1] / "generated" / "rules"
@@ -17,7 +17,15 @@ _TIMEOUT_SECONDS = 300.0
 
 def render_files() -> dict[str, str]:
     """Return the content of each generated file, by name. The output is deterministic."""
-    files: dict[str, Any] = {"availability.yaml": {"groups": recording.groups()}}
+    files: dict[str, Any] = {
+        "services.yaml": {"groups": services.groups()},
+        "services.test.yaml": {
+            "rule_files": ["services.yaml"],
+            "evaluation_interval": "1m",
+            "tests": [unit_tests.services_case(account) for account in services.BURN_RATE_METRICS],
+        },
+        "availability.yaml": {"groups": recording.groups()},
+    }
     for objective in OBJECTIVES:
         files[f"alerts-{objective}.yaml"] = {"groups": alerting.groups(objective)}
         files[f"alerts-{objective}.test.yaml"] = {

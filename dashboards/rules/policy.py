@@ -57,6 +57,9 @@ BURNS = (
     BurnRateAlert(severity="ticket", long="3d", short="6h", factor=1.0, share="10 %"),
 )
 
+SERVICE_BURNS = (*BURNS, BurnRateAlert(severity="ticket", long="1d", short="2h", factor=3.0, share="10 %"))
+"""The alerts for services, which are those of the alarm engine's ``burn_rate_rules: builtin``."""
+
 FAILURES_MIN = 3
 """The minimum number of failures in the long window for an alert.
 

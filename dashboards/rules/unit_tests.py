@@ -6,6 +6,7 @@ from typing import Any
 from dashboards.rules.alerting import groups as alert_groups
 from dashboards.rules.policy import LEVELS
 from dashboards.rules.recording import ATTEMPTS, availability, bad, valid
+from dashboards.rules.services import BURN_RATE_METRICS, alert_name
 
 type Case = dict[str, Any]
 _DEFAULT_LABELS = {"region": "eu", "zone": "az1", "endpoint": "standard", "operation": "write"}
@@ -25,6 +26,36 @@ def cases(objective: str) -> list[Case]:
 def slow_cases(objective: str) -> list[Case]:
     """Return the test cases that span days, which are evaluated every five minutes."""
     return [_slow_burn_case(objective)]
+
+
+def services_case(account: str) -> Case:
+    """Return the test case for the services' alerts about ``availability`` or ``latency``."""
+    burn_rates = {
+        # It burns fast for 20 minutes. The alarm engine is away for five of them.
+        "outage": {"1h": "20x30", "5m": "20x9 stale _x4 20x4 0x10"},
+        "over": {"1h": "20x30", "5m": "0x30"},
+        "brief": {"1h": "2x30", "5m": "24x30"},
+        "unknown": {"1h": "20x30"},
+        "steady": dict.fromkeys(("5m", "30m", "1h", "2h", "6h", "1d", "3d"), "2x30"),
+    }
+    series = [
+        {"series": f'{BURN_RATE_METRICS[account]}{{service="{service}", window="{window}"}}', "values": values}
+        for service, by_window in burn_rates.items()
+        for window, values in by_window.items()
+    ]
+    shared = f'alertname="{alert_name(account)}", alertstate="firing", scope="service"'
+    page = {"labels": f'ALERTS{{{shared}, service="outage", severity="page", long_window="1h"}}', "value": 1}
+    ticket = {"labels": f'ALERTS{{{shared}, service="steady", severity="ticket", long_window="3d"}}', "value": 1}
+    return {
+        "name": f"{account}: a service alerts while both of a rule's windows burn too fast",
+        "interval": "1m",
+        "input_series": series,
+        "promql_expr_test": [
+            _expression_test("ALERTS", "5m", [page, ticket]),
+            _expression_test("ALERTS", "13m", [page, ticket]),
+            _expression_test("ALERTS", "25m", [ticket]),
+        ],
+    }
 
 
 def _input_series(outcome: str, values: str, **changes: str) -> Case:

@@ -22,8 +22,8 @@ RULES = Path("dashboards/generated/rules")
 def build(out: OutOption = RULES) -> None:
     """Write the Prometheus rules and their unit tests.
 
-    The rules record availability over windows from 5m to 30d, and alert on the error budget's burn rate for objectives
-    of 99.99 % and 99.999 %.
+    services.yaml alerts on every service's burn rates, for availability and latency, at the service's own objectives.
+    The other files record the probes' availability by zone and endpoint, and alert at 99.99 % or 99.999 %.
 
     Example: fivenines rules build --out /etc/prometheus/rules
     """

@@ -10,10 +10,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.request import urlopen
 
+import aiohttp
 import pytest
 
 from dashboards.build import PROVISIONING
-from dashboards.rules import alerting, recording
+from dashboards.rules import alerting, recording, services
 from tests.dashboards.board_reader import Reader, backfill
 from tests.dashboards.peers import program, prometheus
 from tests.ports import free_port
@@ -93,3 +94,27 @@ async def test_one_cause_is_one_alert(alertmanager: str, tmp_path: Path) -> None
                 break
         assert alerts(alertmanager) == (firing, wanted)
         assert firing > 100
+
+
+@pytest.mark.slow
+@pytest.mark.peer("alertmanager")
+async def test_a_fast_burn_holds_back_only_the_same_objective_of_the_same_service(alertmanager: str) -> None:
+    """The page of ``pay`` hides neither its ticket about latency nor the page of ``shop``."""
+    burning = {("pay", "availability"): "1h 6h 1d 3d", ("pay", "latency"): "1d 3d", ("shop", "availability"): "6h 3d"}
+    firing = [
+        {"labels": {"alertname": services.alert_name(account), "service": service, "long_window": window}}
+        for (service, account), windows in burning.items()
+        for window in windows.split()
+    ]
+    wanted = {("pay", "1h"), ("pay", "1d"), ("shop", "6h")}
+    sent = set()
+    url = f"http://{alertmanager}/api/v2/alerts"
+    async with aiohttp.ClientSession() as session:
+        for _ in range(200):
+            await asyncio.sleep(0.1)
+            with contextlib.suppress(aiohttp.ClientError):
+                async with session.post(url, json=firing), session.get(url, params={"inhibited": "false"}) as answer:
+                    sent = {(one["labels"]["service"], one["labels"]["long_window"]) for one in await answer.json()}
+            if sent == wanted:
+                break
+    assert sent == wanted

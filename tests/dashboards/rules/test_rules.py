@@ -8,9 +8,11 @@ from pathlib import Path
 import pytest
 import yaml
 
+from cfa.config import load_burn_rate_rules
 from dashboards.rules.alerting import threshold
 from dashboards.rules.build import GENERATED, build, render_files
-from dashboards.rules.policy import BAD, BURNS, OBJECTIVES
+from dashboards.rules.policy import BAD, BURNS, OBJECTIVES, SERVICE_BURNS
+from fivenines_core.io.quantities import parse_duration
 from fivenines_core.wire.categories import BAD as BAD_OUTCOMES
 from tests.dashboards.peers import program
 
@@ -44,6 +46,12 @@ def test_thresholds_are_the_workbooks_factors_of_the_budget() -> None:
     for burn in BURNS:
         share = Decimal(str(burn.factor)) * hours[burn.long] / (30 * 24)
         assert share * 100 == Decimal(burn.share.split()[0])
+
+
+def test_the_alerts_for_services_are_the_engines_built_in_rules() -> None:
+    generated = {(b.severity, b.factor, parse_duration(b.long), parse_duration(b.short)) for b in SERVICE_BURNS}
+    built_in = {(r.severity, r.burn_rate, r.long_seconds, r.short_seconds) for r in load_burn_rate_rules("builtin")}
+    assert generated == built_in
 
 
 @pytest.mark.slow
