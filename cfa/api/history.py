@@ -139,7 +139,7 @@ class HistoryApi:
         range_name, now = parse_choice(request, "range", history.RANGES), self._engine.now()
         start, end = parse_time(request, "start"), parse_time(request, "end")
         evaluator, catalogue = self._engine.evaluator, self._services.catalogue
-        catalogue.update(evaluator.statistics, evaluator.counted_resources)
+        catalogue.update(evaluator)
         if start is None and end is None:
             return range_name or "1d", history.step_starts(range_name or "1d", now)
         if range_name or start is None:

@@ -207,7 +207,7 @@ class ServicesApi:
         """
         evaluator = self._engine.evaluator
         live = self._live_incidents()
-        self.catalogue.update(evaluator.statistics, evaluator.counted_resources)
+        self.catalogue.update(evaluator)
         results = [
             incident
             for incident in live.values()

@@ -34,6 +34,7 @@ from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, Rec
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent, with_figures
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
 from cfa.incidents.source import DetectorKind
+from cfa.statistics.request_windows import counts_tables
 from fivenines_core.model.resources import is_check, trusted_readings, without_owner
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.feed_time import feed_time
@@ -69,6 +70,7 @@ class Evaluator(EvaluatorState):
         # First apply the passing of time. Missing canaries are looked for both before and after the entry is ingested:
         # before, to notice a gap in their reports, and after, to close that incident if this entry ends the gap.
         run("statistics", self.statistics.advance, self.at)
+        run("requests", self.requests.windows.advance, self.at)
         run("servers", self.servers.prune, self.at)
         events = run("canaries", partial(self._detect_missing_canaries, is_reporting=_is_sign_of_life(entry)), self.at)
         for detector in self.counter_detectors:
@@ -96,6 +98,7 @@ class Evaluator(EvaluatorState):
         """Pass an entry to the statistics and the detectors."""
         run = self.faults.run
         if entry.host not in self.observers.untrusted:
+            run("requests", self.requests.ingest, entry, self.config.inventory)
             run("counters", self._prepare_counters, entry)
             for detector in self.counter_detectors:
                 run("counters", detector.ingest, entry)
@@ -126,13 +129,13 @@ class Evaluator(EvaluatorState):
         run("versions", self.versions.ingest, entry, self.at)
 
     def _prepare_counters(self, entry: FeedEntry) -> None:
-        """Prepare the detection of failures in the request counts that servers and customers report.
+        """Prepare the detection of failures in the requests to tables that servers and customers count.
 
         Such counts create their detector when they first arrive. A canary's entry instead adds to ``probed_resources``,
         the tables whose request counts that detector ignores because probes already cover them.
         """
         if entry.source is not Source.CANARY:
-            if entry.readings or entry.by_part or entry.traffic_times:
+            if counts_tables(entry, self.config.inventory):
                 self.require_counters()
             return
         for reading in entry.readings:

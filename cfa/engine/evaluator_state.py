@@ -37,6 +37,7 @@ from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.cube import NO_NODE
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
+from cfa.statistics.request_windows import RequestWindows
 from cfa.statistics.versions import VersionHistory
 from cfa.uptime.calculator import UptimeRecord
 from cfa.uptime.excuses import Excuse
@@ -82,6 +83,7 @@ class EvaluatorState:
 
     Statistics:
     * ``statistics``: the counts and evidence from canary probes.
+    * ``requests``: the real requests of each service, over the same windows.
     * ``observers``: the canary hosts, and which of them are trusted. A host that proves faulty itself is untrusted.
     * ``servers``: the health and request counts that servers report about themselves.
     * ``request_outcomes``: the outcome that the server recorded for each recently failed probe.
@@ -105,6 +107,7 @@ class EvaluatorState:
     def __init__(self, config: CfaConfig) -> None:
         self.config = config
         self.statistics = CanaryStatistics(config)
+        self.requests = RequestWindows()
         self.observers = ObserverTrust()
         self.servers = ServersView()
         self.request_outcomes = RequestOutcomes()
@@ -163,7 +166,7 @@ class EvaluatorState:
             "fleet": self.fleet,  # the canaries' own locations
             "rules": self.rules,  # expiring certificates and the like
             "scan": self.store_probes,  # failed probes of DynamoDB tables
-            "counters": self.counters,  # failed requests that servers and customers count
+            "counters": self.counters,  # failed requests to tables, as servers and customers count them
             "slow": self.slow,  # slow responses, whoever timed them
         }
         return {name: detector for name, detector in detectors.items() if detector is not None}
@@ -212,8 +215,8 @@ class EvaluatorState:
         return self.counters
 
     @property
-    def counted_resources(self) -> Sequence[str]:
-        """The names of the tables and parts whose requests ``counters``, the tables' detector, follows."""
+    def counted_tables(self) -> Sequence[str]:
+        """The names of the tables whose requests ``counters``, the tables' detector, follows."""
         return self.counters.counter_set.table_index.tables if self.counters else ()
 
     def uptime_record(self, since: float, windows: Sequence[Excuse] = ()) -> UptimeRecord:

@@ -53,8 +53,9 @@ def rename_services(state: State, stored_types: Mapping[str, Any], renames: Rena
 
 def _takeovers(state: State, renames: Renames) -> Renames:
     """Return the renames whose former name the detectors know, and whose current name they do not."""
-    # There are three detectors: for checks, for scheduled jobs, and for request counters.
+    # A service may be known by its checks, its scheduled job, its requests or its tables.
     known: set[str | None] = {*state["checks"].get("monitors", ()), *state["jobs"].get("jobs", ())}
+    known.update(state["requests"]["services"])
     if "counters" in state:
         known |= {service_of(resource) for resource in state["counters"]["fleet"]["tables"]}
     # A scope under a new name does not prove that the name was monitored: an earlier start of the engine may have moved

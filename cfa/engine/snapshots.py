@@ -63,6 +63,7 @@ def _sections(evaluator: EvaluatorState) -> dict[str, Any]:
         "matrix": statistics.matrix,
         "evidence": statistics.evidence,
         "attempts": statistics.attempts,
+        "requests": evaluator.requests,
         "servers": evaluator.servers,
         "versions": evaluator.versions,
         **evaluator.detectors,
@@ -159,6 +160,7 @@ def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     for detector in evaluator.counter_detectors:
         detector.set_back(seconds)
     evaluator.statistics.windows.set_back(seconds)
+    evaluator.requests.windows.set_back(seconds)
     evaluator.statistics.matrix.set_back(seconds)
     evaluator.versions.set_back(seconds)
 

@@ -48,7 +48,8 @@ def build_board(
     """
     calculator = calculator or UptimeCalculator(evaluator.config.inventory, evaluator.uptime_record(since=0.0), at)
     evaluator.statistics.windows.advance(at)
-    catalogue.update(evaluator.statistics, evaluator.counted_resources)
+    evaluator.requests.windows.advance(at)
+    catalogue.update(evaluator)
     by_service = incidents_by_service(evaluator, catalogue, incidents)  # may add a service to the catalogue
     board = ServiceBoard(evaluator, catalogue, by_service, at, calculator, only=only)
     if only is None:

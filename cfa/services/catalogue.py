@@ -6,17 +6,17 @@ them to service numbers:
 * ``of_node``: by scope, such as a service or a table. The index of scopes is called the cube.
 * ``of_path``: by probe path, the combination of host, check, resource and so on that a probe used.
 * ``of_cell``: by cell of the status matrix, a combination of zone, check, operation and connection type.
-* ``of_series``: by row of the request counters, which is one resource as counted by servers or by clients.
+* ``of_table``: by database table, once as servers count it and once as clients do.
 """
 
 from collections.abc import Collection, Sequence
 
 from cfa.incidents.incident import Incident
 from cfa.statistics.cube import NO_NODE, AttemptPath, Cube
-from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.windows import RollingWindows
 from fivenines_core.model.resources import STORE, WHOLE_STORE, are_only_checks, is_check, service_of
 from fivenines_core.wire.categories import OperationClass
+lazy from cfa.engine.evaluator_state import EvaluatorState
 
 
 class ServiceCatalogue:
@@ -33,7 +33,7 @@ class ServiceCatalogue:
         """The service number of each scope whose counts are part of that service's total."""
         self.of_path: list[int] = []
         self.of_cell: dict[int, int] = {}
-        self.of_series: list[int] = []
+        self.of_table: list[int] = []
         self.not_followed: set[int] = set()
         """The services that are not tracked because the limit on the number of scopes was reached."""
         self.checked: set[int] = set()
@@ -45,11 +45,12 @@ class ServiceCatalogue:
         """The reverse of ``of_node``: the scopes of each service number."""
         self._first_probed_at: dict[int, float] = {}
 
-    def update(self, statistics: CanaryStatistics, counted_resources: Sequence[str]) -> None:
-        """Index the paths, cells and resources that were added since the last call.
+    def update(self, evaluator: EvaluatorState) -> None:
+        """Index the paths, cells, services and tables that were added since the last call.
 
         The evaluator only appends to its lists, so the new items are those beyond the length of the index here.
         """
+        statistics = evaluator.statistics
         for path in statistics.cube.paths[len(self.of_path) :]:
             self._add_path(path, statistics.cube)
         cells = statistics.matrix.cells
@@ -58,8 +59,10 @@ class ServiceCatalogue:
             for index, (_zone, check, _operation, _connection) in enumerate(cells):
                 if check in self._of_check:
                     self.of_cell[index] = self._of_check[check]
-        for resource in counted_resources[len(self.of_series) :]:
-            self.of_series.append(self.number(service_of(resource)))
+        for service in evaluator.requests.rows:
+            self.number(service)
+        for table in evaluator.counted_tables[len(self.of_table) :]:
+            self.of_table.append(self.number(service_of(table)))
 
     def _add_path(self, path: AttemptPath, cube: Cube) -> None:
         service = service_of(path.resource, path.operation)  # None for an ordinary database table

@@ -6,8 +6,7 @@ line's ``source`` says who counted: ``canary``, ``server`` or ``customer``.
 A service is identified by its ``number`` in the catalogue, which also maps the evaluator's indexes to services. A
 *scope* (or ``node``) is something whose probes are counted, such as a zone or a check; the ``cube`` lists all
 scopes. A *path* is the host, check, resource and so on that a probe used, and counts towards several scopes. A *cell*
-of the status matrix is a check and operation, probed from one zone. A *series* is one resource's request counters, as
-counted by servers or by clients.
+of the status matrix is a check and operation, probed from one zone.
 """
 
 from collections import defaultdict
@@ -22,11 +21,11 @@ from cfa.incidents.incident import Incident
 from cfa.messages.titles import title_of
 from cfa.services.board import ServiceBoard
 from cfa.services.catalogue import ServiceCatalogue
-from cfa.services.window_counts import GOOD_AND_BAD, series_counts, windows_view
+from cfa.services.request_lines import as_components, request_lines
+from cfa.services.window_counts import GOOD_AND_BAD, windows_view
 from cfa.services.zone_grid import zone_grid
 from cfa.statistics.cube import NO_NODE, scope_of
 from cfa.statistics.current_cells import current_cells
-from cfa.statistics.windows import BAD
 from cfa.uptime.burn_down import budget_spent_by_day
 from cfa.uptime.gap_edges import overlapping
 from cfa.uptime.service_gaps import could_miss, unexplained_gaps
@@ -56,12 +55,13 @@ def service_detail(
     that ended too soon to page.
     """
     row = board.row(number)  # the service's entry in the list of services, which the detail view extends
-    # ``of_cell`` and ``of_series`` give the number of the service that owns each cell and each series.
+    # ``of_cell`` gives the number of the service that owns each cell.
     cells = [cell for cell, owner in catalogue.of_cell.items() if owner == number]
     allowed_failure_ratio = 1 - row.objective
     matrix = evaluator.statistics.matrix.view(board.at, allowed_failure_ratio, cells)
-    series_numbers = [series for series, owner in enumerate(catalogue.of_series) if owner == number]
-    lines = [*_probed_lines(evaluator, catalogue, number), *_counted_lines(evaluator, series_numbers, limit)]
+    counted = request_lines(evaluator, catalogue, row.name, board.at)
+    worst_counted = as_components(counted[:limit], evaluator.statistics.objective)
+    lines = [*_probed_lines(evaluator, catalogue, number), *worst_counted]
     # ``removed`` has a key such as "endpoint=NAME" for everything that was taken out of the configuration.
     removed = evaluator.config.removed
     current_lines = [each for each in lines if f"endpoint={each.scope.check}" not in removed]
@@ -75,7 +75,7 @@ def service_detail(
         windows=windows_view(board.counts.shown[:, number]),
         matrix=msgspec.convert(current_cells(matrix, evaluator.config), list[Cell]),
         parts=current_lines,
-        parts_omitted=len(series_numbers) - len(series_numbers[:limit]),
+        parts_omitted=len(counted) - len(counted[:limit]),
         locked_out=evaluator.traffic.locked_out_parts(row.name) if evaluator.traffic else [],
         zones=list(zones),
         checks=list(_checks(evaluator, row.name, board.at)),
@@ -190,23 +190,3 @@ def _probed_lines(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int
         # Retracted results are subtracted from the counts, which must never be shown as negative.
         counts = np.maximum(by_window_and_side.sum(axis=1), 0)
         yield ServiceComponent(scope=Scope(scope), source="canary", windows=windows_view(counts))
-
-
-def _counted_lines(evaluator: Evaluator, series_numbers: list[int], limit: int | None) -> Iterator[ServiceComponent]:
-    """Yield a line for each series. With a ``limit``, only that many are yielded: those with most failures."""
-    if evaluator.counters is None:
-        return
-    table_index = evaluator.counters.counter_set.table_index
-    counts = series_counts(evaluator.counters.counter_set)
-    # ``counts`` is indexed by [window, series, good or bad], shortest window first. Series are ranked by their
-    # failures in the shortest window, and ties by the next. lexsort sorts by its last row first, hence the flip.
-    failures_by_window = counts[:, series_numbers, BAD]
-    worst_first = np.lexsort(-np.flip(failures_by_window, axis=0))
-    shown = [series_numbers[index] for index in worst_first[:limit].tolist()]
-    for series in sorted(shown, key=lambda series: (table_index.tables[series], series)):
-        yield ServiceComponent(
-            scope=Scope(resource=table_index.tables[series]),
-            source=str(table_index.counted_by(series)),
-            windows=windows_view(counts[:, series]),
-            objective=round(1 - table_index.allowed(series), 15),
-        )

@@ -253,8 +253,8 @@ class LiveUptime:
     def _services_with_traffic(self) -> set[str]:
         """Return the services whose real requests are counted now, are configured to be, or were in the past."""
         evaluator = self._engine.evaluator
-        # Requests are counted by resource, which names a service, a route, or a database table that is no service.
-        services = {service for resource in evaluator.counted_resources if (service := service_of(resource))}
+        services = {service for table in evaluator.counted_tables if (service := service_of(table))}
+        services |= evaluator.requests.rows.keys()
         services |= {name for name, service in self._engine.config.inventory.services.items() if service.part_labels}
         services |= evaluator.recorder.watched.traffic.keys()
         return services

@@ -135,7 +135,7 @@ def incidents_by_service(
     by_service: dict[int, list[Incident]] = {}
     for incident in worst_first(incidents):
         numbers = {catalogue.number(service) for service in catalogue.services_of(incident)}
-        numbers |= {catalogue.of_series[series] for series in series_numbers.get(incident.id, ())}
+        numbers |= {catalogue.of_table[series] for series in series_numbers.get(incident.id, ())}
         for number in numbers:
             by_service.setdefault(number, []).append(incident)
     return by_service

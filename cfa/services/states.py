@@ -80,8 +80,7 @@ class ServiceStates:
 
         canaries_reported_at = evaluator.canary_at or NEVER
         self._do_canaries_report = at - canaries_reported_at <= BLIND_SECONDS
-        counters_reported_at = evaluator.counters.counter_set.at if evaluator.counters else None
-        self._do_counters_report = at - (counters_reported_at or NEVER) <= WINDOW_SECONDS[SHORTEST]
+        self._do_counters_report = at - evaluator.feed_at <= WINDOW_SECONDS[SHORTEST]
         self._latest_counts = _LatestCounts(
             evaluator, catalogue, counts, at, do_canaries_report=self._do_canaries_report
         )

@@ -10,9 +10,10 @@ from cfa.config.policy import WINDOWS
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability
+from cfa.statistics.request_windows import SOURCES
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.wire.api_status import WindowCounts
-lazy from cfa.engine.dynamodb_wiring import CounterSet
+from fivenines_core.wire.categories import Source
 lazy from cfa.engine.evaluator import Evaluator
 
 WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]
@@ -31,27 +32,14 @@ def _with_availability(good: int, bad: int) -> WindowCounts:
 
 
 def windows_view(counts: Counts) -> dict[str, WindowCounts]:
-    """Return good, bad and availability for each shown window. ``counts[window]`` holds good and bad."""
+    """Return good, bad and availability for each shown window that ``counts[window]`` has good and bad for."""
     rows = counts.tolist()
-    return {name: _with_availability(*rows[window]) for name, window in SHOWN_WINDOWS.items()}
+    return {name: _with_availability(*rows[window]) for name, window in SHOWN_WINDOWS.items() if window < len(rows)}
 
 
 def counts_in_window(counts: Counts, window: int, number: int) -> WindowCounts:
     """Return one service's counts in one window, from ``counts[window, service]``."""
     return _with_availability(*counts[window, number].tolist())
-
-
-def series_counts(counter_set: CounterSet) -> Counts:
-    """Return good and bad request counts, reads plus writes, indexed by ``[window, series]``.
-
-    A series is one resource as counted by one source: the servers or the clients.
-    """
-    tables = counter_set.tables
-    by_row = np.stack([tables.rings.sums[kind][:, : tables.rows] for kind in (GOOD, BAD)], axis=-1)
-    # Each series has two rows in turn: one for its reads, and one for its writes.
-    by_series = by_row[:, _READS::2] + by_row[:, _WRITES::2]
-    # Each window holds only what it adds to the next shorter one: the hour's counts lack those of the last 5 minutes.
-    return np.cumsum(by_series, axis=0)
 
 
 def keys_and_values(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
@@ -75,13 +63,19 @@ def probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
     return _sum_by_service(by_scope, owners, len(catalogue.numbers))
 
 
-def counter_counts(counter_set: CounterSet, catalogue: ServiceCatalogue) -> tuple[Counts, Counts]:
-    """Return each service's request counts from servers, and those from clients."""
-    counts = series_counts(counter_set)
-    owners = np.array(catalogue.of_series, np.int64)
-    is_server = counter_set.table_index.is_server
-    of_servers = _sum_by_service(counts[:, is_server], owners[is_server], len(catalogue.numbers))
-    of_clients = _sum_by_service(counts[:, ~is_server], owners[~is_server], len(catalogue.numbers))
+def _request_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> tuple[Counts, Counts]:
+    """Return each service's requests as servers count them, and as clients do."""
+    requests = evaluator.requests
+    owners = np.array([catalogue.numbers[name] for name in requests.rows], np.int64)
+    sums = requests.windows.sums[:, : len(owners), :, GOOD_AND_BAD]
+    of_servers = _sum_by_service(sums[:, :, SOURCES.index(Source.SERVER)], owners, len(catalogue.numbers))
+    of_clients = _sum_by_service(sums[:, :, SOURCES.index(Source.CUSTOMER)], owners, len(catalogue.numbers))
+    if evaluator.counters:  # the store and ``dynamodb:`` services are the sums of their tables
+        counts = evaluator.counters.counter_set.counts_by_subject()
+        is_server = evaluator.counters.counter_set.table_index.is_server
+        owners = np.array(catalogue.of_table, np.int64)
+        of_servers += _sum_by_service(counts[:, is_server], owners[is_server], len(catalogue.numbers))
+        of_clients += _sum_by_service(counts[:, ~is_server], owners[~is_server], len(catalogue.numbers))
     return of_servers, of_clients
 
 
@@ -118,10 +112,7 @@ def _only_counted(evaluator: Evaluator, catalogue: ServiceCatalogue, probes: Cou
 def service_counts(evaluator: Evaluator, catalogue: ServiceCatalogue) -> ServiceCounts:
     """Return the counts of every service in the catalogue."""
     probes = probe_counts(evaluator.statistics.windows.sums, catalogue)
-    if evaluator.counters:
-        of_servers, of_clients = counter_counts(evaluator.counters.counter_set, catalogue)
-    else:
-        of_servers = of_clients = np.zeros_like(probes)
+    of_servers, of_clients = _request_counts(evaluator, catalogue)
     requests = _choose(_has_counts(of_servers), of_servers, of_clients)  # both count the same requests
     only_counted = _only_counted(evaluator, catalogue, probes)
     is_probed = _has_counts(probes)

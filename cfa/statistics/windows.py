@@ -81,7 +81,8 @@ class RollingWindows:
     stored_type = Any
     """Declares no service names or times to be rewritten in a snapshot. :meth:`set_back` moves the times instead."""
 
-    def __init__(self) -> None:
+    def __init__(self, bucket_type: type[np.signedinteger] = np.int32) -> None:
+        self._bucket_type = bucket_type
         self.capacity = 64
         self._current_buckets: list[int | None] = [None] * len(RESOLUTIONS)
         self._clear_rings()
@@ -90,7 +91,7 @@ class RollingWindows:
         """The blocks that have not changed since the last snapshot, by ring and number."""
 
     def _clear_rings(self) -> None:
-        self._rings: list[NDArray[np.int32]] = [np.zeros((r.slots, 64), np.int32) for r in RESOLUTIONS]
+        self._rings: list[NDArray[Any]] = [np.zeros((r.slots, 64), self._bucket_type) for r in RESOLUTIONS]
         self._columns: NDArray[np.intp] = np.zeros((self.capacity, 2, KINDS), np.intp)
         self._columns_used = 1
 
@@ -156,11 +157,11 @@ class RollingWindows:
             self.sums[w] -= ring[leaving % resolution.slots].take(self._columns)
         self._bucket_to_change(i, bucket).fill(0)
 
-    def _bucket_to_change(self, i: int, bucket: int) -> NDArray[np.int32]:
+    def _bucket_to_change(self, i: int, bucket: int) -> NDArray[Any]:
         """Return a view of a bucket of ring ``i``, and forget the packed copy of its block."""
         slot = bucket % len(self._rings[i])
         self._packed_blocks.pop((i, slot // BLOCK_SLOTS), None)
-        view: NDArray[np.int32] = self._rings[i][slot]
+        view: NDArray[Any] = self._rings[i][slot]
         return view
 
     def add(self, at: float, counts: Counts, nodes: NDArray[np.intp] | None = None) -> None:
@@ -177,7 +178,7 @@ class RollingWindows:
             bucket = min(int(at // resolution.seconds), now)
             if now - bucket >= resolution.slots:
                 continue
-            self._bucket_to_change(i, bucket)[columns] += counts.astype(np.int32)
+            self._bucket_to_change(i, bucket)[columns] += counts.astype(self._bucket_type)
             for w in resolution.windows:
                 if now - bucket < resolution.buckets_in(w):
                     self.sums[w, scopes] += counts

@@ -15,7 +15,10 @@ TROUBLED_STATES = ("failing", "degraded", "unknown")
 
 
 class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
-    """A check, zone, address or route of a service. ``vantage`` is the source of its counts, such as ``canary``."""
+    """A check, zone, address or route of a service. ``vantage`` is the source of its counts, such as ``canary``.
+
+    A tenant or route has no window ``30d``. Its 30 days are in ``GET /v1/services/NAME/parts``.
+    """
 
     scope: StoredScope
     source: str = msgspec.field(name="vantage", default="canary")

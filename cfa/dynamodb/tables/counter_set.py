@@ -227,6 +227,13 @@ class CounterSet:
                 totals[: len(counts) - 1] += counts[:-1]  # the last element is the spare one
         return totals
 
+    def counts_by_subject(self) -> Counts:
+        """Return good and bad requests, reads plus writes, indexed by ``[window, subject]``."""
+        by_row = np.stack([self.tables.rings.sums[kind][:, : self.tables.rows] for kind in (GOOD, BAD)], axis=-1)
+        by_subject = by_row[:, ::ROWS_PER_PAIR] + by_row[:, 1::ROWS_PER_PAIR]
+        # Each window holds only what it adds to the next shorter one: the hour's counts lack those of the last 5 minutes.
+        return np.cumsum(by_subject, axis=0)
+
     def seconds_set_back(self, received_at: float) -> int:
         """Return the seconds, rounded up to whole ticks, by which ``received_at`` shows the clock was set back."""
         back = self.received_at - received_at

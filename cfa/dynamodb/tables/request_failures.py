@@ -23,7 +23,6 @@ from math import ceil
 from typing import Any, ClassVar, TypedDict
 
 import msgspec
-import numpy as np
 
 from cfa.config.policy import CLIENT_VOTES, EPISODE_GAP_SECONDS
 from cfa.dynamodb.tables.alert import MAX_ROWS_SAMPLED, CounterAlert
@@ -42,13 +41,12 @@ from cfa.incidents.triage import Triage
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective, jeffreys_interval
-from cfa.statistics.windows import BAD, EXCLUDED, GOOD, KIND_OF, sum_by_kind
+from cfa.statistics.windows import BAD, EXCLUDED, GOOD, sum_by_kind
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import counted_name, service_of
 from fivenines_core.wire.categories import Level, Source
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
-from fivenines_core.wire.part import Part
-from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 MAX_SUBJECTS = 4_000
 """The limit on (table, vantage) pairs. Larger installations use the bulk counter feed (``docs/dynamodb/tables.md``)."""
@@ -132,8 +130,6 @@ class RequestFailureDetector:
         self._triage, self._probed_tables = triage, probed_tables
         self._inventory = inventory
         self._part_subjects = 0
-        self._subjects_by_part: dict[tuple[Source, str], dict[str, int]] = {}
-        """The subject numbers of each service's parts, since building a part's full name costs more than counting it."""
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
         """The reports by the table's name and the side's index. Both vantages share one entry."""
         self._attempt_reporters: set[tuple[str, str]] = set()
@@ -148,11 +144,14 @@ class RequestFailureDetector:
             return
         # ``past`` has the hourly sums of older requests, read from a log or from the history in Prometheus.
         past = entry.traffic_times.past if entry.traffic_times else ()
-        for parts in (*entry.by_part, *past):
-            self._count_parts(parts, entry.received_at)
+        for parts in past:
+            if not self._inventory.has_traffic_alert(parts.series.resource):
+                for reading in parts.readings():
+                    self._add(reading, entry.received_at, sum_by_kind(reading.counts))
         for reading in entry.readings:
             series = reading.series
-            if series.node is not None or series.resource in self._probed_tables:
+            is_of_service = self._inventory.has_traffic_alert(service_of(series.resource, series.operation))
+            if is_of_service or series.node is not None or series.resource in self._probed_tables:
                 continue
             good, bad, excluded = sum_by_kind(reading.counts)
             if self._should_count(series):
@@ -175,42 +174,23 @@ class RequestFailureDetector:
 
     def _count(self, reading: Reading, at: float, counts: tuple[int, int, int]) -> None:
         """Add a reading's (good, bad, excluded) ``counts`` to its table, and record which host reported failures."""
+        if self._add(reading, at, counts) and counts[BAD]:
+            self._record_failures(reading.series, counted_name(reading.series), counts[BAD], at)
+
+    def _add(self, reading: Reading, at: float, counts: tuple[int, int, int]) -> bool:
+        """Add a reading's ``counts`` to its table, and return whether the limit left room for that table."""
         series = reading.series
-        table = counted_name(series)
-        subject = self._admit(Source.SERVER if series.source is Source.SERVER else Source.CUSTOMER, table)
+        subject = self._admit(
+            Source.SERVER if series.source is Source.SERVER else Source.CUSTOMER, counted_name(series)
+        )
         if subject is None:
-            return  # the limits leave no room for this table
+            return False
         self.counter_set.reserve()
         row = row_of(subject, SIDES.index(series.operation.side))
         for kind, count in zip((GOOD, BAD, EXCLUDED), counts, strict=True):
             if count:
                 self.counter_set.add(at, reading.at, row, kind, count)
-        if counts[BAD]:
-            self._record_failures(series, table, counts[BAD], at)
-
-    def _count_parts(self, parts: PartReadings, at: float) -> None:
-        """Add the counts of all parts of a service at once."""
-        series = parts.series
-        subjects = self._subjects_by_part.setdefault((series.source, series.resource), {})
-        for outcome, by_part in parts.counts.items():
-            are_all_known = by_part.keys() <= subjects.keys()
-            counts = by_part if are_all_known else self._admit_parts(series, by_part, subjects)
-            self.counter_set.reserve()
-            counted_subjects = np.fromiter(map(subjects.get, counts), np.int64)
-            rows = row_of(counted_subjects, SIDES.index(series.operation.side))
-            self.counter_set.add(at, parts.at, rows, KIND_OF[outcome], np.fromiter(counts.values(), np.int64))
-
-    def _admit_parts(self, series: Series, counts: dict[str, int], subjects: dict[str, int]) -> dict[str, int]:
-        """Add new parts to a service's ``subjects``, and return the counts of those for which there is room."""
-        admitted = {}
-        for part, count in counts.items():
-            subject = (
-                subjects[part] if part in subjects else self._admit(series.source, str(Part(series.resource, part)))
-            )
-            if subject is not None:
-                subjects[part] = subject
-                admitted[part] = count
-        return admitted
+        return True
 
     def _admit(self, vantage: Source, table: str) -> int | None:
         """Return the subject number of a table or part, or None if it is new and there is no room for it."""

@@ -28,12 +28,14 @@ from cfa.migrations.readers.incidents import upgrade_incidents_in
 from cfa.migrations.snapshots.sections import upgrade_sections
 from cfa.migrations.snapshots.traffic_alerts import name_series, upgrade_monitor
 from cfa.statistics.cube import AttemptPath
+from cfa.statistics.request_windows import RequestWindows
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.marks import NEVER
-lazy from cfa.engine.dynamodb_wiring import adopt_counter_incident, move_part_incidents
+lazy from cfa.engine.dynamodb_wiring import adopt_counter_incident, move_service_rows
 lazy from cfa.migrations.snapshots.check_incidents import move_check_incidents
+lazy from cfa.migrations.snapshots.part_incidents import move_part_incidents
 lazy from cfa.migrations.snapshots.traffic_counts import as_version_15, upgrade_service
 
 FIRST_VERSION = 5
@@ -60,16 +62,19 @@ def upgrade_snapshot(data: bytes, config: CfaConfig) -> tuple[bytes, list[Incide
         if version <= 16:
             _note_log_files(state["checks"]["watched"], config.inventory)
         _gather_losses(state["checks"]["watched"], config.inventory)
-        data = msgspec.msgpack.encode(state | {"version": snapshots.VERSION})
-        if version >= 14 and not has_part_incidents:
-            return data, []
-        evaluator = EvaluatorState(config)
-        snapshots.load(evaluator, data)
-        _move_between_detectors(evaluator, state)
-    except (msgspec.DecodeError, KeyError, TypeError) as error:
+        state["requests"] = RequestWindows().state()
+        moved = []
+        if version < 14 or has_part_incidents:
+            evaluator = EvaluatorState(config)
+            snapshots.load(evaluator, msgspec.msgpack.encode(state | {"version": snapshots.VERSION}))
+            _move_between_detectors(evaluator, state)
+            moved = [group.incident for group in evaluator.alerts.groups.registry.state.open.values()]
+            state = msgspec.msgpack.decode(snapshots.dump(evaluator))
+        if state.get("counters"):
+            move_service_rows(state, config)
+    except (msgspec.DecodeError, LookupError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
-    moved = [group.incident for group in evaluator.alerts.groups.registry.state.open.values()]
-    return snapshots.dump(evaluator), moved
+    return msgspec.msgpack.encode(state | {"version": snapshots.VERSION}), moved
 
 
 def _rearrange(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:

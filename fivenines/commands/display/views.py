@@ -268,7 +268,8 @@ def breakdown_table(service: ServiceDetail) -> Table:
     table = _new_table(counts_heading(service) if service.has_uptime else "Rolling availability")
     key_labels = {"endpoint": "check" if service.kind == "service" else "endpoint"}
     if service.parts_omitted:
-        table.caption = f"{service.parts_omitted:,} more are not shown; fivenines tables lists all."
+        where = "the console" if service.has_uptime else "fivenines tables"
+        table.caption = f"{service.parts_omitted:,} more are not shown; {where} lists all."
     table.add_column("part", overflow="fold")
     headings = window_headings(service)
     for heading in headings.values():
@@ -282,9 +283,8 @@ def breakdown_table(service: ServiceDetail) -> Table:
             name += " ✖ refused now"
         rows.append((name, part.windows))
     for name, windows in rows:
-        table.add_row(
-            Text(escape_for_terminal(name)), *(wording.percent(windows[key].availability) for key in headings)
-        )
+        shares = (windows[key].availability if key in windows else None for key in headings)
+        table.add_row(Text(escape_for_terminal(name)), *map(wording.percent, shares))
     return table
 
 

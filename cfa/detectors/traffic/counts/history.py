@@ -227,6 +227,13 @@ class CountHistory(msgspec.Struct):
         """Return all counts."""
         return self._table_of(self.counts)
 
+    def good_and_bad(self, starts: Sequence[float]) -> Array:
+        """Return the requests that did not fail, and those that did, since each time: ``[start, column, 0 or 1]``."""
+        table = self.table()
+        sums = [table.between(start, inf) for start in starts]
+        by_start = [np.column_stack([each.requests - each.failed, each.failed]) for each in sums]
+        return np.rint(by_start).astype(np.int64)
+
     def totals(self, part: str = WHOLE) -> CountTable:
         """Return the counts of one part, or of all as one series. That is much quicker than :meth:`table`."""
         column = self.columns.get(part)  # None for the whole, and for a part that a new setting has dissolved in it

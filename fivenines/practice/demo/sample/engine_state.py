@@ -11,6 +11,7 @@ from cfa.engine.evaluator import Evaluator
 from cfa.state.database import Commit, EngineDatabase, Snapshot
 from cfa.statistics.cube import NO_NODE, SIDES, path_of
 from cfa.statistics.intake import CanaryStatistics
+from cfa.statistics.request_windows import RequestWindows
 from cfa.statistics.windows import BAD, GOOD, KINDS
 from cfa.uptime.record import WatchedTime
 from cfa.uptime.terms import TermsHistory
@@ -57,7 +58,8 @@ def _evaluator(config: Config, counts: SampleCounts) -> Evaluator:
     checked = {name: [span] for name in SERVICES}
     evaluator.recorder.watched = WatchedTime(running=[span], services=checked, traffic={SERVICE: [span]})
     _add_probes(evaluator.statistics, counts)
-    _add_requests(evaluator.require_counters().counter_set, counts)
+    _add_requests(evaluator.requests, counts)
+    _add_tables(evaluator.require_counters().counter_set, counts)
     return evaluator
 
 
@@ -90,13 +92,23 @@ def _add_probes(statistics: CanaryStatistics, counts: SampleCounts) -> None:
         statistics.windows.add(hour, added)
 
 
-def _add_requests(counter_set: CounterSet, counts: SampleCounts) -> None:
-    """Add each series of servers and clients to the rolling counts of its table or tenant."""
+def _add_requests(requests: RequestWindows, counts: SampleCounts) -> None:
+    """Add the requests of all tenants to the rolling windows of their service."""
+    hours, by_series = _by_hour(counts)
+    requests.windows.advance(counts.starts.stop)
+    for source in VANTAGES:
+        of_tenants = [series.source is source and series.part is not None for series in counts.series]
+        for hour, by_kind in zip(hours, by_series[:, of_tenants].sum(axis=1), strict=True):
+            requests.add(SERVICE, source, hour, by_kind)
+
+
+def _add_tables(counter_set: CounterSet, counts: SampleCounts) -> None:
+    """Add each series of servers and clients to the rolling counts of its table."""
     rows = {}
     for index, series in enumerate(counts.series):
-        if series.source in VANTAGES:
+        if series.source in VANTAGES and series.part is None:
             subject = counter_set.table_index.register(VANTAGES.index(series.source), series.resource)
-            # The counter set has one row for each side (read or write) of each table or tenant.
+            # The counter set has one row for each side (read or write) of each table.
             rows[index] = len(SIDES) * subject + SIDES.index(series.operation.side)
     counter_set.reserve()
     hours, by_series = _by_hour(counts)

@@ -3,7 +3,6 @@
 import numpy as np
 import pytest
 
-from cfa.dynamodb.tables.request_failures import MAX_SUBJECTS
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, PartReadings, Reading, Series
 from tests.cfa.detectors.traffic.story import ALL_THREE, ROLES, TrafficStory
@@ -78,8 +77,7 @@ def test_the_last_of_10_000_tenants_pages_and_a_table_is_still_counted():
     series = Series(source=Source.SERVER, host="r1", zone="az1", operation=OperationClass.WRITE, resource="orders")
     reading = Reading(series=series, at=int(START) + story.second, counts={Outcome.SUCCESS: 1})
     story.receive(source=Source.SERVER, readings=(reading,))
-    counters = story.evaluator.require_counters()
-    assert len(counters.counter_set.table_index.tables) == 20_001 > MAX_SUBJECTS
+    assert story.evaluator.counted_tables == ["orders"]
 
 
 @pytest.mark.slow
@@ -171,12 +169,12 @@ def test_a_restart_keeps_the_counts_of_tenants_that_came_one_after_another():
     story.serve(400)  # until the oldest counts have been merged
 
     def requests():
-        counts = story.evaluator.require_counters().counter_set.tables
-        return [each.tolist() for each in counts.rings.window(1, slice(counts.rows))]
+        return story.evaluator.requests.windows.sums
 
-    before = requests()
+    before = requests().copy()
+    assert before.any()
     story.restart()
-    assert requests() == before
+    assert (requests() == before).all()
 
 
 @pytest.mark.slow

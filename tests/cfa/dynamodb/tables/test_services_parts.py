@@ -6,7 +6,6 @@ from dataclasses import replace
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.dynamodb.tables.views import table_view
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.silence import Mute
@@ -97,12 +96,10 @@ def paged_scopes(events: list[IncidentEvent]) -> list[dict[str, str]]:
     return [event.incident.scope for event in events if event.event == "paged"]
 
 
-def test_failing_parts_are_counted_and_open_no_incident_of_counters() -> None:
+def test_failing_parts_are_no_tables() -> None:
     region = Region()
     assert region.play(100, failing=all_of_api) == []
-    counter_set = region.evaluator.require_counters().counter_set
-    assert table_view(counter_set, 0)["sides"]["read"]["5m"]["bad"] == 9000
-    assert counter_set.sums_parts[counter_set.rollups.hot].all()
+    assert set(region.evaluator.counted_tables) == {"db/orders", "sessions"}
 
 
 @pytest.mark.parametrize("table", ["sessions", "db/orders"])

@@ -15,11 +15,6 @@ from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.model.count_table import RequestSums
 from cfa.detectors.traffic.model.report import TrafficSeries
 from cfa.detectors.traffic.service import ServiceTraffic
-from cfa.dynamodb.tables.alert import CounterAlert, first_failing_slot
-from cfa.dynamodb.tables.counter_set import CounterSet
-from cfa.dynamodb.tables.policy import THIRTY_DAYS
-from cfa.dynamodb.tables.request_failures import RequestFailureDetector
-from cfa.dynamodb.tables.table_index import VANTAGES
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.incident import Incident
 from cfa.migrations.snapshots.regrouping import regroup
@@ -30,6 +25,14 @@ from fivenines_core.model.resources import STORE, service_of, without_owner
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
+lazy from cfa.engine.dynamodb_wiring import (
+    THIRTY_DAYS,
+    VANTAGES,
+    CounterAlert,
+    CounterSet,
+    RequestFailureDetector,
+    first_failing_slot,
+)
 
 
 def move_part_incidents(evaluator: EvaluatorState) -> None:
