@@ -31,7 +31,7 @@ WARM_SECONDS = 1800.0
 TICK_SECONDS = 1.0
 
 Verdict = Literal["paged", "missed", "no_page_needed"]
-LeftOutReason = Literal["job", "test_page", "fivenines_itself", "bulk_counters"]
+LeftOutReason = Literal["job", "test_page", "fivenines_itself", "bulk_counters", "burn_rate"]
 
 
 class BacktestPage(msgspec.Struct, frozen=True, kw_only=True):
@@ -262,6 +262,8 @@ def _why_left_out(incident: Incident) -> LeftOutReason | None:
         return "test_page"
     if incident.source is DetectorKind.JOB:
         return "job"
+    if incident.is_about_burn_rate:
+        return "burn_rate"
     if incident.is_internal:
         return "fivenines_itself"
     if incident.source is DetectorKind.COUNTERS and is_from_bulk_counters(incident):

@@ -8,8 +8,9 @@ After kill -9 the engine restores the newest snapshot and reads the feed again f
 deterministic, so it finds the same incidents (:mod:`cfa.engine.replay`). This is called a replay. Operator actions are
 stored in a journal with their position in the feed, so that a replay applies them at the same point.
 
-Two inputs do not come from the feed: operator actions, and the pings by which scheduled jobs report their runs. The
-committer stores each incident event together with the notifications that the planner decides on.
+Three inputs do not come from the feed: operator actions, the pings by which scheduled jobs report their runs, and the
+burn rates for the optional burn-rate rules. The committer stores each incident event together with the notifications
+that the planner decides on.
 
 This module has the order of the work. :mod:`cfa.engine.progress` evaluates entries, and :mod:`cfa.engine.saving` stores
 the result.
@@ -28,6 +29,7 @@ from cfa.config import CfaConfig
 from cfa.delivery.committing.commit import Committer
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
+from cfa.detectors.rules.burn_rates import BurnRates
 from cfa.engine.counter_pipeline import CounterPipelinePort
 from cfa.engine.current_incidents import CurrentIncidents
 from cfa.engine.evaluator import Evaluator
@@ -117,6 +119,8 @@ class Engine:
         # The inputs that do not come from the feed.
         self._actions = ActionQueue(evaluator)
         self.pings = PingQueue(evaluator, self._actions.queued, clock, monotonic)
+        self.new_burn_rates: BurnRates | None = None
+        """The burn rates that a background task has read, until the loop has applied them."""
 
         self.progress = FeedProgress(config, database, evaluator, self._actions, clock=clock, monotonic=monotonic)
         self.saver = Saver(
@@ -337,6 +341,7 @@ class Engine:
         if self._actions.queued.is_set():
             await self._apply_queued_actions()
         await self._step_jobs()
+        await self._step_burn_rates()
         await self.saver.restore_lost_rows()
 
     async def _tick(self) -> None:
@@ -425,6 +430,19 @@ class Engine:
         if not self.config.inventory.expects_results:
             self.progress.collector_clock.set(self._clock())
             await self._finish_catching_up()
+
+    # --- Burn rates ---
+
+    async def _step_burn_rates(self) -> None:
+        """Apply new burn rates. They cannot be replayed from the feed, so their events force a snapshot."""
+        if self.new_burn_rates is None or self.is_replaying:
+            return
+        events = self.evaluator.step_burn_rates(self.new_burn_rates, self.now())
+        self.new_burn_rates = None
+        if events:
+            self.saver.has_unsaved_events = True
+            await self.saver.save(events, snapshot=True)
+            self.saver.has_unsaved_events = False
 
     # --- The end of a replay ---
 

@@ -28,6 +28,7 @@ from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS, KEEP_CLOSED_SECONDS
 from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
+from cfa.detectors.rules.burn_rates import BurnRates
 from cfa.engine import handover, snapshots
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action
@@ -296,6 +297,13 @@ class Evaluator(EvaluatorState):
             if incident.state == "open" and incident.source is not DetectorKind.JOB:
                 events += self._resolve(incident.id, NO_LONGER_WATCHED)
         return events
+
+    # --- Burn rates ---
+
+    def step_burn_rates(self, rates: BurnRates, at: float) -> list[IncidentEvent]:
+        """Apply the optional burn-rate rules. The rates are not in the feed, so a replay does not repeat this step."""
+        events = self.faults.run("burn rates", self.burn_rates.evaluate, rates, max(at, self.at))
+        return self.triage.process_events(events)
 
     # --- Operator actions ---
 

@@ -23,6 +23,7 @@ from cfa.detectors.diagnosis.server_view import ServersView
 from cfa.detectors.fleet.detector import FleetDetector
 from cfa.detectors.jobs.detector import JobDetector
 from cfa.detectors.leads.recent import RecentTallies
+from cfa.detectors.rules.burn_rates import BurnRateDetector
 from cfa.detectors.rules.detector import RuleDetector
 from cfa.engine.after_fault import ReportAfterFault
 from cfa.engine.dynamodb_wiring import table_probe_detector_class
@@ -136,6 +137,7 @@ class EvaluatorState:
         self.fleet = FleetDetector(config, self._paged_zones)
         self.jobs = JobDetector(config.inventory, self.triage)
         self.rules = RuleDetector(config, self.faults)
+        self.burn_rates = BurnRateDetector(config, self.triage)
         self.tallies = RecentTallies()
         self.lead_faults = FaultBarrier()
         self.traffic: TrafficDetector | None = None
@@ -165,6 +167,7 @@ class EvaluatorState:
             "jobs": self.jobs,  # the pings that jobs send, or fail to send
             "fleet": self.fleet,  # the canaries' own locations
             "rules": self.rules,  # expiring certificates and the like
+            "burn_rates": self.burn_rates,  # the optional burn-rate rules, on the services' accounts
             "scan": self.store_probes,  # failed probes of DynamoDB tables
             "counters": self.counters,  # failed requests to tables, as servers and customers count them
             "slow": self.slow,  # slow responses, whoever timed them

@@ -48,6 +48,8 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
 
     An alert that names no service, such as one about a zone, gives the services that own its failing tables.
     """
+    if incident.is_about_burn_rate:  # the service may work now, so this must hold back no other service's page
+        return set()
     if service := incident.service_of(alert):
         return {service}
     # A scope with an observer points at the canaries, the machines that send the probes, rather than at a service.

@@ -3,9 +3,9 @@
 from enum import StrEnum
 
 from cfa.incidents.fleet_reasons import FLEET_REASONS
-from fivenines_core.wire.incident import IncidentRecord
+from fivenines_core.wire.incident import BUDGET_BURN, IncidentRecord
 
-_RULE_REASONS = ("certificate_expires_soon", "replica_stale")
+_RULE_REASONS = ("certificate_expires_soon", "replica_stale", BUDGET_BURN)
 _ENGINE_SCOPE_KEYS = ("destination", "task", "fire_drill", "trouble")
 
 

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
 from cfa.messages import monitoring, risks
+from cfa.messages.burn_rates import describe_burn
 from cfa.messages.checks import describe_checks
 from cfa.messages.counters import describe_counters, describe_slowness
 from cfa.messages.description import Description, Situation
@@ -32,6 +33,7 @@ _KINDS: tuple[tuple[Callable[[Incident], object], Callable[[Situation], Descript
     (lambda incident: incident.source is DetectorKind.LOCATIONS, describe_locations),
     (lambda incident: incident.category == "monitoring", monitoring.describe_silence),
     (lambda incident: incident.category == "durability", risks.describe_archive),
+    (lambda incident: incident.is_about_burn_rate, describe_burn),
     (lambda incident: incident.category == "latency", describe_slowness),
     (lambda incident: incident.reason == "certificate_expires_soon", risks.describe_certificates),
     (lambda incident: incident.reason == "replica_stale", risks.describe_replicas),

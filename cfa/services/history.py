@@ -207,7 +207,7 @@ def incident_spans(incidents: Iterable[Incident], service: str, starts: range) -
     """
     spans = []
     for incident in incidents:
-        if incident.is_about_standing_errors:
+        if incident.is_about_standing_errors or incident.is_about_burn_rate:
             continue
         affected = next((affected for affected in incident.affected if affected.service == service), None)
         severity = incident.severity if affected is None or affected.was_due else "watch"

@@ -55,13 +55,13 @@ def _do_requests_only_stay_away(incident: Incident) -> bool:
 def is_note(incident: Incident) -> bool:
     """Return whether the services work despite the incident.
 
-    It is then about a certificate, standing errors, few locations, a lone client, or a stop of only one part,
-    writer or source.
+    It is then about a certificate, standing errors, a burn rate, few locations, a lone client, or a stop of only one
+    part, writer or source.
     """
     if incident.reason == CertificateExpiryDetector.reason or incident.is_about_standing_errors:
         return True
     if incident.source is not DetectorKind.CHECKS:
-        return False
+        return incident.is_about_burn_rate
     return all(_works_despite(incident, affected) for affected in incident.affected)
 
 

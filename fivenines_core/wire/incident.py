@@ -42,6 +42,8 @@ Finding = Literal[
 
 LEARNED_LATE = "learned_late"
 """The reason for closing an outage that was over before its results arrived."""
+BUDGET_BURN = "budget_burn"
+"""The reason of an incident about an account that meets one of the optional burn-rate rules."""
 UNCONFIRMED_ENDS = ("no_recent_results", "standing_errors")
 """The reasons for an end that nothing may call resolved: the requests have stopped, or they still fail."""
 
@@ -436,6 +438,11 @@ class IncidentRecord:
     def is_about_standing_errors(self) -> bool:
         """True for a service's ticket about errors that do not page. It is no outage."""
         return any(each.traffic and each.traffic.is_standing for each in self.affected)
+
+    @property
+    def is_about_burn_rate(self) -> bool:
+        """True if it only says that a service spends its error budget too fast. It is no outage."""
+        return self.reason == BUDGET_BURN
 
     @property
     def is_about_drafts(self) -> bool:

@@ -172,6 +172,7 @@ def test_an_earlier_episode_counts_although_the_incident_reopened_after_the_span
         ("test_page", {"category": "fire_drill"}),
         ("fivenines_itself", {"category": "monitoring", "scope": {"destination": "pager"}}),
         ("fivenines_itself", {"category": "monitoring", "scope": {"trouble": "disk_full", "service": "shop"}}),
+        ("burn_rate", {"reason": "budget_burn"}),
         ("bulk_counters", {"reasons": {}, "evidence": IncidentEvidence(hosts=("customers",))}),
     ],
 )

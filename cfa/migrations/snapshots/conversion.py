@@ -58,6 +58,7 @@ def upgrade_snapshot(data: bytes, config: CfaConfig) -> tuple[bytes, list[Incide
         )
         state = _rearrange(state, config.inventory)
         upgrade_sections(state)
+        state["burn_rates"] = {}
         upgrade_incidents_in(state, has_entry_ids=version >= 17)
         if version <= 16:
             _note_log_files(state["checks"]["watched"], config.inventory)

@@ -173,7 +173,8 @@ class ReportedIncident:
         notes = [(entry.event, f"{entry.note} ({entry.by})") for entry in incident.timeline if entry.by and entry.note]
         failing = incident.outages()
         healthy = sum(healthy_seconds(episode.faults) for episode in episodes)
-        if incident.is_about_standing_errors:  # it is no outage; its cost is among the scattered failures
+        # These are no outages. Their cost is among the scattered failures.
+        if incident.is_about_standing_errors or incident.is_about_burn_rate:
             spans = ()
             failing = []
             services = []

@@ -71,6 +71,7 @@ WHY_LEFT_OUT: dict[LeftOutReason, str] = {
     "test_page": "a test page",
     "fivenines_itself": "a problem of fivenines itself",
     "bulk_counters": "tables whose bulk counters are not in the feed",
+    "burn_rate": "a service's burn rate, which comes from the ledger",
 }
 
 

@@ -47,7 +47,7 @@ def test_each_field_that_is_named_like_a_time_or_a_service_has_a_mark():
     evaluator.require_store_probes()
     evaluator.require_counters()
     evaluator.require_traffic()
-    assert len(evaluator.detectors) == 7
+    assert len(evaluator.detectors) == 8
     records = set()
     for stored_type in stored_types(evaluator).values():
         records_in(stored_type, records)
