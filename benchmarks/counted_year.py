@@ -14,10 +14,10 @@ import numpy as np
 
 from benchmarks.probe_streams import Chain, Ints
 from cfa.config import CfaConfig
+from cfa.dynamodb.statistics.count_evidence import BulkSequentialTest, log_threshold
 from cfa.dynamodb.tables.table_index import VANTAGES
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
-from cfa.statistics.count_evidence import BulkSequentialTest, log_threshold
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.series import FeedEntry, Reading, Series

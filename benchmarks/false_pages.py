@@ -4,7 +4,7 @@ Half of it is the canaries', half the counters' (:mod:`benchmarks.counted_year`)
 as a service's traffic (:mod:`benchmarks.traffic_year`). The worse of the two goes into the total.
 
 Canaries: 10,000 series with the real detector's arrays (:class:`cfa.statistics.evidence.SequentialTest`) and the real gates
-(:func:`cfa.statistics.impact.decide_severity`), one probe a second of each. Independent failures, and bursts: a failure is followed by a failure
+(:func:`cfa.dynamodb.statistics.impact.decide_severity`), one probe a second of each. Independent failures, and bursts: a failure is followed by a failure
 with probability 0.3 while the share of failures stays that of the objective. Only failures are simulated one by one: the k-th of all series
 at once; successes between them go in closed form.
 """
@@ -24,8 +24,7 @@ from benchmarks.traffic_year import Service
 from cfa.config import CfaConfig
 from cfa.config.policy import RETENTION_SECONDS, SECONDS_PER_YEAR
 from cfa.dynamodb.probes.recovery import successes_needed
-from cfa.statistics.evidence import SequentialTest, shared_threshold
-from cfa.statistics.impact import (
+from cfa.dynamodb.statistics.impact import (
     FailureTrend,
     SeverityDecision,
     SeverityInputs,
@@ -35,6 +34,7 @@ from cfa.statistics.impact import (
     max_failures_in_burst,
     projected_budget_burn,
 )
+from cfa.statistics.evidence import SequentialTest, shared_threshold
 
 SERIES = 10_000
 SEEDS = {1e-4: (1, 2, 3), 1e-5: tuple(range(1, 10))}

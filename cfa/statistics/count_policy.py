@@ -14,3 +14,12 @@ MIN_CONFIRMING_FRACTION = 0.25
 
 Their failure ratio must also be at least ``MIN_CONFIRMING_FRACTION`` of that of the failure.
 """
+RESPONSE_SECONDS = 300.0
+"""The time from a page until someone acts.
+
+"5 minutes for user-facing or otherwise highly time-critical services" (Google, Site Reliability Engineering, chapter
+11).
+"""
+
+IGNORED_BURST_SECONDS = 10.0
+"""The length of the worst stretch, which is ignored: a leader fail-over takes 3–5 s, or twice that with a retry."""

@@ -11,7 +11,7 @@ from typing import NamedTuple
 import numpy as np
 
 from cfa.config.policy import BUDGET_PERIOD_SECONDS, PAGE_BUDGET_FRACTION
-from cfa.statistics.impact import RESPONSE_SECONDS
+from cfa.statistics.count_policy import RESPONSE_SECONDS
 from cfa.statistics.shares import Numbers
 
 

@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterator
 import numpy as np
 
 from cfa.config import CfaConfig
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables import columns
 from cfa.dynamodb.tables.layout import BOTH_SIDES, ROWS_PER_PAIR, SERVICE_ROWS, group_rollup, row_of, subject_of
 from cfa.dynamodb.tables.policy import SEGMENTS
 from cfa.dynamodb.tables.rings import SegmentedWindows, SlotChunk
 from cfa.dynamodb.tables.table_index import VANTAGES, TableIndex
 from cfa.migrations.readers.incidents import Stored
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.request_windows import RequestWindows

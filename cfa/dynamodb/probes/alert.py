@@ -17,11 +17,11 @@ from msgspec import field
 from numpy.typing import NDArray
 
 from cfa.dynamodb.probes.scan import Explanation, scope_mask
+from cfa.dynamodb.statistics.impact import FailureRun, latest_failure_run
 from cfa.incidents.incident import Incident
 from cfa.incidents.lifecycle import AlarmState
 from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import Cube
-from cfa.statistics.impact import FailureRun, latest_failure_run
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.wire.incident import ServerAssessment
 from fivenines_core.wire.marks import NEVER, Timestamp

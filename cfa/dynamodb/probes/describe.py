@@ -17,18 +17,18 @@ from cfa.dynamodb.probes.alert import ProbeAlert
 from cfa.dynamodb.probes.context import EvaluationContext
 from cfa.dynamodb.probes.scan import scope_mask
 from cfa.dynamodb.probes.service_summary import failure_headline, services_of
-from cfa.incidents.incident import once_in_years
-from cfa.incidents.lifecycle import IncidentDetails
-from cfa.incidents.source import DetectorKind
-from cfa.statistics.attempts import FailedAttempt, Rows
-from cfa.statistics.cube import NO_NODE, SIDES, scope_of
-from cfa.statistics.impact import (
+from cfa.dynamodb.statistics.impact import (
     KINDS_WITH_OWN_BUDGET,
     FailureTrend,
     budget_burned,
     max_failures_in_burst,
     projected_budget_burn,
 )
+from cfa.incidents.incident import once_in_years
+from cfa.incidents.lifecycle import IncidentDetails
+from cfa.incidents.source import DetectorKind
+from cfa.statistics.attempts import FailedAttempt, Rows
+from cfa.statistics.cube import NO_NODE, SIDES, scope_of
 from cfa.statistics.objective import failure_ratio_upper_bound, jeffreys_interval
 from fivenines_core.model.formatting import join_names, percent, time_of_day
 from fivenines_core.model.resources import service_of

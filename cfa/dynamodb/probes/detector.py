@@ -52,11 +52,11 @@ from cfa.dynamodb.probes.describe import (
 )
 from cfa.dynamodb.probes.recovery import clear_reason, quiet_seconds_needed, successes_needed
 from cfa.dynamodb.probes.scan import Explanation, ScopeScan, affected_mask, scope_mask
+from cfa.dynamodb.statistics.impact import SeverityDecision, SeverityInputs, decide_severity, time_failing
 from cfa.incidents.incident import FIGURES, RESULTS_RESUMED, RESULTS_STOPPED, Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, Detection, apply_detection, reopen_incident, with_details
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import SIDES, scope_of
-from cfa.statistics.impact import SeverityDecision, SeverityInputs, decide_severity, time_failing
 from fivenines_core.model.resources import service_of
 
 RESCOPE_NATS = 5.0

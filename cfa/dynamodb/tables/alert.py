@@ -13,6 +13,9 @@ import msgspec
 import numpy as np
 from msgspec import field
 
+from cfa.dynamodb.statistics.count_evidence import Rows
+from cfa.dynamodb.statistics.impact import FailureTrend, budget_burned, projected_budget_burn
+from cfa.dynamodb.statistics.quiet_time import QUIET_SECONDS, last_run_start
 from cfa.dynamodb.tables import layout
 from cfa.dynamodb.tables.counter_set import CounterSet, TickResult
 from cfa.dynamodb.tables.policy import FIVE_MINUTES, HOUR, RECENT_SECONDS, SEGMENTS
@@ -20,10 +23,7 @@ from cfa.dynamodb.tables.rings import SlotTotals
 from cfa.dynamodb.tables.rowsets import distinct, minus, union
 from cfa.incidents.incident import Incident
 from cfa.statistics.change_point import change_point
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION, TICK_SECONDS
-from cfa.statistics.count_recovery import QUIET_SECONDS, last_run_start
-from cfa.statistics.impact import FailureTrend, budget_burned, projected_budget_burn
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
 from fivenines_core.model.resources import service_of

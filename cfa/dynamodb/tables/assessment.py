@@ -14,10 +14,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import VERDICT_ALPHA
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables.policy import SEGMENTS
 from cfa.dynamodb.tables.rings import SegmentedWindows
 from cfa.statistics.beta import log_factorial
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Verdict
 from cfa.statistics.windows import BAD, GOOD, Counts
 from fivenines_core.wire.arrays import Floats

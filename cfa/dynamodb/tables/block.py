@@ -16,11 +16,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.dynamodb.statistics.count_evidence import BulkSequentialTest, Rows, log_threshold
 from cfa.dynamodb.tables.assessment import WindowAssessment
 from cfa.dynamodb.tables.policy import FIVE_MINUTES, FRESH_SECONDS, HOT_LOG_E, HOUR, SEGMENTS
 from cfa.dynamodb.tables.rings import SegmentedWindows
 from cfa.dynamodb.tables.rowsets import minus, union
-from cfa.statistics.count_evidence import BulkSequentialTest, Rows, log_threshold
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.windows import BAD, GOOD, Counts

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.statistics.count_evidence import Rows
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.statistics.windows import Counts
 
 _NARROW_TYPES: tuple[Any, ...] = (np.uint8, np.uint16, np.uint32)

@@ -19,11 +19,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.dynamodb.statistics.count_evidence import Rows, significant_mask
 from cfa.dynamodb.tables import layout
 from cfa.dynamodb.tables.block import RowBlock, RowEvidence, SlotCounts, sum_slots
 from cfa.dynamodb.tables.layout import BOTH_SIDES, ROWS_PER_PAIR, SERVICE_ROWS
 from cfa.dynamodb.tables.table_index import VANTAGES, TableIndex
-from cfa.statistics.count_evidence import Rows, significant_mask
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack

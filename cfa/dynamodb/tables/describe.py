@@ -13,6 +13,7 @@ from math import log
 
 import numpy as np
 
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables.alert import CounterAlert
 from cfa.dynamodb.tables.block import RowBlock
 from cfa.dynamodb.tables.counter_set import CounterSet
@@ -23,7 +24,6 @@ from cfa.dynamodb.tables.table_index import VANTAGES
 from cfa.incidents.incident import Incident, once_in_years
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.incidents.source import DetectorKind
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.model.formatting import percent, time_of_day

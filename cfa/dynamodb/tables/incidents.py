@@ -14,6 +14,7 @@ from collections.abc import Callable
 
 import numpy as np
 
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables.alert import CounterAlert
 from cfa.dynamodb.tables.counter_set import CounterSet, TickResult
 from cfa.dynamodb.tables.describe import AlertContext, default_context
@@ -31,7 +32,6 @@ from cfa.dynamodb.tables.table_index import UNGROUPED, VANTAGES
 from cfa.dynamodb.tables.tracker import AlertTracker
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.objective import Verdict, verdict
 from cfa.statistics.windows import BAD
 from fivenines_core.model.resources import service_of

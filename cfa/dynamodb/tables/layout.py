@@ -7,7 +7,7 @@ Roll-ups have their own arrays. Those begin with a service-wide pair for each va
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.statistics.count_evidence import Rows
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.statistics.cube import SIDES
 
 ROWS_PER_PAIR = len(SIDES)

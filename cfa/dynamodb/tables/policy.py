@@ -1,7 +1,7 @@
 """Constants for detecting failing tables from request counts: windows, and when incidents open and close (pure).
 
 Each row (a table's reads or writes) has an *e-value*, a score that grows when the row fails more often than its
-objective allows. At 1 or above, the failures are more than chance. :mod:`cfa.statistics.count_evidence` computes it.
+objective allows. At 1 or above, the failures are more than chance. :mod:`cfa.dynamodb.statistics.count_evidence` computes it.
 """
 
 from dataclasses import dataclass

@@ -20,9 +20,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables.columns import PackedColumn, merge_columns, pack
 from cfa.dynamodb.tables.policy import SEGMENTS
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.packing import pack as pack_array
 from cfa.statistics.packing import unpack
 from cfa.statistics.windows import BAD, GOOD, KINDS, Counts

@@ -5,8 +5,8 @@ For a million rows they take milliseconds, where ``numpy.unique`` takes seconds.
 
 import numpy as np
 
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables.layout import side_of
-from cfa.statistics.count_evidence import Rows
 
 
 def distinct(ascending: Rows) -> Rows:

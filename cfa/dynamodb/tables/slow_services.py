@@ -10,6 +10,8 @@ from collections.abc import Callable
 
 import numpy as np
 
+from cfa.dynamodb.statistics.count_evidence import Rows
+from cfa.dynamodb.statistics.quiet_time import QUIET_SECONDS
 from cfa.dynamodb.tables.alert import CounterAlert
 from cfa.dynamodb.tables.counter_set import CounterSet, TickResult
 from cfa.dynamodb.tables.describe import AlertContext
@@ -19,8 +21,6 @@ from cfa.dynamodb.tables.slow_places import SlowPlaces
 from cfa.dynamodb.tables.tracker import AlertTracker, severity_of
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal
-from cfa.statistics.count_evidence import Rows
-from cfa.statistics.count_recovery import QUIET_SECONDS
 from fivenines_core.model.resources import owner_of, without_owner
 from fivenines_core.wire.incident import Severity
 from fivenines_core.wire.part import SUM_OF_PARTS

@@ -8,10 +8,10 @@ from collections.abc import Iterable
 
 import numpy as np
 
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables.alert import MAX_ROWS_SAMPLED, CounterAlert
 from cfa.dynamodb.tables.counter_set import CounterSet
 from cfa.dynamodb.tables.policy import FIVE_MINUTES, SUSTAINED_SECONDS
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, TICKET_SECONDS
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.windows import BAD, GOOD

@@ -21,6 +21,8 @@ import numpy as np
 from msgspec import structs
 
 from cfa.config.policy import MIN_ATTEMPTS_FOR_RATIO, PAGE_BUDGET_FRACTION, PAGE_FAILURE_RATIO
+from cfa.dynamodb.statistics.count_evidence import Rows
+from cfa.dynamodb.statistics.quiet_time import close_reason, is_quiet_tick
 from cfa.dynamodb.tables.alert import CounterAlert, deserialize_alert, serialize_alert
 from cfa.dynamodb.tables.counter_set import CounterSet, TickResult
 from cfa.dynamodb.tables.describe import AlertContext, default_context, details_of
@@ -37,9 +39,7 @@ from cfa.dynamodb.tables.table_index import VANTAGES
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, AlarmState, Detection, append_event, apply_detection, with_details
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import PAUSES_VANISHED, TICK_SECONDS, TICKET_SECONDS, VANISHED_SECONDS
-from cfa.statistics.count_recovery import close_reason, is_quiet_tick
 from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.wire.incident import Severity

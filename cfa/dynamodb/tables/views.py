@@ -10,6 +10,7 @@ from functools import partial
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables import layout
 from cfa.dynamodb.tables.assessment import top_rows
 from cfa.dynamodb.tables.block import RowBlock
@@ -17,7 +18,6 @@ from cfa.dynamodb.tables.counter_set import CounterSet
 from cfa.dynamodb.tables.layout import ROWS_PER_PAIR, SERVICE_ROWS
 from cfa.dynamodb.tables.policy import SEGMENTS, SUSTAINED_SECONDS, THIRTY_DAYS
 from cfa.dynamodb.tables.table_index import UNGROUPED, VANTAGES
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability, budget_remaining, burn_rate, verdict
 from cfa.statistics.outage import WINDOWS_UP_TO_DAY, seconds_to_detect, to_json_seconds

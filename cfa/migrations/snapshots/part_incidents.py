@@ -18,10 +18,10 @@ from cfa.detectors.traffic.service import ServiceTraffic
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.incident import Incident
 from cfa.migrations.snapshots.regrouping import regroup
-from cfa.statistics.count_evidence import Rows
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.paging_limits import SHORTEST, WINDOWS, serious_share
 from fivenines_core.model.resources import STORE, service_of, without_owner
+from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Source
 from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
@@ -141,7 +141,7 @@ def _services_named(incident: Incident) -> set[str]:
     return {_owner(table) for table in incident.blast_radius.resources}
 
 
-def _rows_of_services(alert: CounterAlert, services: set[str], counter_set: CounterSet) -> Rows:
+def _rows_of_services(alert: CounterAlert, services: set[str], counter_set: CounterSet) -> Ints:
     return alert.rows[[_owner(table) in services for table in counter_set.names_of(alert.rows)]]
 
 
@@ -165,7 +165,7 @@ def _services_known_to_reader(alert: CounterAlert, incident: Incident, counter_s
     return [service for service in services if starts[service] <= known_until]
 
 
-def _failing_since(rows: Rows, not_before: float, counter_set: CounterSet) -> float:
+def _failing_since(rows: Ints, not_before: float, counter_set: CounterSet) -> float:
     """Estimate from their counts when ``rows`` began to fail."""
     slots = list(counter_set.tables.rings.recent_slots(THIRTY_DAYS, rows))
     # Drop the slots before the one in which ``not_before`` lies.

@@ -12,7 +12,7 @@ from cfa.detectors.traffic.failures.tick import Tick
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import Array, CountTable, RequestSums, writer_of
 from cfa.statistics.change_point import change_point
-from cfa.statistics.impact import IGNORED_BURST_SECONDS
+from cfa.statistics.count_policy import IGNORED_BURST_SECONDS
 from cfa.statistics.paging_limits import DOWN_SHARE
 from cfa.statistics.shares import evidence_of_difference, is_clearly_worse
 from fivenines_core.model.late_counts import GAP_SECONDS

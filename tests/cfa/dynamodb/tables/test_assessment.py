@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
+from cfa.dynamodb.statistics.count_evidence import BulkSequentialTest
 from cfa.dynamodb.tables.assessment import VERDICTS, WindowAssessment, top_rows
 from cfa.dynamodb.tables.policy import SEGMENTS
 from cfa.dynamodb.tables.rings import SegmentedWindows
-from cfa.statistics.count_evidence import BulkSequentialTest
 from cfa.statistics.objective import burn_rate, verdict
 
 

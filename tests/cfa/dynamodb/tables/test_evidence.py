@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config.policy import CLUSTERING, SECONDS_PER_YEAR
-from cfa.statistics.count_evidence import (
+from cfa.dynamodb.statistics.count_evidence import (
     ORDERED,
     UNORDERED_FACTORS,
     BulkSequentialTest,

@@ -3,7 +3,13 @@
 import numpy as np
 import pytest
 
-from cfa.statistics.impact import FailureRun, SeverityInputs, budget_burned, decide_severity, latest_failure_run
+from cfa.dynamodb.statistics.impact import (
+    FailureRun,
+    SeverityInputs,
+    budget_burned,
+    decide_severity,
+    latest_failure_run,
+)
 
 T = 1_764_000_000.0
 

@@ -4,7 +4,12 @@ import numpy as np
 import pytest
 
 from cfa.config.policy import PAGE_BUDGET_FRACTION
-from cfa.statistics.impact import IGNORED_BURST_SECONDS, FailureTrend, max_failures_in_burst, projected_budget_burn
+from cfa.dynamodb.statistics.impact import (
+    IGNORED_BURST_SECONDS,
+    FailureTrend,
+    max_failures_in_burst,
+    projected_budget_burn,
+)
 
 
 def steady(share: float, seconds: float, *, per_second: float = 3.0, tail: int = 0, part: float = 1.0) -> FailureTrend:

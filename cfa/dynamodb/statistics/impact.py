@@ -27,6 +27,7 @@ from cfa.config.policy import (
     WRONG_ANSWERS_PAGE,
     PageThresholds,
 )
+from cfa.statistics.count_policy import IGNORED_BURST_SECONDS, RESPONSE_SECONDS
 from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 
@@ -227,16 +228,6 @@ def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
         severity="ticket", reason="evidence_without_materiality" if kind.pages else "witnesses_in_trouble"
     )
 
-
-RESPONSE_SECONDS = 300.0
-"""The time from a page until someone acts.
-
-"5 minutes for user-facing or otherwise highly time-critical services" (Google, Site Reliability Engineering, chapter
-11).
-"""
-
-IGNORED_BURST_SECONDS = 10.0
-"""The length of the worst stretch, which is ignored: a leader fail-over takes 3–5 s, or twice that with a retry."""
 
 OVER_PROBABILITY = 0.05
 """A failure may be over once the successes since the last failed attempt are less likely than this by chance."""

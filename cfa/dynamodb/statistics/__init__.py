@@ -1,0 +1,1 @@
+"""The statistics that only tables need: evidence in counts, the impact of a failure, and its end."""
