@@ -45,7 +45,7 @@ lazy from cfa.delivery.fire_drills.runner import FireDrillRunner
 lazy from cfa.deployments.gate.routes import GateApi
 lazy from cfa.deployments.mitigation import hooks
 lazy from cfa.deployments.mitigation.mitigator import Journal, Mitigator
-lazy from cfa.engine.dynamodb_wiring import TablesApi
+lazy from cfa.engine.dynamodb_wiring import CounterSet, TablesApi
 lazy from cfa.excluding.computing import Computer
 lazy from cfa.excluding.recording_routes import RecordingApi
 lazy from cfa.excluding.routes import ExclusionsApi
@@ -307,7 +307,14 @@ class Features:
     @cached_property
     def _tables(self) -> TablesApi:
         """Queries of the evaluator's counters. The counter pipeline replaces them with queries of its own."""
-        return TablesApi(lambda: self.engine.evaluator.require_counters().counter_set)
+        return TablesApi(self._counts_of_tables)
+
+    def _counts_of_tables(self) -> CounterSet:
+        # A query must not create the detector, which every later snapshot and start would then load.
+        evaluator = self.engine.evaluator
+        if evaluator.counters is None:
+            return CounterSet(evaluator.statistics.objective, evaluator.config.false_pages_each)
+        return evaluator.counters.counter_set
 
     async def _open_counter_pipeline(self, collector: CollectorClient) -> Work:
         engine = self.engine
