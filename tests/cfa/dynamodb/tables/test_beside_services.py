@@ -148,7 +148,7 @@ def test_the_tables_incidents_go_on_after_an_upgrade_and_end_once(upgraded: Regi
 
 
 def test_an_upgrade_drops_the_detector_if_it_has_counted_only_tenants() -> None:
-    stored = msgspec.msgpack.decode(zlib.decompress((SNAPSHOTS / "failing_tenant.15").read_bytes()))
-    evaluator = restore_old(CONFIG, stored["snapshot"])
+    stored = msgspec.msgpack.decode(zlib.decompress((SNAPSHOTS / "traffic_outages.16").read_bytes()))
+    evaluator = restore_old(CONFIG, stored["a tenant"]["snapshot"])
     assert evaluator.counters is None
     assert evaluator.requests.windows.sums.any()
