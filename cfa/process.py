@@ -265,7 +265,7 @@ async def build(
             uptime=uptime,
             ledger_tls=ledger_tls,
         )
-        app = _build_application(engine, api, ledger_tls)
+        app = _build_application(engine, database, api, ledger_tls)
         store_name = api.services.catalogue.store
         features = Features(
             engine=engine,
@@ -346,9 +346,11 @@ def _build_registry(*collectors: Any) -> CollectorRegistry:
     return registry
 
 
-def _build_application(engine: Engine, api: Api, ledger_tls: ssl.SSLContext | None) -> web.Application:
+def _build_application(
+    engine: Engine, database: EngineDatabase, api: Api, ledger_tls: ssl.SSLContext | None
+) -> web.Application:
     app = api.application()
-    history = HistoryApi(engine, api.services, api.parts, ledger_tls)
+    history = HistoryApi(engine, database, api.services, api.parts, ledger_tls)
     api.add_ledger_routes(app, ledger_tls)
     app.router.add_get("/v1/history", history.get)
     return app

@@ -28,6 +28,7 @@ from cfa.services.refusals import refused_successes
 from cfa.services.request_graph import request_graph, with_refusals
 from cfa.services.source_views import source_lines
 from cfa.services.stops import stopped_times
+from cfa.state.database import EngineDatabase
 from cfa.uptime.calculator import UptimeCalculator
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.masking import without_secrets
@@ -74,8 +75,16 @@ def _counted_since(calculator: UptimeCalculator, service: str, starts: range) ->
 class HistoryApi:
     """Handler of ``/v1/history``. It runs one ledger query at a time for each length of step and source."""
 
-    def __init__(self, engine: Engine, services: ServicesApi, parts: PartsApi, tls: ssl.SSLContext | None) -> None:
+    def __init__(
+        self,
+        engine: Engine,
+        database: EngineDatabase,
+        services: ServicesApi,
+        parts: PartsApi,
+        tls: ssl.SSLContext | None,
+    ) -> None:
         self._engine, self._services, self._tls = engine, services, tls
+        self._database = database
         self._parts = parts
         self._cache: dict[tuple[range, str | None, bool, bool, int], _CachedGraphs] = {}
         """Keyed by steps, source, content and the latest operator action, which may have excluded downtime."""
@@ -122,6 +131,8 @@ class HistoryApi:
         graphs = {name: unread[name] if name in unread else cached.graphs[name] for name in names}
         if by_location:
             graphs = {name: replace(graph, locations=cached.locations[name]) for name, graph in graphs.items()}
+        if in_detail:
+            graphs = await self._with_deployments(graphs, starts)
         body = History(
             at=self._engine.now(),
             range=range_name,
@@ -131,6 +142,16 @@ class HistoryApi:
             services=graphs,
         )
         return json_response(body)
+
+    async def _with_deployments(self, graphs: dict[str, Graph], starts: range) -> dict[str, Graph]:
+        """Add each service's deployments to its graph, and to those of its parts."""
+        service_of = {name: typed_name(name).service for name in graphs}
+        end = starts.start + len(starts) * starts.step
+        found = await self._database.run(self._database.deployments, service_of.values(), starts.start, end)
+        return {
+            name: replace(graph, deployments=[each for each in found if each.service == service_of[name]])
+            for name, graph in graphs.items()
+        }
 
     def _parse_steps(
         self, request: web.Request, names: Sequence[str], *, only_uptime: bool

@@ -65,6 +65,11 @@ class CfaMetrics(Collector):
         yield gauge("cfa_outbox_pending", "Notifications not yet delivered", self.pending, "destination")
         yield counter("cfa_deliveries", "Delivery attempts", self._outbox.outcomes, "destination", "outcome")
         yield counter("cfa_refused", "API requests refused by reason", self.refused, "reason")
+        latest = (versions.latest for versions in engine.evaluator.deployments.services.values())
+        deployed = {(each.service, each.version): each.at for each in latest if each}
+        yield gauge(
+            "cfa_service_deployment_timestamp_seconds", "Time of the latest deployment", deployed, "service", "version"
+        )
         yield from self._feed_metrics()
 
     def _feed_metrics(self) -> Iterator[Metric]:

@@ -19,6 +19,7 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
 from cfa.api.by_location import ByLocationApi
 from cfa.api.daily_counts import DailyCounts
+from cfa.api.deployments import DeploymentApi
 from cfa.api.location_metrics import location_metrics
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.notices import NoticeApi
@@ -123,6 +124,7 @@ class Api:
         app.on_cleanup.append(lambda _: self.status_pages.close())
         PublishingApi(self._engine, self.operators, self.services, self.status_pages).add_routes(app.router)
         NoticeApi(self.operators, self.services, self._engine.config.status_pages).add_routes(app.router)
+        DeploymentApi(self._engine, self._database, self.operators).add_routes(app.router)
         PingApi(self._engine.config.jobs, self._engine.pings).add_routes(app.router)
         app.router.add_get("/ready", self.ready)
         app.router.add_get("/metrics", self.metrics)

@@ -369,7 +369,7 @@ class Engine:
         if events:
             self.saver.schedule.has_changes = True
         is_snapshot_due = self.saver.is_snapshot_due()
-        if events or is_snapshot_due:
+        if events or is_snapshot_due or self.evaluator.deployments.unsaved:
             await self.saver.save(events, snapshot=is_snapshot_due)
         self.saver.has_unsaved_events = False
         if not self.progress.is_behind:

@@ -128,6 +128,7 @@ class Evaluator(EvaluatorState):
         # ``excluded`` counts earlier attempts that are to be taken out of the statistics, as at an operator's request.
         run("statistics", self.statistics.exclude, entry.excluded)
         run("versions", self.versions.ingest, entry, self.at)
+        run("versions", self.deployments.ingest, entry, self.feed_at)
 
     def _prepare_counters(self, entry: FeedEntry) -> None:
         """Prepare the detection of failures in the requests to tables that servers and customers count.
@@ -316,6 +317,9 @@ class Evaluator(EvaluatorState):
         """Apply an operator's action between two entries and return the resulting events."""
         self.triage.applied = recorded.number  # the sequence number of the last action applied
         action = recorded.action
+        if action.kind == "deployed":  # it leaves the clock alone, so that it can change no page's timing
+            self.deployments.record(action.services[0], action.object_id, recorded.at, action.by)
+            return []
         if action.mute is not None and action.mute.revision > 0:
             # A team's mute is revised at a start, when older results may still wait in the feed. Moving the clock past
             # them would make the canaries seem silent. The next entry or tick applies the mute to the alerts.

@@ -36,6 +36,7 @@ from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from cfa.statistics.burn_rate import burn_rate_severities
 from cfa.statistics.cube import NO_NODE
+from cfa.statistics.deployments import DeploymentTracker
 from cfa.statistics.intake import CanaryStatistics
 from cfa.statistics.observers import ObserverTrust
 from cfa.statistics.request_windows import RequestWindows
@@ -89,6 +90,7 @@ class EvaluatorState:
     * ``servers``: the health and request counts that servers report about themselves.
     * ``request_outcomes``: the outcome that the server recorded for each recently failed probe.
     * ``versions``: request counts by deployed version, from which a deployment is judged.
+    * ``deployments``: the versions that each service is known to run, and its latest deployment.
     * ``tallies``: the latest requests by route, upstream and the like. They alone are in no snapshot.
     * ``lead_faults``: catches the exceptions in finding leads. Unlike other faults, they page nobody.
     * ``probed_resources``: the tables and services that canaries probe, whose request counters are therefore ignored.
@@ -113,6 +115,7 @@ class EvaluatorState:
         self.servers = ServersView()
         self.request_outcomes = RequestOutcomes()
         self.versions = VersionHistory()
+        self.deployments = DeploymentTracker(config)
         self.probed_resources: set[str] = set()
         self.scopes = EnclosingScopes(config.region, self.statistics.cube, self.servers)
         # These are the functions with which triage asks the detectors for their latest results.
@@ -125,6 +128,7 @@ class EvaluatorState:
             total_failures=self._total_failures,
             widely_failing_since=self._widely_failing_since,
             needed=self._needed,
+            latest_deployment=self.deployments.latest,
             suspects=self._suspects,
             probes_may_locate=self._probes_may_locate,
         )

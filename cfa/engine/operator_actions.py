@@ -25,7 +25,7 @@ CATCHING_UP = ActionRejection(
 )
 QUEUE_FULL = ActionRejection("too_many", f"{MAX_QUEUED} actions are already waiting; try again in a second")
 OUTDATED = ActionRejection("not_open", "the incident changed while the action waited")
-_URGENT = ("acknowledge", "note", "publish", "retract", "resolve", "mute", "expire", "notice", "end_notice")
+_URGENT = ("acknowledge", "note", "publish", "retract", "resolve", "mute", "expire", "notice", "end_notice", "deployed")
 """The actions that people need during an incident. All others change what customers are owed."""
 
 

@@ -22,6 +22,7 @@ from typing import Any
 from cfa.incidents.renaming import with_current_names
 from cfa.incidents.silence import Mute
 from cfa.statistics.cube import AttemptPath
+from cfa.statistics.deployments import DeploymentTracker
 from cfa.statistics.packing import pack, unpack
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.resources import service_of
@@ -42,6 +43,7 @@ def rename_services(state: State, stored_types: Mapping[str, Any], renames: Rena
             state[section] = with_current_names(state[section], stored_types[section], takeovers)
     # The rest moves to the current name with or without a takeover.
     state["desk"]["mutes"] = with_current_names(state["desk"]["mutes"], list[Mute], renames)
+    state["deployments"] = with_current_names(state["deployments"], DeploymentTracker.stored_type, renames)
     watched = state["checks"].get("watched", {})
     _merge_watched_time(watched.get("services", {}), renames)
     _merge_watched_time(watched.get("traffic", {}), renames)

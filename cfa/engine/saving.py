@@ -99,6 +99,7 @@ class Saver:
             actions=self._actions.pop_uncommitted(),
             outages=self._evaluator.recorder.take_unsaved(),
             failing_times=self._evaluator.recorder.take_unsaved_times(),
+            deployments=self._evaluator.deployments.take_unsaved(),
         )
         if self._merged_feed is None:
             return commit

@@ -66,6 +66,7 @@ def _sections(evaluator: EvaluatorState) -> dict[str, Any]:
         "requests": evaluator.requests,
         "servers": evaluator.servers,
         "versions": evaluator.versions,
+        "deployments": evaluator.deployments,
         **evaluator.detectors,
         **({"traffic": evaluator.traffic} if evaluator.traffic else {}),
         "joins": evaluator.request_outcomes,

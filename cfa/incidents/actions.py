@@ -38,6 +38,7 @@ ActionKind = Literal[
     "expire",
     "notice",
     "end_notice",
+    "deployed",
 ]
 RejectionReason = Literal[
     "unknown_incident",
@@ -78,6 +79,7 @@ _KINDS_WITH_SERVICES: tuple[ActionKind, ...] = (
     "acknowledge",
     "publish",
     "notice",
+    "deployed",
     "exclude",
     "include",
     *ON_RECORDED_TIMES,
@@ -97,6 +99,8 @@ class OperatorAction(msgspec.Struct, frozen=True, kw_only=True):
 
     ``record_downtime``, ``record_idle``, ``vouch`` and ``explain`` record a time for ``services``, and ``undo_record``
     takes that back. Their ``object_id`` ends in an outage's id, and so holds the times.
+
+    ``deployed`` records a deployment of the one service in ``services``. Its ``object_id`` is the version.
     """
 
     kind: ActionKind
@@ -197,7 +201,7 @@ def validate_action(
     """
     if rejection := validate_fields(action, at):
         return rejection
-    if action.kind in ("notice", "end_notice", *ON_RECORDED_TIMES):
+    if action.kind in ("notice", "end_notice", "deployed", *ON_RECORDED_TIMES):
         return None
     if action.kind in ("exclude", "include") and parse_outage_id(action.object_id):
         return None

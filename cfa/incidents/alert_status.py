@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple, Self
 
+from fivenines_core.wire.deployment import Deployment
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 
 Phase = Literal["pending", "firing", "ended"]
@@ -105,6 +106,8 @@ class AlertStatus:
     """The checks that have made it worse, and of which people have had only an update."""
     worse_at: Timestamp = NEVER
     """When it last got worse."""
+    deployment: Deployment | None = None
+    """The deployment that its latest page names."""
 
     @property
     def has_paged(self) -> bool:

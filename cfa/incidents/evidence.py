@@ -10,6 +10,7 @@ from typing import NamedTuple
 from cfa.incidents.followers import NeededService
 from cfa.incidents.incident import Incident
 from cfa.incidents.source import DetectorKind
+from fivenines_core.wire.deployment import Deployment
 
 GROWN_OUTAGE = "grown outage"
 """Stands for the check in the :class:`TotalFailure` of an outage that has grown out of a chronic failure."""
@@ -80,3 +81,5 @@ class Evidence:
     """``(at)``: return the services whose database tables fail at the time ``at``, but have not paged yet."""
     probes_may_locate: Callable[[Incident], bool] = lambda _: False
     """``(incident)``: return whether failing probes that have not paged may yet explain an incident of tables."""
+    latest_deployment: Callable[[str], Deployment | None] = lambda _: None
+    """``(service)``: return the latest deployment of a service, however old it is."""

@@ -29,6 +29,7 @@ from cfa.incidents.source import DetectorKind
 from cfa.incidents.triaged import TriagedIncident
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.inventory import Inventory
+from fivenines_core.wire.deployment import RECENT_SECONDS
 from fivenines_core.wire.incident import AffectedService, Severity, Span
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.scope import Scope
@@ -162,7 +163,10 @@ class Triage:
             _Change(before=alert, after=review.reviewed(alert, affected))
             for alert, affected in triaged.alerts_with_affected()
         ]
-        triaged.alerts = [change.after for change in changes]
+        triaged.alerts = [
+            self._with_deployment(change.after, triaged.incident) if change.is_page else change.after
+            for change in changes
+        ]
         if not any(change.concerns_delivery for change in changes):
             return []
 
@@ -178,6 +182,16 @@ class Triage:
             reason = unmute_reason(was_muted_by, self.mutes, at, services)
             return [triaged.record("unmuted", at, reason, note=note_of_mutes(was_muted_by))]
         return [triaged.event("updated", at, "changed")]
+
+    def _with_deployment(self, alert: AlertStatus, incident: Incident) -> AlertStatus:
+        """Add its service's latest deployment to an alert that pages now, unless that was long before the failure."""
+        service = incident.service_of(alert)
+        deployment = self._evidence.latest_deployment(service)
+        affected = incident.affected_service(service)
+        began_at = affected.since if affected and affected.since else incident.first_failure_at
+        if deployment is None or deployment.at < began_at - RECENT_SECONDS:
+            return alert
+        return replace(alert, deployment=deployment)
 
     # --- Operator actions and restores ---
 

@@ -154,6 +154,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
             related=self._related_services(incident),
             affected=self._affected_with_acknowledgements(incident),
             alerts=tuple(self.alerts),
+            deployments=tuple(alert.deployment for alert in self.alerts if alert.deployment),
             paged_at=self.paged_at,
             acknowledged_at=acknowledged.acknowledged_at if acknowledged else None,
             acknowledged_by=acknowledged.acknowledged_by if acknowledged else None,

@@ -10,6 +10,7 @@ from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.messages.changes import WhatChanged, what_changed
 from cfa.messages.checks import MAX_ROWS
 from cfa.messages.cost import cost_facts
+from cfa.messages.deployments import deployment_sentences
 from cfa.messages.description import Description, Situation, latest_start
 from cfa.messages.endings import describe_ending
 from cfa.messages.message import MAX_QUOTE_CHARS, MAX_QUOTE_WORDS, Fact, Link, Message, MessageContext, ServiceRow
@@ -88,8 +89,12 @@ def describe_incident(
     try:
         description = describe(situation)
         if is_closed:
-            return _printable(_closing_message(situation, description, context))
-        return _printable(_open_message(situation, description, context, what_changed(situation, reason, changes)))
+            message = _closing_message(situation, description, context)
+        else:
+            message = _open_message(situation, description, context, what_changed(situation, reason, changes))
+        # Deployments go into the lead, which every channel shows. They come last, so that they push out no fact.
+        lead = " ".join((message.lead, *deployment_sentences(situation)))
+        return _printable(replace(message, lead=lead))
     except Exception as error:  # noqa: BLE001 -- a plain message is better than none
         lead = f"fivenines cannot describe this incident in full: {error!r}"
         label = "RESOLVED" if is_closed else incident.severity.upper()

@@ -33,6 +33,7 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
         evidence=_evidence(incident.evidence, affected_services),
         examples=tuple(example for example in incident.examples if example.check in checks),
         blast_radius=replace(incident.blast_radius, checks=checks, resources=tuple(sorted(names))),
+        deployments=tuple(each for each in incident.deployments if each.service in names),
         services=names,
         checks=checks,
         affected=affected_services,

@@ -34,6 +34,7 @@ from cfa.uptime.part_calculator import divided_services
 from fivenines_core.io.handover import delaying_reloads
 from fivenines_core.io.responses import json_response
 from fivenines_core.model.part_name import typed_name
+from fivenines_core.wire.deployment import RECENT_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.part import SUM_OF_PARTS, ServiceOrPart, WholeService
 from fivenines_core.wire.traffic import OTHER
@@ -242,7 +243,10 @@ class ReportsApi:
             record = await self._uptime.record(parse_timestamp(request, "since", 0.0))
         # JSON has no infinity, and a service without an entry has the same meaning.
         counted_until = {service: at for service, at in record.parts_counted_until.items() if at < inf}
-        return json_response(msgspec.structs.replace(record, parts_counted_until=counted_until))
+        services = self._config.inventory.services
+        deployments = await self._database.run(self._database.deployments, services, record.since - RECENT_SECONDS, inf)
+        record = msgspec.structs.replace(record, parts_counted_until=counted_until, deployments=deployments)
+        return json_response(record)
 
     async def list_reports(self, _: web.Request) -> web.Response:
         """Serve ``GET /v1/reports``: the editions on disk, whether they have changed, and when the next is due."""

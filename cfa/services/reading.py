@@ -18,6 +18,7 @@ from cfa.services.ledgers import LedgerSource
 from cfa.services.request_reading import add_requests
 from cfa.state.action_rows import read_actions
 from cfa.state.customer_rows import read_terms
+from cfa.state.deployment_rows import read_deployments
 from cfa.state.outage_rows import read_failing_times, read_outages, read_traffic_outages
 from cfa.statistics.run_tally import RunTally
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
@@ -197,6 +198,7 @@ def read_record(path: Path, region: str, inventory: Inventory, since: float, now
             runs = _read_job_runs(database, stored.jobs.jobs)
             maintenance.extend(read_actions(database))
             terms = read_terms(database)
+            deployments = read_deployments(database, inventory.services, since - REACH_SECONDS, now)
     except (sqlite3.Error, msgspec.DecodeError, zlib.error) as error:
         raise OSError(f"cannot read the outages in {path}: {error}") from error
     windows = excluded_windows(maintenance.windows(since - REACH_SECONDS, now), region)
@@ -209,5 +211,6 @@ def read_record(path: Path, region: str, inventory: Inventory, since: float, now
         excluded=maintenance.exclusions,
         recorded_times=maintenance.recorded_times,
         terms=terms,
+        deployments=deployments,
     )
     return record.with_outages(outages).with_outages(stored.checks.open_outages).with_failing_times(failing_times)

@@ -12,7 +12,7 @@ import asyncio
 import contextlib
 import sqlite3
 import zlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
@@ -32,6 +32,8 @@ from cfa.state.action_rows import SCHEMA as _ACTIONS
 from cfa.state.action_rows import ActionRows
 from cfa.state.customer_rows import SCHEMA as _CUSTOMERS
 from cfa.state.customer_rows import CustomerRows
+from cfa.state.deployment_rows import SCHEMA as _DEPLOYMENTS
+from cfa.state.deployment_rows import read_deployments, save_deployments
 from cfa.state.feature_rows import SCHEMA as _FEATURES
 from cfa.state.feature_rows import FeatureRows
 from cfa.state.file import NotStoredError, StateFile
@@ -52,6 +54,7 @@ from cfa.state.subscription_rows import SCHEMA as _SUBSCRIPTIONS
 from cfa.state.subscription_rows import SubscriptionRows
 from cfa.state.transaction import transaction
 from cfa.uptime.record import RETENTION_SECONDS, FailingTime, RecordedOutage
+from fivenines_core.wire.deployment import Deployment
 from fivenines_core.wire.incident_id import FIRE_DRILL_ID_RANGE
 
 __all__ = ["Commit", "EngineDatabase", "PendingNotification", "Snapshot"]
@@ -133,6 +136,7 @@ class Commit:
     jobs: Mapping[str, JobState] = field(default_factory=dict)
     outages: tuple[RecordedOutage, ...] = ()
     failing_times: tuple[FailingTime, ...] = ()
+    deployments: tuple[Deployment, ...] = ()
     has_seen_restore: bool = False
 
 
@@ -272,6 +276,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
             self._save_jobs(commit.jobs)
             save_outages(self._db, commit.outages)
             save_failing_times(self._db, commit.failing_times)
+            save_deployments(self._db, commit.deployments)
             if commit.has_seen_restore:
                 self._db.execute("DELETE FROM meta WHERE key = 'restore_unseen'")
             if commit.snapshot is not None:
@@ -396,6 +401,10 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
         """Return the times of failing requests that ended after ``since``."""
         return read_failing_times(self._db, since)
 
+    def deployments(self, services: Collection[str], since: float, until: float) -> list[Deployment]:
+        """Return the deployments of these services in ``[since, until)``, newest first."""
+        return read_deployments(self._db, services, since, until)
+
     def delete_expired(self, now: float) -> None:
         """Delete the rows that are older than the retention period, and shrink the file."""
         cutoff = (now - RETENTION_SECONDS,)
@@ -405,6 +414,7 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
             self._db.execute("DELETE FROM outages WHERE ended_at < ?", cutoff)
             self._db.execute("DELETE FROM failing_times WHERE ended_at < ?", cutoff)
             self._db.execute("DELETE FROM traffic_outages WHERE ended_at < ?", cutoff)
+            self._db.execute("DELETE FROM deployments WHERE at < ?", cutoff)
             self._delete_actions_before(*cutoff)
             self._db.execute("DELETE FROM tables_placed WHERE at < ?", cutoff)
             self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)
@@ -424,7 +434,9 @@ class EngineDatabase(OutboxRows, ActionRows, FeatureRows, PeopleRows, Subscripti
 
 def create_schema(database: sqlite3.Connection) -> None:
     """Add the tables that a database lacks."""
-    database.executescript(_SCHEMA + _OUTAGES + _ACTIONS + _FEATURES + _PEOPLE + _SUBSCRIPTIONS + _CUSTOMERS)
+    database.executescript(
+        _SCHEMA + _OUTAGES + _ACTIONS + _FEATURES + _PEOPLE + _SUBSCRIPTIONS + _CUSTOMERS + _DEPLOYMENTS
+    )
 
 
 def _decompress(data: bytes) -> bytes:

@@ -1,4 +1,4 @@
-"""Move the stored incidents, operator actions and job states of renamed services to their current names (shell).
+"""Move the stored incidents, actions, deployments and job states of renamed services to their current names (shell).
 
 The alarm engine does this when it starts, so that every reader of its file finds the current names.
 """
@@ -36,6 +36,7 @@ def rename_stored_services(path: Path, renames: Renames) -> None:
             for former, current in renames.current.items():
                 database.execute("UPDATE OR IGNORE jobs SET service = ? WHERE service = ?", (current, former))
                 database.execute("UPDATE traffic_outages SET service = ? WHERE service = ?", (current, former))
+                database.execute("UPDATE deployments SET service = ? WHERE service = ?", (current, former))
                 for table in _TABLES:
                     _rename_in_bodies(database, table, former, renames)
     except (sqlite3.Error, msgspec.DecodeError) as error:

@@ -34,6 +34,7 @@ from cfa.uptime.traffic_times import RequestTimes, traffic_times
 from cfa.uptime.unknown import UnknownTimes
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import Span, Stretch, clip, intersect, length, subtract, union
+from fivenines_core.wire.deployment import Deployment
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of, whole_intervals
 from fivenines_core.wire.part import ServiceOrPart, WholeService
@@ -83,6 +84,8 @@ class UptimeRecord(msgspec.Struct, frozen=True, kw_only=True):
     recorded_times: Sequence[RecordedTime] = ()
     terms: Sequence[Terms] = ()
     """The objectives and contracts of all times. Only the record for a report has them."""
+    deployments: Sequence[Deployment] = ()
+    """Newest first. Only the record for a report has them, and no figure uses them."""
 
     def runs_between(self, job: str, start: float, end: float) -> tuple[int, int] | None:
         """Return a job's runs on time and all its runs in these whole days, or None if none is recorded."""

@@ -16,6 +16,7 @@ from itertools import chain, groupby, zip_longest
 from msgspec.structs import replace
 
 from dashboards.console import wording
+from fivenines_core.model.deployment_wording import who_said_so
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.model.step_graph import axis_floor, step_path, y_of
 from fivenines_core.wire.api_history import Series
@@ -279,6 +280,16 @@ def _view(series: Series) -> str:
     start, end = _shown_time(series)
     scale = 100 / length(series)
     return f"{(start - series.start) * scale:g} 0 {(end - start) * scale:g} 100"
+
+
+def deployment_marks(series: Series, zone: str) -> Iterator[tuple[float, str]]:
+    """Yield the x coordinate and the tooltip of each deployment in the time that the axis covers."""
+    start, end = _shown_time(series)
+    for each in series.deployments:
+        if start <= each.at <= end:
+            x = round(100 * (each.at - series.start) / length(series), 2)
+            when = f"{wording.day(each.at, zone)} {wording.moment(each.at, zone)}"
+            yield x, f"{when}: {each.version} deployed, {who_said_so(each)}"
 
 
 def ticks(series: Series, zone: str) -> list[str]:

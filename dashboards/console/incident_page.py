@@ -18,6 +18,7 @@ from dashboards.console.incident_traffic import (
     worst_parts,
 )
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
+from fivenines_core.model.deployment_wording import time_in_incident, who_said_so
 from fivenines_core.model.faults import fault_text, start_before_page
 from fivenines_core.model.formatting import budget_percent, plural
 from fivenines_core.model.gap_events import GapEvent
@@ -95,7 +96,8 @@ class IncidentPage:
     """The contents of an incident's page.
 
     ``contacts`` are its services that have a runbook or an owner. ``traffic`` has a label and a text for each finding
-    about real requests. ``faults`` has the start time and a description of each separate failure.
+    about real requests. ``faults`` has the start time and a description of each separate failure, and
+    ``deployments`` the same of each deployment.
     """
 
     facts: tuple[Fact, ...]
@@ -110,6 +112,7 @@ class IncidentPage:
     incidents: tuple[Related, ...]
     timeline: tuple[TimelineRow, ...]
     faults: tuple[tuple[float, str], ...]
+    deployments: tuple[tuple[float, str], ...]
 
 
 def build(
@@ -128,6 +131,10 @@ def build(
     update_numbers = {update: number for number, update in numbered_updates(incident.timeline).items()}
     return IncidentPage(
         faults=tuple((fault.since, fault_text(fault, incident)) for fault in incident.faults[-MAX_FAULTS:]),
+        deployments=tuple(
+            (each.at, f"{each.service} {each.version}, {time_in_incident(each, incident)}; {who_said_so(each)}")
+            for each in incident.deployments
+        ),
         facts=(
             _duration_fact(incident, now),
             *_cost_facts(incident, narrowed or incident, own, services),

@@ -329,6 +329,10 @@ class AlarmEngineClient:
         notices: list[dict[str, Any]] = self._get(f"/v1/notices?state={'all' if everything else 'active'}")["notices"]
         return notices
 
+    def post_deployment(self, by: str, service: str, version: str) -> dict[str, Any]:
+        """Record a deployment, and return it."""
+        return self._request("POST", "/v1/deployments", {"by": by, "service": service, "version": version})
+
     def post_notice(self, by: str, text: str, services: Sequence[str]) -> dict[str, Any]:
         """Post a notice on the status page and return it."""
         return self._request("POST", "/v1/notices", {"by": by, "text": text, "services": services})

@@ -4,6 +4,8 @@ from collections.abc import Iterable
 
 import msgspec
 
+from fivenines_core.wire.deployment import Deployment
+
 OF_PART = "part"
 """The ``source`` of the graph of a tenant or route, which has only ``uptime`` and ``downtime_seconds``."""
 
@@ -34,7 +36,8 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     steps if unwatched or over 90 days old. ``interval_seconds`` is the time between its probes. ``locations`` is sent
     only on request, and is null if it is unknown. For a service with real traffic, ``sources`` has the uptime by its
     ``checks``, ``servers`` and ``clients`` alone, except in the range ``90d``. ``loading`` is true while the engine is
-    still reading a part's counts, so that its empty graph says nothing about its requests.
+    still reading a part's counts, so that its empty graph says nothing about its requests. The range ``90d`` has no
+    ``deployments``.
 
     A query with ``source`` gives the real requests that ``servers`` or ``clients`` have counted, in steps of at least
     five minutes, with ``requests_per_second`` and without uptime. A latency of ``latency_max_ms`` means that or more.
@@ -62,6 +65,7 @@ class Graph(msgspec.Struct, frozen=True, kw_only=True):
     counted_since: float | None = None
     counted_until: float | None = None
     incidents: list[IncidentSpan] = []
+    deployments: list[Deployment] = []
     source: str | None = None
     interval_seconds: float | None = None
     loading: bool = False

@@ -66,6 +66,14 @@ class NoticeBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     services: tuple[str, ...] = ()
 
 
+class DeploymentBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """The request body for a deployment that begins now."""
+
+    by: str
+    service: str
+    version: str
+
+
 class NewUser(msgspec.Struct, forbid_unknown_fields=True):
     """The request body for a sign-in link, which adds the user if need be."""
 

@@ -5,6 +5,7 @@ from typing import Literal, Self
 
 import msgspec
 
+from fivenines_core.wire.deployment import Deployment
 from fivenines_core.wire.flapping import Returns
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.scope import Scope, StoredScope
@@ -379,6 +380,7 @@ class IncidentRecord:
     * ``slow_ms``: the latency limit that slow responses exceed.
     * ``job``: set if the incident is about a job's heartbeat.
     * ``related``: the services of other incidents that were already failing, and may have the same cause.
+    * ``deployments``: each paged service's latest deployment, from half an hour before its failure until its page.
     """
 
     id: str
@@ -420,6 +422,7 @@ class IncidentRecord:
     job: JobRuns | None = None
     related: tuple[ServiceName, ...] = ()
     faults: tuple[Fault, ...] = ()
+    deployments: tuple[Deployment, ...] = ()
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "scope", Scope(self.scope))

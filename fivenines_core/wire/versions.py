@@ -6,7 +6,7 @@ PERIOD_SECONDS = 1800
 HEADER_VERSION_PREFIX = "header:"
 """The prefix of a version read from a check's ``version_header``.
 
-Only the deployment gate uses such versions. Pages omit them, because two services may have the same version number.
+Only the gate and deployments use such versions. No scope has one, because two services may have the same number.
 """
 
 

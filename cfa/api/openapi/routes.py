@@ -16,7 +16,15 @@ from fivenines_core.wire.api_monitoring import Mute, Mutes
 from fivenines_core.wire.api_outages import Outages
 from fivenines_core.wire.api_parts import Parts, PartWithOutages
 from fivenines_core.wire.api_reports import Reports
-from fivenines_core.wire.api_requests import IncidentActionBody, MuteBody, NewUser, NoticeBody, RetractBody, UpdateBody
+from fivenines_core.wire.api_requests import (
+    DeploymentBody,
+    IncidentActionBody,
+    MuteBody,
+    NewUser,
+    NoticeBody,
+    RetractBody,
+    UpdateBody,
+)
 from fivenines_core.wire.api_services import ServiceDetail, Services
 from fivenines_core.wire.api_status import Status
 from fivenines_core.wire.api_status_pages import PageList, UpdatePreview
@@ -28,6 +36,7 @@ from fivenines_core.wire.api_subscriptions import (
     TokenBody,
 )
 from fivenines_core.wire.by_location import ByLocation
+from fivenines_core.wire.deployment import Deployment, Deployments
 from fivenines_core.wire.fleet import Fleet
 from fivenines_core.wire.incident import IncidentRecord, Severity
 from fivenines_core.wire.notice import Notice
@@ -84,6 +93,7 @@ _HISTORY = {
     "only": Literal["uptime"],
 }
 _BY_LOCATION = {"service": str, "range": Literal["1h", "1d", "30d"]}
+_DEPLOYMENTS = {"service": list[str], "since": Time, "until": Time, **_PAGE}
 _GATE = {each.name: each.type for each in fields(GateQuery)} | {"since": Time}
 
 ROUTES = (
@@ -136,6 +146,16 @@ ROUTES = (
     ),
     ApiRoute("GET /v1/tables", "List tables by used budget", AnyObject, {"order": str, "limit": Limit}),
     ApiRoute("GET /v1/tables/{name}", "Show a table", AnyObject),
+    ApiRoute("GET /v1/deployments", "List deployments, newest first", Deployments, _DEPLOYMENTS, errors=(404,)),
+    ApiRoute(
+        "POST /v1/deployments",
+        "Record a deployment",
+        Deployment,
+        body=DeploymentBody,
+        access="operator",
+        statuses=(200, 201),
+        errors=(404,),
+    ),
     ApiRoute("GET /v1/gate", "Evaluate a deployment", GateResponse, _GATE, errors=(404,)),
     ApiRoute("GET /v1/mitigations", "List mitigations", shapes.Mitigations),
     # Incidents and operators

@@ -24,6 +24,7 @@ def upgrade_sections(state: Stored) -> None:
     if "blocks" not in windows:  # each ring was in one piece up to version 11
         windows["blocks"] = [[ring] for ring in windows.pop("rings")]
     state["evidence"].setdefault("failing", [])
+    state.setdefault("deployments", {})  # the versions that are seen next are then no deployments
     state["rules"]["durability"].setdefault("answered", {})
     latest_host = max(state["heard_at"], key=state["heard_at"].get, default=None)
     for name in ("refused", "expiring", "stale"):

@@ -21,12 +21,16 @@ from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.service_gaps import unexplained_gaps
 from cfa.uptime.timeline import ExclusionRow, worst_first
 from fivenines_core.model.contracts import allowed_seconds
+from fivenines_core.model.grouping import group_by
 from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import clip, union
+from fivenines_core.wire.deployment import RECENT_SECONDS, Deployment
 from fivenines_core.wire.slots import whole_slots
 
 MIN_EXPLAINED = 0.5
 """A needed service is the cause of an outage if it explains more than this fraction of the downtime."""
+SIGHTING_SECONDS = 60
+"""A new version may first be seen this long after the outage that followed it began, as at the next scrape."""
 
 
 def add_uptime(
@@ -117,6 +121,7 @@ class _Join:
         self._timeline = cache(calculator.timeline)
         self._span = (report.start, report.end)
         self._zone = report.time_zone
+        self._deployments = group_by(calculator.record.deployments, lambda each: each.service)
         self._incidents = {incident.id: incident for incident in report.incidents}
         self._failures: dict[str, list[Outage]] = defaultdict(list)
         for outage in report.outages:
@@ -163,11 +168,18 @@ class _Join:
             if is_scattered:
                 yield reported
                 continue
-            reported = replace(reported, caused_by=self._causes(row))
+            reported = replace(reported, caused_by=self._causes(row), deployment=self._deployment_before(row))
             if incident:
                 summary = row.summary or _title_during(incident, row)
                 reported = replace(reported, incident=incident.id, summary=summary, updates=incident.updates)
             yield reported
+
+    def _deployment_before(self, row: DowntimeRow) -> Deployment | None:
+        """Return the service's latest deployment in the half hour before an outage, if there is one."""
+        of_service = self._deployments.get(row.service, ())
+        recent = (each for each in of_service if -RECENT_SECONDS <= each.at - row.began_at <= SIGHTING_SECONDS)
+        # One from after the start may be the rollback, so it is named only if there was none before.
+        return min(recent, key=lambda each: (each.at > row.began_at, abs(each.at - row.began_at)), default=None)
 
     def _incident_of(self, row: DowntimeRow) -> ReportedIncident | None:
         """Return a row's incident or, if that was merged into another, the other one."""

@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass, field, replace
 
+from msgspec import structs
+
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.reports.generating.compute import compute_report, incidents_needed_from
@@ -15,6 +17,7 @@ from cfa.reports.model.report import Report
 from cfa.services.ledgers import LedgerSource
 from cfa.state.database import EngineDatabase
 from cfa.uptime.calculator import UptimeRecord
+from fivenines_core.wire.deployment import RECENT_SECONDS
 from fivenines_core.wire.totals import Totals
 
 
@@ -52,8 +55,10 @@ class Order:
 
 
 async def with_engine_state(order: Order, database: EngineDatabase, read_record: ReadRecord) -> Order:
-    """Add the running engine's incidents and its record of outages."""
+    """Add the running engine's incidents, its record of outages and the period's deployments."""
     period, since = order.period, incidents_needed_from(order.period, order.now)
     record = await record_for_contracts(order.config, period, read_record, since)
     incidents = await load_incidents(database, order.config.inventory, since, period.end, titled_from=period.start)
-    return replace(order, incidents=incidents, record=record)
+    services = order.config.inventory.services
+    deployments = await database.run(database.deployments, services, period.start - RECENT_SECONDS, period.end)
+    return replace(order, incidents=incidents, record=structs.replace(record, deployments=deployments))

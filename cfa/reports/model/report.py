@@ -22,6 +22,7 @@ from cfa.uptime.rows import DowntimeRow
 from cfa.uptime.timeline import ExclusionRow, Uptime
 from fivenines_core.model.contracts import Counting, CreditTier
 from fivenines_core.wire.api_customers import CustomerLine, CustomerRow, LongRun
+from fivenines_core.wire.deployment import Deployment
 from fivenines_core.wire.part import Part, ServiceOrPart, parse_name, parts_among
 from fivenines_core.wire.traffic import EvidenceSource
 
@@ -383,6 +384,8 @@ class ReportedDowntime(DowntimeRow):
     """None for a whole service in a public report."""
     services: tuple[str, ...] = ()
     """If ``service`` combines several services or parts, those that the outage hit."""
+    deployment: Deployment | None = None
+    """The service's latest deployment, if the outage followed it within half an hour."""
 
     @property
     def about(self) -> ServiceOrPart:

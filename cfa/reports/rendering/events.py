@@ -10,6 +10,7 @@ from cfa.reports.rendering import wording
 from cfa.reports.rendering.accounts import Account, is_partial, public_notes
 from cfa.reports.rendering.part_lines import some_parts
 from fivenines_core.model import uptime_wording
+from fivenines_core.model.deployment_wording import relative_time
 from fivenines_core.model.formatting import join_names, list_first, plural
 from fivenines_core.model.plain_text import one_line
 from fivenines_core.model.spans import length, union
@@ -98,6 +99,7 @@ class _EventWriter:
             if row in self._seconds:
                 down[row.service] += self._seconds[row]
         lines = [*self._services(rows, down), *self._who(rows, down), *self._still_failing(rows), self._details(rows)]
+        lines += self._deployments(rows)
         notes = dict.fromkeys(note for row in rows for note in self._notes(row))
         has_breaks = len(union((row.began_at, row.ended_at) for row in rows)) > 1  # as in an incident that reopened
         when = f"{self._when(rows)}, with breaks" if has_breaks else self._when(rows)
@@ -197,6 +199,16 @@ class _EventWriter:
         failing = dict.fromkeys(self._name(row) for row in rows if row.is_ongoing)
         if failing and any(self._name(row) not in failing for row in rows):
             yield f"Still failing: only {list_first([self._report.title_of(name) for name in failing], MAX_NAMES)}"
+
+    def _deployments(self, rows: _Rows) -> Iterator[str]:
+        """Yield a line on the deployments that the event followed, each with the first outage after it."""
+        phrases = {}
+        for row in rows:
+            if row.deployment and row.deployment not in phrases:
+                when = relative_time(row.deployment, row.began_at, "outage")
+                phrases[row.deployment] = f"{self._report.title_of(row.service)} {row.deployment.version} ({when})"
+        if phrases:
+            yield f"Deployed: {wording.some(phrases.values())}"
 
     def _details(self, rows: _Rows) -> str:
         by_cause: dict[str, dict[str, None]] = defaultdict(dict)

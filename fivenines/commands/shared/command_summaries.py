@@ -23,6 +23,7 @@ SUMMARIES = {
     "notice": "Post notices on the status page, without an incident.",
     "subscribers": "List or remove the people who get a status page's updates by mail.",
     "mitigation": "Show the automatic actions taken against incidents.",
+    "deployed": "Record a deployment, for pages, graphs and the weekly report.",
     "gate": "Decide whether to promote, hold or roll back a deployment.",
     "report": "Write an availability report for a week, a month or a day.",
     "customers": "List each customer's uptime and SLA credit, or send their reports.",

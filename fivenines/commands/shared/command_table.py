@@ -44,6 +44,7 @@ SECTIONS = {
         "notice": "commands.on_call.notice:notice",
         "subscribers": "commands.on_call.subscribers:app",
         "mitigation": "commands.on_call.mitigation:mitigation",
+        "deployed": "commands.on_call.deployed:deployed",
         "gate": "commands.on_call.gate:gate",
     },
     "Reports and recorded data": {
