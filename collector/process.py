@@ -139,7 +139,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     counters = BulkCounters(config, registry, clock)
     writer.status.on_commit = metrics.record_commit
     writer.status.on_stored.append(confirmations.on_stored)
-    totals_collector = TotalsCollector() if config.expose_merged else None
+    totals_collector = TotalsCollector(slow_ms=config.slow_ms_by_service) if config.expose_merged else None
     if totals_collector is not None:
         totals_collector.totals.set_published_parts(config.published_parts)
         writer.status.on_stored.append(totals_collector.record)

@@ -8,11 +8,12 @@ request OpenMetrics.
 """
 
 import logging
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from prometheus_client.core import CounterMetricFamily, Exemplar, HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from collector.api.service_latency import service_latency_family
 from collector.ingest.submission import ScrapeSubmission, Submission
 from collector.ledger.running_totals import (
     BOUNDS,
@@ -41,8 +42,9 @@ _ID_MAX = 100
 class TotalsCollector(Collector):
     """A Prometheus collector for the totals of stored submissions. Pass it each submission exactly once."""
 
-    def __init__(self, totals: ExportTotals | None = None) -> None:
+    def __init__(self, totals: ExportTotals | None = None, slow_ms: Mapping[str, float] | None = None) -> None:
         self.totals = totals or ExportTotals()
+        self._slow_ms = slow_ms or {}
         self._exemplars: dict[tuple[Cell, Outcome], Exemplar] = {}
         self._has_warned = False
 
@@ -103,6 +105,7 @@ class TotalsCollector(Collector):
                     f"Latency of successful requests (source: {Source(source).value}, level: {level}).",
                     family_cells,
                 )
+        yield service_latency_family(cells, self._slow_ms)
         unobserved = CounterMetricFamily(MISSED, "Scheduled probes that gave no usable result.", labels=MISSED_LABELS)
         for key, count in dict(self.totals.missed).items():
             unobserved.add_metric(list(key), count)

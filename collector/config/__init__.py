@@ -230,6 +230,12 @@ class CollectorConfig(Frozen):
         sources: list[ServiceCounters | LoggedRequests] = [*self.service_counters, *self.logs]
         return sorted({source.service for source in sources if source.past_seconds})
 
+    @property
+    def slow_ms_by_service(self) -> dict[str, float]:
+        """The latency limit of each service whose requests are counted against one."""
+        sources: list[ServiceCounters | LoggedRequests] = [*self.service_counters, *self.logs]
+        return self.customers.slow_ms | {source.service: source.slow_ms for source in sources if source.slow_ms}
+
     def should_scrape(self, target: ScrapeTarget | LoggedRequests) -> bool:
         """Return whether this collector, rather than another one, scrapes ``target``."""
         return self.scrape_share is None or self.scrape_share.includes(target.name)
