@@ -5,6 +5,7 @@ import time
 from pathlib import Path
 from urllib.request import Request, urlopen
 
+from fivenines.practice.demo.buttons import SLOW_FAULT_SECONDS
 from fivenines.practice.demo.sent_messages import SentMessage, sent_since
 from tests.end_to_end.polling import eventually
 
@@ -36,6 +37,6 @@ def pages_of_drill(folder: Path, button: str) -> list[str]:
     """Press a button, wait until the next can be pressed, and return the text of each page in between."""
     pressed_at = time.time()
     press(button)
-    eventually(lambda: sent(folder, "PAGE", pressed_at), lambda: f"{button} did not page")
-    eventually(enabled_buttons, lambda: f"the incident of {button} did not resolve")
+    eventually(lambda: sent(folder, "PAGE", pressed_at), lambda: f"{button} did not page", SLOW_FAULT_SECONDS)
+    eventually(enabled_buttons, lambda: f"the incident of {button} did not resolve", SLOW_FAULT_SECONDS)
     return ["\n".join([page.first_line, *page.lines]) for page in sent(folder, "PAGE", pressed_at)]

@@ -11,9 +11,9 @@ from urllib.request import Request, urlopen
 TIMEOUT_SECONDS = 180.0
 
 
-def eventually(holds: Callable[[], Any], otherwise: Callable[[], object]) -> Any:
+def eventually(holds: Callable[[], Any], otherwise: Callable[[], object], seconds: float = TIMEOUT_SECONDS) -> Any:
     """What ``holds`` returns once it is true; a slow machine is waited for."""
-    until = time.monotonic() + TIMEOUT_SECONDS
+    until = time.monotonic() + seconds
     while not (found := holds()):
         assert time.monotonic() < until, otherwise()
         time.sleep(0.2)

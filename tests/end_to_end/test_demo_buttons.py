@@ -11,7 +11,8 @@ WORDS_OF_PAGES = {
     "zone": ("of probes in zone az1",),
     "tenant": ("tenant elm is down", "mostly HTTP 500", "Seen by servers and clients; checks see nothing"),
     "balancer": ("Seen by clients; servers and checks see nothing", "Where: balancer lb-2 has all the failures"),
-    "shop": ("HTTP 500 on step 1, POST /login", "Seen by: checks"),
+    "shop": ("HTTP 500 on step 1, POST /login", "Seen by: checks", "2.16"),
+    "slow": ("slow", "500 ms"),
 }
 
 

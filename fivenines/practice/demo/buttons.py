@@ -21,6 +21,8 @@ COUNTED_FAULT_SECONDS = 70.0
 
 Failing requests page only after about 40 s, and it takes a minute to bring a tenant's weekly uptime below 99.99 %.
 """
+SLOW_FAULT_SECONDS = 360.0
+"""The duration of the slowdown. Slow requests page only after five minutes without a fast one."""
 
 
 class Drill(NamedTuple):
@@ -69,6 +71,15 @@ def shop_drills(control: ControlClient) -> dict[str, Drill]:
             seconds=PROBED_FAULT_SECONDS,
             cause=partial(control.break_shop, ShopFault.DEPLOYMENT),
             end=partial(control.repair_shop, ShopFault.DEPLOYMENT),
+        ),
+        "slow": Drill(
+            label="The shop gets slow",
+            seen_by="Checks miss it. A ticket comes after a minute, and a page after five.",
+            during="The tenants' requests succeed, but each takes longer than the latency objective allows. It is fixed",
+            after="The shop is fast again. It had no downtime, but has spent some of its budget for latency.",
+            seconds=SLOW_FAULT_SECONDS,
+            cause=partial(control.break_shop, ShopFault.SLOW),
+            end=partial(control.repair_shop, ShopFault.SLOW),
         ),
     }
 

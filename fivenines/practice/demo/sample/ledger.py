@@ -22,7 +22,8 @@ from fivenines_core.wire.series import Series
 NO_FLAGS = 0
 STORE_LATENCIES = {2: 0.3, 5: 0.55, 10: 0.13, 20: 0.02}
 LOGIN_LATENCIES = {10: 0.3, 20: 0.6, 50: 0.1}
-"""The share of the successful probes in each latency bucket, by its upper bound in milliseconds."""
+SHOP_SERVER_LATENCIES = {1: 0.9, 20: 0.098, 1000: 0.002}
+"""The share of the successful attempts in each latency bucket, by its upper bound in milliseconds."""
 
 
 def write_sample_ledger(config: Config) -> None:
@@ -77,9 +78,12 @@ def _count_vector(series: Series, good: int, bad: int) -> CountVector:
 
 def _latency_buckets(series: Series, good: int) -> list[int]:
     buckets = [0] * (len(LATENCY_BOUNDS_MS) + 1)
-    if series.source is not Source.CANARY:
+    if series.source is Source.CANARY:
+        shares = LOGIN_LATENCIES if is_check(series.operation) else STORE_LATENCIES
+    elif series.source is Source.SERVER and is_check(series.operation):
+        shares = SHOP_SERVER_LATENCIES
+    else:
         return buckets
-    shares = LOGIN_LATENCIES if is_check(series.operation) else STORE_LATENCIES
     for bound, share in shares.items():
         buckets[LATENCY_BOUNDS_MS.index(bound)] = int(good * share)
     buckets[buckets.index(max(buckets))] += good - sum(buckets)  # what rounding has left over

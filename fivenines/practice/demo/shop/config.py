@@ -51,13 +51,14 @@ def _read(config: Config) -> str:
 def with_shop(config: Config) -> Config:
     """Add the shop's checks, counters and job to the settings of the canaries, collector and alarm engine (``cfa``).
 
-    Its alert settings are added too. The top-level ``services`` stays empty, because that is how a demo is recognised.
+    Its alert settings and its latency objective are added too. The top-level ``services`` stays empty, because that is how a demo is recognised.
     """
     shop = Config.model_validate_json(json.dumps(expand_shorthand(yaml.safe_load(_read(config)))))
     canary, cfa = config.canary, config.cfa
     checks = (check.model_copy(update={"locations": canary.zones}) for check in shop.canary.checks)
     added = {
         "services": {**cfa.services, **shop.cfa.services},
+        "objectives": cfa.objectives.model_copy(update={"slow": {**cfa.objectives.slow, **shop.cfa.objectives.slow}}),
         "jobs": {**cfa.jobs, **shop.cfa.jobs},
         "alerts": cfa.alerts.model_copy(update={"services": {**cfa.alerts.services, **shop.cfa.alerts.services}}),
     }

@@ -10,10 +10,10 @@ class RequestCounter:
     """A counter with a metrics page of its own. ``labels`` are those that it has besides the tenant."""
 
     def __init__(self, name: str, *labels: str) -> None:
-        self._registry = CollectorRegistry()
-        self._requests = Counter(name, "Requests of the shop's tenants", ("tenant", *labels), registry=self._registry)
+        self.registry = CollectorRegistry()
+        self._requests = Counter(name, "Requests of the shop's tenants", ("tenant", *labels), registry=self.registry)
         # The collector recognises a restart by this.
-        Gauge("process_start_time_seconds", "When counting began", registry=self._registry).set(time.time())
+        Gauge("process_start_time_seconds", "When counting began", registry=self.registry).set(time.time())
 
     def declare(self, tenant: str, *values: str) -> None:
         """Show a series at zero, so that a scrape before the first request finds the counter."""
@@ -25,4 +25,4 @@ class RequestCounter:
 
     async def metrics(self, _request: web.Request) -> web.Response:
         """Serve the metrics page."""
-        return web.Response(body=generate_latest(self._registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
+        return web.Response(body=generate_latest(self.registry), headers={"Content-Type": CONTENT_TYPE_LATEST})

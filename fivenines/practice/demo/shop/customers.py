@@ -32,11 +32,12 @@ class Customers:
 
     async def browse(self) -> None:
         """Send one second's requests. Sent together, they cost less CPU than if each woke the process."""
-        for tenant, requests in TENANTS.items():
-            for _ in range(requests):
-                balancer = next(self._balancers)
-                is_served = await self._is_served(tenant, balancer)
-                self._counter.count(tenant, balancer, "ok" if is_served else "failed")
+        tenants = [tenant for tenant, requests in TENANTS.items() for _ in range(requests)]
+        await asyncio.gather(*(self._request(tenant, next(self._balancers)) for tenant in tenants))
+
+    async def _request(self, tenant: str, balancer: str) -> None:
+        is_served = await self._is_served(tenant, balancer)
+        self._counter.count(tenant, balancer, "ok" if is_served else "failed")
 
     async def _is_served(self, tenant: str, balancer: str) -> bool:
         try:

@@ -7,13 +7,15 @@ from fivenines.practice.demo.shop.names import BALANCERS
 BROKEN_TENANT = "elm"
 BROKEN_BALANCER = "lb-2"
 DROPPED_ONE_IN = len(BALANCERS)
+SLOW_RESPONSE_SECONDS = 0.8
+"""Above the limit in ``shop.yaml``, but under a second, so that the tenants keep their rate of requests."""
 
 
 class ShopFault(StrEnum):
     """A fault of the shop.
 
     The monitoring has three sources: its own checks, the server's request counts and the clients' request counts. Each
-    fault shows in a different set of them, so that it is not mistaken for a recurrence of another fault.
+    kind of failure shows in a different set of them, so that it is not mistaken for a recurrence of another fault.
     """
 
     TENANT = "tenant"
@@ -22,6 +24,8 @@ class ShopFault(StrEnum):
     """``BROKEN_BALANCER`` drops all its requests. Only clients see it."""
     DEPLOYMENT = "deployment"
     """The login crashes. Only checks see it, because the customers are logged in already."""
+    SLOW = "slow"
+    """The tenants' requests succeed, but slowly. Only the server times them, and the login stays fast."""
 
     @property
     def path(self) -> str:

@@ -7,8 +7,10 @@ the query string says which of its machines is meant.
 
 import asyncio
 import contextlib
+import itertools
 import json
 import secrets
+import time
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
@@ -16,10 +18,11 @@ from urllib.parse import parse_qsl
 
 import aiohttp
 from aiohttp import web
+from prometheus_client import Histogram, Info
 
 from fivenines.practice.demo.shop.config import TABLE
 from fivenines.practice.demo.shop.counter import RequestCounter
-from fivenines.practice.demo.shop.faults import BROKEN_BALANCER, BROKEN_TENANT, ShopFault
+from fivenines.practice.demo.shop.faults import BROKEN_BALANCER, BROKEN_TENANT, SLOW_RESPONSE_SECONDS, ShopFault
 from fivenines.practice.demo.shop.names import TENANTS
 
 # Takes an operation's name and parameters, and returns the body of the store's response, or None if the call fails.
@@ -27,6 +30,9 @@ type StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
 CUSTOMER_PATHS = ("/login", "/account", "/products", "/find")
 PRODUCTS = ("tea", "coffee", "cocoa")
 CUSTOMER = {"user": "canary", "password": "demo"}
+GOOD_VERSION = "2.15"
+FIRST_BAD_MINOR_VERSION = 16
+DURATION_BOUNDS_SECONDS = (0.001, 0.01, 0.1, 0.5, 1.0)
 MAX_SESSIONS = 500
 """A new session overwrites the oldest, so the table does not grow."""
 RETRY_PAUSES_SECONDS = (0.0, 0.5, 1.5)
@@ -44,8 +50,16 @@ class Shop:
         self._call = call
         self._faults: set[ShopFault] = set()
         self._counter = RequestCounter("shop_requests_total", "code")
+        registry = self._counter.registry
+        self._durations = Histogram(
+            "shop_request_seconds", "Durations", ("tenant", "code"), registry=registry, buckets=DURATION_BOUNDS_SECONDS
+        )
         for tenant in TENANTS:
             self._counter.declare(tenant, "200")
+            self._durations.labels(tenant, "200")
+        self._build = Info("shop_build", "The version that runs", registry=registry)
+        self._build.info({"version": GOOD_VERSION})
+        self._bad_minor_versions = itertools.count(FIRST_BAD_MINOR_VERSION)
         self._logins = 0
         self.visited = asyncio.Event()
 
@@ -69,23 +83,29 @@ class Shop:
             self._faults.add(fault)
         elif request.method == "DELETE":
             self._faults.discard(fault)
-        version = "v2" if ShopFault.DEPLOYMENT in self._faults else "v1"
-        return web.json_response({"version": version, "bad": fault in self._faults})
+        if fault is ShopFault.DEPLOYMENT and request.method != "GET":
+            version = f"2.{next(self._bad_minor_versions)}" if fault in self._faults else GOOD_VERSION
+            self._build.info({"version": version})
+        return web.json_response({"bad": fault in self._faults})
 
     async def _balance(self, request: web.Request) -> web.Response:
         """Pass a request on to the server, or drop it, so that the server never counts it."""
         if ShopFault.BALANCER in self._faults and request.query.get("balancer") == BROKEN_BALANCER:
             return web.Response(status=502, text="The balancer has dropped this request.")
-        return self._products(request.query.get("tenant", ""))
+        return await self._products(request.query.get("tenant", ""))
 
-    def _products(self, tenant: str) -> web.Response:
+    async def _products(self, tenant: str) -> web.Response:
         if tenant not in TENANTS:
             return web.Response(status=404, text=f"Add ?tenant= with one of {', '.join(TENANTS)}.")
+        began = time.monotonic()
+        if ShopFault.SLOW in self._faults:
+            await asyncio.sleep(SLOW_RESPONSE_SECONDS)
         if ShopFault.TENANT in self._faults and tenant == BROKEN_TENANT:
             response = web.Response(status=500, text=f"The catalogue of {tenant} cannot be read.")
         else:
             response = web.json_response({"tenant": tenant, "products": PRODUCTS})
         self._counter.count(tenant, str(response.status))
+        self._durations.labels(tenant, str(response.status)).observe(time.monotonic() - began)
         return response
 
     async def _search(self, _request: web.Request) -> web.Response:
@@ -97,7 +117,7 @@ class Shop:
     async def _log_in(self, request: web.Request) -> web.Response:
         self.visited.set()
         if ShopFault.DEPLOYMENT in self._faults:
-            return web.Response(status=500, text="shop v2: the login handler crashed")
+            return web.Response(status=500, text="The new version's login handler crashed")
         if dict(parse_qsl((await request.read()).decode(errors="replace"))) != CUSTOMER:
             return web.Response(status=403, text="Wrong user or password. Log in as canary, with the password demo.")
         self._logins += 1

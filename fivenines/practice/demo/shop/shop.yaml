@@ -6,6 +6,7 @@ services:
     every: 5s
     within: 5s
     page_after: 15s
+    slow: {limit: 500 ms, objective: 99 %}
     steps:  # the check logs in
       - post: http://127.0.0.1:8094/login
         form: {user: canary, password: demo}
@@ -15,6 +16,8 @@ services:
       scrape: http://127.0.0.1:8094/metrics
       total: shop_requests_total
       bad: code=~"5.."
+      duration: shop_request_seconds
+      build_info: shop_build_info
       part: tenant
     clients:  # what the customers got
       scrape: http://127.0.0.1:8094/app/metrics

@@ -99,6 +99,32 @@ async def test_each_fault_shows_in_its_own_sources(fault, at_server, at_clients,
         assert await counted(app, "/app/metrics", "balancer") == {"lb-1": 20, "lb-2": 20, "lb-3": 20}
 
 
+async def samples_of(client, name):
+    families = text_string_to_metric_families(await (await client.get("/metrics")).text())
+    return [sample for family in families for sample in family.samples if sample.name == name]
+
+
+async def test_a_slow_shop_serves_every_request_above_its_limit():
+    limit_seconds = resolved(parse("{}", "x.yaml")).cfa.objectives.slow[SERVICE].limit_ms / 1000
+    async with client_of(shop.Shop(AsyncMock()).routes()) as server:
+        await server.put(ShopFault.SLOW.path)
+        await Customers(server.session, str(server.make_url(""))).browse()
+        assert await counted(server, "/metrics", "code") == {"200": 20}
+        within = Counter()
+        for bucket in await samples_of(server, "shop_request_seconds_bucket"):
+            within[bucket.labels["le"]] += bucket.value
+        assert (within[str(limit_seconds)], within["+Inf"]) == (0, 20)
+
+
+async def test_each_bad_deployment_is_a_new_version_that_is_rolled_back():
+    versions = []
+    async with client_of(shop.Shop(AsyncMock()).routes()) as server:
+        for method in ("GET", "PUT", "GET", "DELETE", "PUT"):
+            await server.request(method, ShopFault.DEPLOYMENT.path)
+            versions += [sample.labels["version"] for sample in await samples_of(server, "shop_build_info")]
+    assert versions == ["2.15", "2.16", "2.16", "2.15", "2.17"]
+
+
 @pytest.mark.parametrize(
     ("text", "objectives"),
     [
