@@ -13,7 +13,7 @@ import msgspec
 from cfa.config import CfaConfig
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.categories import Level, Source
-from fivenines_core.wire.deployment import Deployment
+from fivenines_core.wire.deployment import Deployment, DeploymentSource
 from fivenines_core.wire.marks import ServiceName, Timestamp
 from fivenines_core.wire.series import FeedEntry, Reading
 from fivenines_core.wire.versions import VERSIONS_MAX, plain_version
@@ -102,7 +102,7 @@ class DeploymentTracker:
         if not versions.is_running(version, at):
             versions.add_version(version, at)
             if at > reporter.is_new_until:
-                source = "checks" if is_probe else "servers"
+                source: DeploymentSource = "checks" if is_probe else "servers"
                 self._add(Deployment(service=service, version=version, at=float(at), source=source))
         reporter.responses += sum(reading.counts.values())
         # A version from a late result may be the oldest, and have made room at once.

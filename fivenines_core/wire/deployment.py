@@ -6,6 +6,8 @@ import msgspec
 
 from fivenines_core.wire.marks import ServiceName, Timestamp
 
+DeploymentSource = Literal["checks", "servers", "operator"]
+
 RECENT_SECONDS = 1800
 """A deployment is named with a failure that begins at most this long after it."""
 
@@ -20,7 +22,7 @@ class Deployment(msgspec.Struct, frozen=True, kw_only=True):
     service: ServiceName
     version: str
     at: Timestamp
-    source: Literal["checks", "servers", "operator"]
+    source: DeploymentSource
     by: str | None = None
 
 
