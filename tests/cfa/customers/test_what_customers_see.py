@@ -1,4 +1,4 @@
-"""Nothing that a customer gets shows another customer, an internal reason, the contract's name or our objective.
+"""Nothing that a customer gets shows another customer, an internal reason, a deployment, the contract's name or our objective.
 
 The customer oakwood has the whole service. All pages are generated, and served by a private console.
 """
@@ -12,7 +12,9 @@ import pytest
 
 from cfa.reports.generating.files import write_report
 from cfa.reports.model.public_fields import from_document
+from cfa.state.database import Commit, EngineDatabase
 from dashboards.status.site import ASSETS
+from fivenines_core.wire.deployment import Deployment
 from tests.cfa.customers.closed_month import DAY, SLAS, TENANTS, ClosedMonth, settings_for
 from tests.cfa.customers.stored_month import Fault, write_state
 from tests.cfa.mail_server import Mailbox, mail_server
@@ -48,6 +50,14 @@ async def site(tmp_path):
         )
         counted = range(site.month.start, int(site.now()), DAY // 2)
         write_state(site.config, TENANTS, [site.shared, site.of_everybody, RECENT], counted)
+        deployments = tuple(
+            Deployment(
+                service="api", version="marker-version", at=fault.incident().first_failure_at - 60, source="checks"
+            )
+            for fault in (site.shared, site.of_everybody, RECENT)
+        )
+        with EngineDatabase(site.config.cfa.data_dir / "cfa.sqlite") as database:
+            database.apply(Commit(deployments=deployments), site.now())
         try:
             await site.start()
             yield site

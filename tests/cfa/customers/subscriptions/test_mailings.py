@@ -171,3 +171,16 @@ def test_a_resolve_by_hand_is_not_mailed_while_the_service_fails(story):
         story.run(2, down("shop"))
     story.run(700)
     assert story.mails() == ["Resolved"]
+
+
+def test_no_mail_names_the_deployment_before_an_outage():
+    story = MailStory()
+    story.look()
+    story.act("deployed", "4.18.2", services=("shop",))
+    story.fail_and_publish()
+    story.look()
+    story.recover()
+    story.look()
+    assert story.stored[story.incident_id].deployments
+    assert "We are on it" in repr(story.mailings.queue)
+    assert "4.18.2" not in repr(story.mailings.queue)
