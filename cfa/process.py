@@ -62,6 +62,7 @@ from fivenines_core.io.handover import handing_over
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.listening import listener_url
 from fivenines_core.model.status_page import parts_on
 from fivenines_core.wire.api_monitoring import Delivery
@@ -253,7 +254,7 @@ async def build(
                 fire_drill=features.fire_drill_view(),
             )
 
-        uptime = _open_uptime(engine, database, stack)
+        uptime = _open_uptime(engine, database, terms.dated(config.inventory, ports.clock()), stack)
         ledger_tls = collector_tls(config.collector_tls, *config.ledger_urls)
         api = Api(
             engine,
@@ -318,8 +319,9 @@ async def _build_signer(config: CfaConfig, database: EngineDatabase) -> LinkSign
     return LinkSigner(await database.run(database.signing_key), names)
 
 
-def _open_uptime(engine: Engine, database: EngineDatabase, stack: AsyncExitStack) -> LiveUptime:
-    uptime = LiveUptime(engine, database, list(_connect(engine.config, engine.config.ledger_urls, stack).values()))
+def _open_uptime(engine: Engine, database: EngineDatabase, inventory: Inventory, stack: AsyncExitStack) -> LiveUptime:
+    ledgers = _connect(engine.config, engine.config.ledger_urls, stack)
+    uptime = LiveUptime(engine, database, list(ledgers.values()), inventory)
     stack.push_async_callback(uptime.close)
     return uptime
 

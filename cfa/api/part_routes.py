@@ -21,6 +21,7 @@ from cfa.services.part_summary import count_verdicts, overflow_warning, summary_
 from cfa.uptime.burn_down import budget_spent_by_day
 from cfa.uptime.part_calculator import PartCalculator, PartUptime, divided_services
 from fivenines_core.io.responses import json_response
+from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.part_name import part_name
 from fivenines_core.model.part_wording import common_label
 from fivenines_core.wire.api_parts import Part as ListedPart
@@ -180,6 +181,6 @@ def _with_outages(
         earlier_seconds=sum(row.downtime_seconds for row in outages[MAX_OUTAGES:]),
         scattered_seconds=timeline.scattered_seconds(start, end),
         counted_by=calculator.counted_by(part),
-        budget_spent_seconds=budget_spent_by_day(timeline, end),
+        budget_spent_seconds=budget_spent_by_day(timeline, end - BUDGET_SECONDS, end),
         request_fault=fault,
     )

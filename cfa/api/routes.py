@@ -9,6 +9,7 @@ import ssl
 import time
 from collections import Counter
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from aiohttp import web
@@ -17,6 +18,7 @@ from msgspec.structs import replace
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
+from cfa.api.budgets import list_budgets
 from cfa.api.by_location import ByLocationApi
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.deployments import DeploymentApi
@@ -117,6 +119,7 @@ class Api:
         app.router.add_get("/v1/groups", self.groups)
         app.router.add_get("/v1/openapi.json", _openapi)
         self.services.add_routes(app.router)
+        app.router.add_get("/v1/budgets", partial(list_budgets, self.services, self._engine.config.inventory))
         self.parts.add_routes(app)
         self._people.add_routes(app.router)
         self.operators.add_routes(app.router)

@@ -77,8 +77,10 @@ class ServicesApi:
                 return board
         calculator = self.uptime.calculator()
         self._counted_at = self.uptime.counted_at
+        incidents = self._live_incidents().values()
+        durations = self.uptime.latency.durations
         board = build_board(
-            evaluator, self.catalogue, self._live_incidents().values(), calculator.at, calculator, only=only
+            evaluator, self.catalogue, incidents, calculator.at, calculator, only=only, durations=durations
         )
         self._cached = (time.monotonic(), evaluator.triage.applied, board)
         return board
@@ -101,13 +103,16 @@ class ServicesApi:
         # not the search.
         inventory = self._engine.config.inventory
         counted = board.order
-        if (own := _chosen_services(request, inventory)) is not None:
+        if (own := chosen_services(request, inventory)) is not None:
             counted = [number for number in counted if board.names[number] in own]
             matches = [number for number in matches if board.names[number] in own]
             incidents = [each for each in incidents if self._concerns(each, own)]
         grouped = GroupedServices(board, counted, self._groups)
-        if parse_choice(request, "order", ("worst", "group")) == "group":
+        order = parse_choice(request, "order", ("worst", "group", "budget"))
+        if order == "group":
             matches = grouped.in_order(matches)
+        elif order == "budget":
+            matches = board.by_budget(matches, self.catalogue.budget_spent)
         groups = grouped.summaries()
         return json_response(
             {
@@ -229,7 +234,7 @@ class ServicesApi:
         return await self._database.run(self._database.with_deliveries, views)
 
 
-def _chosen_services(request: web.Request, inventory: Inventory) -> set[str] | None:
+def chosen_services(request: web.Request, inventory: Inventory) -> set[str] | None:
     """Return the services that are in both the ``team`` and the ``group``, or None if the request names neither."""
     choices = []
     if team := request.query.get("team"):

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 from pydantic import AfterValidator, Field
 from pydantic.json_schema import SkipJsonSchema
 
+from cfa.config.window import Window
 from fivenines_core.model.input_kinds import ListOf, Names
 from fivenines_core.model.inventory import ClusterObject
 from fivenines_core.model.settings import Frozen, Holds, Public
@@ -62,6 +63,11 @@ class ServiceSettings(Frozen):
     )
     owner: Annotated[Line | None, Holds.PUBLIC] = Field(
         None, description="The team or person responsible for the service, named in pages."
+    )
+    window: Annotated[Window | None, Holds.PUBLIC] = Field(
+        None,
+        description="The time that the error budgets cover: 7 to 90 rolling days such as 28d, or the calendar's month "
+        "or quarter. Defaults to 30d.",
     )
 
 

@@ -5,8 +5,10 @@ from collections.abc import Iterator, Sequence
 from cfa.messages.description import Description, Situation
 from cfa.messages.message import Fact
 from cfa.phrases.names import MAX_NAME_CHARS
+from fivenines_core.model.budget_window import window_adjective, window_allows
+from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.formatting import budget_percent, duration
-from fivenines_core.model.inventory import BUDGET_SECONDS
+from fivenines_core.model.inventory import BUDGET_SECONDS, MonitoredService
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.wire.incident import AffectedService
 
@@ -28,14 +30,12 @@ def cost_facts(situation: Situation, description: Description) -> Iterator[Fact]
 def _downtime(situation: Situation, affected_services: Sequence[AffectedService]) -> str:
     """Compare downtime with the objective's allowance, for the service that has used the largest share of it."""
     incident = situation.incident
-
-    def allowed(affected: AffectedService) -> float:
-        service = situation.inventory.services.get(affected.service)
-        return (1.0 - service.objective) * BUDGET_SECONDS if service else 0.0
+    inventory = situation.inventory
 
     def used_share(affected: AffectedService) -> float:
         # A service that is allowed no downtime, or is not configured, is measured against the whole 30 days.
-        return (affected.downtime_seconds or 0.0) / (allowed(affected) or BUDGET_SECONDS)
+        allowed = inventory.allowed_downtime(affected.service, situation.at)
+        return (affected.downtime_seconds or 0.0) / (allowed or BUDGET_SECONDS)
 
     worst = max(affected_services, key=used_share)
     seconds = worst.downtime_seconds or 0.0
@@ -45,19 +45,26 @@ def _downtime(situation: Situation, affected_services: Sequence[AffectedService]
         seconds = lasted
     # Maintenance may be excluded from the downtime that counts, so a comparison with the allowance could mislead.
     has_planned_work = any("maintenance" in entry.reason for entry in incident.timeline)
-    allowance = 0.0 if has_planned_work else allowed(worst)
-    text = _wording(worst, seconds=seconds, lasted=lasted, allowance=allowance)
+    service = None if has_planned_work else inventory.services.get(worst.service)
+    text = _of_worst_part(worst, service, seconds=seconds, lasted=lasted)
+    if not text:
+        text = f"down {_seconds(seconds)}"
+        if service and service.objective < 1:
+            text += f"; {_budget(situation, worst, seconds)}"
     if has_planned_work:
         text += ", including any planned work"
     return f"{situation.names([worst.service])} {text}" if len(incident.affected) > 1 else text
 
 
-def _wording(affected: AffectedService, *, seconds: float, lasted: float, allowance: float) -> str:
-    """Return a text such as ``down 2 min; 30 days allow 43 min``, or ``acme 2 min; the service 3 s``.
+def _of_worst_part(
+    affected: AffectedService, service: MonitoredService | None, *, seconds: float, lasted: float
+) -> str:
+    """Return a text such as ``acme 2 min; the service 3 s``, or "" if no part stands out.
 
-    ``seconds`` is the service's downtime, and ``lasted`` the time since it began to fail. ``allowance`` is the downtime
-    that its objective allows in 30 days, or 0 to leave that comparison out.
+    ``seconds`` is the service's downtime, and ``lasted`` the time since it began to fail. Without a ``service``, the
+    part's budget is left out. It always covers 30 days, like the list of tenants.
     """
+    allowance = allowed_seconds(service.objective, BUDGET_SECONDS) if service else 0.0
     parts = affected.traffic.worst_parts if affected.traffic else ()
     part = max(parts, key=lambda each: each.downtime_seconds or 0.0, default=None)
     is_limited_to_parts = affected.only_traffic is not None and affected.only_traffic.is_limited_to_parts
@@ -70,12 +77,22 @@ def _wording(affected: AffectedService, *, seconds: float, lasted: float, allowa
         elif allowance:
             text += f" (30-day budget: {duration(allowance)})"
         return f"{text}; the service {_seconds(seconds)}"
-    text = f"down {_seconds(seconds)}"
+    return ""
+
+
+def _budget(situation: Situation, affected: AffectedService, seconds: float) -> str:
+    """Return ``30 days allow 43 min``, or what is left of that after other downtime and these ``seconds``."""
+    allowed = situation.inventory.allowed_downtime(affected.service, situation.at)
+    window = situation.inventory.window_of(affected.service)
+    if not affected.earlier_downtime_seconds:
+        return f"{window_allows(window)} {duration(allowed)}"
     # After earlier downtime, a reader would take the whole allowance for what is still left.
-    if allowance and affected.earlier_downtime_seconds:
-        left = allowance - affected.earlier_downtime_seconds - seconds
-        return f"{text}; 30-day budget: {_seconds(left)} left" if left > 0 else f"{text}; 30-day budget used up"
-    return f"{text}; 30 days allow {duration(allowance)}" if allowance else text
+    left = allowed - affected.earlier_downtime_seconds - seconds
+    return (
+        f"{window_adjective(window)} budget: {_seconds(left)} left"
+        if left > 0
+        else f"{window_adjective(window)} budget used up"
+    )
 
 
 def _seconds(seconds: float) -> str:

@@ -11,8 +11,8 @@ from cfa.messages.leads import lead_facts, robot_facts
 from cfa.messages.message import Fact
 from cfa.messages.stops import named_writers, stop_title
 from cfa.phrases.names import MAX_NAME_CHARS, MAX_NAMES, some_of
+from fivenines_core.model.budget_window import window_adjective
 from fivenines_core.model.formatting import budget_percent, failed_percent, join_names
-from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.part_wording import plural_label
 from fivenines_core.model.plain_text import shorten
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -199,8 +199,13 @@ def describe_standing_errors(situation: Situation) -> Description:
         facts.append(Fact(f"Worst by {traffic.part_word}", ", ".join(map(_with_share, traffic.worst_parts))))
     service = situation.inventory.services.get(affected.service)
     if service and service.objective < 1:
-        spent_daily = traffic.share * DAY_SECONDS / ((1 - service.objective) * BUDGET_SECONDS)
-        facts.append(Fact("Cost", f"{budget_percent(spent_daily)} of the 30-day error budget a day, at this rate"))
+        spent_daily = traffic.share * DAY_SECONDS / situation.inventory.allowed_downtime(service.name, situation.at)
+        facts.append(
+            Fact(
+                "Cost",
+                f"{budget_percent(spent_daily)} of the {window_adjective(service.window)} error budget a day, at this rate",
+            )
+        )
     counts = f"{traffic.failures:,} of {traffic.requests:,} requests ({failed_percent(traffic.share)})"
     return Description(
         topic=name,

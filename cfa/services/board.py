@@ -10,23 +10,24 @@ import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from functools import cache, partial
-from math import inf
 
+from cfa.budgets.durations import Durations
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.services.budget import store_budget
 from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.figures import ServiceFigures
 from cfa.services.open_incidents import incidents_by_service
-from cfa.services.row import service_row
+from cfa.services.row import accounts_of, service_row
 from cfa.services.state_rule import STATES, StateName
 from cfa.services.states import ServiceStates
 from cfa.services.window_counts import LONGEST, SHOWN_WINDOWS, counts_in_window, service_counts
 from cfa.uptime.calculator import UptimeCalculator
+from fivenines_core.wire.api_accounts import Accounts
 from fivenines_core.wire.api_services import Service
 
 MAX_RANKED = 100
-"""One board computes the spent downtime budget of at most this many services, because thousands would take too long.
+"""One board computes the spent budgets of at most this many services, because thousands would take too long.
 
 The catalogue keeps the results from one board to the next, so that every service gets its turn.
 """
@@ -41,19 +42,21 @@ def build_board(
     calculator: UptimeCalculator | None = None,
     *,
     only: str | None = None,
+    durations: Durations | None = None,
 ) -> ServiceBoard:
     """Advance the evaluator's windows to ``at``, update the catalogue, and return a board of all services or ``only`` one.
 
-    Without a ``calculator``, uptime comes from the evaluator's own record alone.
+    Without a ``calculator``, uptime comes from the evaluator's own record alone. Without ``durations``, the latency
+    accounts are unknown.
     """
     calculator = calculator or UptimeCalculator(evaluator.config.inventory, evaluator.uptime_record(since=0.0), at)
     evaluator.statistics.windows.advance(at)
     evaluator.requests.windows.advance(at)
     catalogue.update(evaluator)
     by_service = incidents_by_service(evaluator, catalogue, incidents)  # may add a service to the catalogue
-    board = ServiceBoard(evaluator, catalogue, by_service, at, calculator, only=only)
+    board = ServiceBoard(evaluator, catalogue, by_service, at, calculator, durations=durations or Durations(), only=only)
     if only is None:
-        _update_spent_downtime(catalogue, board)
+        _update_spent_budgets(catalogue, board)
         board.sort_worst_first(catalogue.budget_spent)
     return board
 
@@ -72,11 +75,13 @@ class ServiceBoard:
         at: float,
         calculator: UptimeCalculator,
         *,
+        durations: Durations,
         only: str | None,
     ) -> None:
         self.at = at
         self.only = only
         self.calculator = calculator
+        self._durations = durations
         self._config = evaluator.config
         self._objective = evaluator.statistics.objective
         self._store_name = catalogue.store
@@ -109,7 +114,12 @@ class ServiceBoard:
             first_probed_at=partial(self._first_probed_at, number),
             has_uptime=self.has_uptime(number),
             calculator=self.calculator,
+            durations=self._durations,
         )
+
+    def accounts(self, number: int) -> Accounts:
+        """Return one service's accounts, which takes less time than its row."""
+        return accounts_of(self.figures(number))
 
     def state_of(self, number: int) -> StateName:
         """Return the name of one service's state."""
@@ -145,15 +155,22 @@ class ServiceBoard:
 
     # --- The order ---
 
-    def sort_worst_first(self, spent_downtime: Mapping[int, float]) -> None:
+    def sort_worst_first(self, spent_budgets: Mapping[int, float]) -> None:
         """Sort by state, then by whether there is an open incident, then by the budget spent, and then by name."""
 
         def rank(number: int) -> tuple[int, bool, float, str]:
-            spent = spent_downtime.get(number, 0.0) if self.has_uptime(number) else self._spent_failures(number)
             is_quiet = not self.states.has_open_incident(number)
+            spent = self._spent(number, spent_budgets)
             return -STATES.index(self.state_of(number)), is_quiet, -spent, _natural_key(self.names[number])
 
         self.order.sort(key=rank)
+
+    def by_budget(self, numbers: Iterable[int], spent_budgets: Mapping[int, float]) -> list[int]:
+        """Return some services with the least budget left first."""
+        return sorted(numbers, key=lambda number: -self._spent(number, spent_budgets))
+
+    def _spent(self, number: int, spent_budgets: Mapping[int, float]) -> float:
+        return spent_budgets.get(number, 0.0) if self.has_uptime(number) else self._spent_failures(number)
 
     def _spent_failures(self, number: int) -> float:
         """Return the spent fraction of a service's full budget, or of its earned budget if it has no full one."""
@@ -186,16 +203,15 @@ class ServiceBoard:
         return (f"{name} {settings.title} {settings.group}" if settings else name).casefold()
 
 
-def _update_spent_downtime(catalogue: ServiceCatalogue, board: ServiceBoard) -> None:
-    """Update the catalogue's cache of spent downtime budgets: first the missing entries, and then the oldest."""
+def _update_spent_budgets(catalogue: ServiceCatalogue, board: ServiceBoard) -> None:
+    """Update the catalogue's cache of each service's most spent budget: first the missing entries, then the oldest."""
     spent = catalogue.budget_spent
-    with_failures = board.calculator.services_with_failures() & catalogue.numbers.keys()
-    missing = [catalogue.numbers[name] for name in with_failures if catalogue.numbers[name] not in spent]
+    with_latency = {service.name for service in board.calculator.inventory.with_latency()}
+    may_have_spent = (board.calculator.services_with_failures() | with_latency) & catalogue.numbers.keys()
+    missing = [catalogue.numbers[name] for name in may_have_spent if catalogue.numbers[name] not in spent]
     for number in [*missing, *spent][:MAX_RANKED]:
         spent.pop(number, None)  # so that it moves to the end, and is the last to be computed again
-        uptime = board.figures(number).uptime()
-        left = -inf if uptime.has_only_failures else uptime.downtime_budget_remaining  # -inf sorts it first
-        spent[number] = 0.0 if left is None else 1.0 - left
+        spent[number] = 1.0 - board.figures(number).least_left()
 
 
 @cache

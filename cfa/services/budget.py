@@ -1,9 +1,9 @@
-"""Compute how much of a service's error budget is left, and when it will be spent (pure).
+"""Keep the account of a database, whose budget is a number of failures because it has no uptime (pure).
 
-The budget is a number of failures, and there are two ways to size it. Take an objective of 99.9% and a probe a minute:
+There are two ways to size that budget. Take an objective of 99.9% and a probe a minute:
 
-The *full* budget is the failures allowed among all the probes that are scheduled for 30 days: 43.2 of 43,200. People
-see it only for a service without an uptime figure, such as a DynamoDB store.
+The *full* budget is the failures allowed among all the probes that are scheduled for 30 days: 43.2 of 43,200. It is the
+one that people see.
 
 The *earned* budget is the failures allowed among the attempts made so far: 1.44 of 1,440 after the first day. It stands
 in for the full budget if a service has no scheduled probes.
@@ -19,6 +19,7 @@ from cfa.statistics.objective import budget_remaining
 from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
 from fivenines_core.model.resources import WHOLE_STORE
 from fivenines_core.model.time_units import HOUR_SECONDS
+from fivenines_core.wire.api_accounts import Account
 
 
 class FailureBudget(NamedTuple):
@@ -26,6 +27,36 @@ class FailureBudget(NamedTuple):
 
     left: float | None
     gone_at: float | None
+
+
+def failure_account(service: ServiceFigures) -> Account:
+    """Return the account of a service without an uptime. Without scheduled probes, the earned budget stands in."""
+    month = service.last_30_days
+    earned = service.allowed_failure_ratio * (month.good + month.bad)
+    budget = full_budget(service) if service.budget_failures else earned_budget(service)
+    rate = service.attempts_burn_rate()
+    return Account(
+        objective=service.objective,
+        start=service.at - BUDGET_SECONDS,
+        end=service.at,
+        unit="probes" if service.is_probed else "requests",
+        allowed=service.budget_failures or earned,
+        spent=month.bad,
+        remaining=budget.left,
+        attainment=month.availability,
+        verdict=_verdict(service, budget.left),
+        burn_rates={} if rate is None else {"1h": rate},
+        gone_at=budget.gone_at,
+        counted_since=service.watched_since(),
+        is_measured=service.last_hour.good + service.last_hour.bad > 0,
+    )
+
+
+def _verdict(service: ServiceFigures, left: float | None) -> str:
+    if left is not None and left < 0:
+        return "missed"
+    has_full_window = left is not None and service.is_probed and service.watched_since() is None
+    return "met" if has_full_window else "not_enough_watched"
 
 
 def full_budgets(inventory: Inventory, store_objective: float) -> dict[str, float]:
@@ -52,7 +83,7 @@ def full_budget(service: ServiceFigures) -> FailureBudget:
     the fraction spent: failures that took half of the budget in 30 days had a burn rate of 0.5.
     """
     left = full_budget_remaining(service.last_30_days.bad, service.budget_failures)
-    rate = service.burn_rate()
+    rate = service.attempts_burn_rate()
     if rate is None or left <= 0 or rate <= 1:
         return FailureBudget(left, gone_at=None)
     is_window_full = service.watched_since() is None
@@ -64,7 +95,7 @@ def earned_budget(service: ServiceFigures) -> FailureBudget:
     """Return the state of a service's earned budget. Its end is expected at most 30 days ahead."""
     month, hour = service.last_30_days, service.last_hour
     left = budget_remaining(month.good, month.bad, service.allowed_failure_ratio)
-    rate = service.burn_rate()
+    rate = service.attempts_burn_rate()
     if left is None or rate is None or left <= 0 or rate <= 1:
         return FailureBudget(left, gone_at=None)
     # The window's attempts as a time of current traffic: 1,440 attempts are 24 hours if the last hour had 60.

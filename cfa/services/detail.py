@@ -16,6 +16,7 @@ from math import ceil
 import msgspec
 import numpy as np
 
+from cfa.budgets.availability import span_of
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from cfa.messages.titles import title_of
@@ -29,7 +30,7 @@ from cfa.statistics.current_cells import current_cells
 from cfa.uptime.burn_down import budget_spent_by_day
 from cfa.uptime.gap_edges import overlapping
 from cfa.uptime.service_gaps import could_miss, unexplained_gaps
-from fivenines_core.model.inventory import BUDGET_SECONDS, Inventory
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.spans import length
 from fivenines_core.wire.api_services import Blip, Check, CheckResult, ServiceComponent, ServiceDetail
 from fivenines_core.wire.api_status import Cell
@@ -66,9 +67,9 @@ def service_detail(
     removed = evaluator.config.removed
     current_lines = [each for each in lines if f"endpoint={each.scope.check}" not in removed]
     zones = zone_grid(evaluator, _own_scopes(evaluator, catalogue, number), board.at) if row.kind == "store" else ()
-    spent = (
-        [] if row.downtime_seconds is None else budget_spent_by_day(board.calculator.timeline(row.name), ceil(board.at))
-    )
+    figures = board.figures(number)
+    start, _ = span_of(board.calculator, row.name)
+    spent = [] if row.downtime_seconds is None else budget_spent_by_day(figures.timeline, start, ceil(board.at))
     detail = ServiceDetail(
         **msgspec.structs.asdict(row),
         at=board.at,
@@ -92,9 +93,10 @@ def _with_gaps(detail: ServiceDetail, board: ServiceBoard) -> ServiceDetail:
     calculator = board.calculator
     if detail.downtime_seconds is None or not calculator.counts_traffic(detail.name):
         return detail
-    period = (ceil(board.at) - BUDGET_SECONDS, ceil(board.at))
+    start, end = span_of(calculator, detail.name)
     timeline = calculator.timeline(detail.name)
-    figures = timeline.uptime(*period, detail.objective)
+    figures = timeline.uptime(start, end, detail.objective)
+    period = (start, ceil(board.at))
     gaps = unexplained_gaps(calculator, timeline, period, calculator.inventory.time_zone)
     decisive = list(gaps.likely) if could_miss(figures, length(gaps.longest)) else []
     long = [] if decisive else gaps.longer_than(figures.downtime_allowed_seconds or 0.0)

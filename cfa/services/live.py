@@ -22,6 +22,7 @@ from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.maintenance import MaintenanceLog
 from cfa.migrations.readers.traffic_outages import recorded_traffic
+from cfa.services.duration_reading import LiveDurations
 from cfa.services.ledgers import CombinedLedgers
 from cfa.services.reading import read_intervals, read_surroundings
 from cfa.state.database import EngineDatabase
@@ -32,6 +33,7 @@ from cfa.uptime.masks import Mask
 from cfa.uptime.record import MEMORY_SECONDS
 from cfa.uptime.requests.runs import REACH_SECONDS
 from fivenines_core.io.background_refresh import BackgroundRefresh
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import service_of
 from fivenines_core.model.spans import Span, clip, subtract, union
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
@@ -66,8 +68,17 @@ class _ReadingBasis(NamedTuple):
 class LiveUptime:
     """The source of the uptime calculator for the API and for reports. A slow ledger delays no request for long."""
 
-    def __init__(self, engine: Engine, database: EngineDatabase, ledgers: Sequence[CollectorClient] = ()) -> None:
+    def __init__(
+        self,
+        engine: Engine,
+        database: EngineDatabase,
+        ledgers: Sequence[CollectorClient] = (),
+        inventory: Inventory | None = None,
+    ) -> None:
+        """``inventory`` is the engine's, with the dates of its latency limits."""
         self._engine = engine
+        self._inventory = inventory or engine.config.inventory
+        self.latency = LiveDurations()
         self._database = database
         self._ledgers = CombinedLedgers(ledgers) if ledgers else None
         self.maintenance = MaintenanceLog()
@@ -84,6 +95,7 @@ class LiveUptime:
         self._read_ended_at = -inf
         self._looked_back_at = -inf
         """When the latest read of counts ended, and the latest that included the last day, by the monotonic clock."""
+        self._durations_looked_back_at = -inf
         self._refresh = BackgroundRefresh(WAIT_SECONDS)
 
     def calculator(self) -> UptimeCalculator:
@@ -91,9 +103,7 @@ class LiveUptime:
         evaluated_until = self._engine.evaluator.at
         at = max(self._engine.now(), evaluated_until)
         record = self._record(interval_of(at - MEMORY_SECONDS), at)
-        return UptimeCalculator(
-            self._engine.config.inventory, record, at, self._exclusions, self._shares, kept=self._traffic
-        )
+        return UptimeCalculator(self._inventory, record, at, self._exclusions, self._shares, kept=self._traffic)
 
     async def record(self, since: float) -> UptimeRecord:
         """Return a copy of the record from ``since`` on, for a report. Older outages are read from the database."""
@@ -206,8 +216,18 @@ class LiveUptime:
         try:
             self._exclusions = await ledgers.excluded_times()
             await self._read_counts(ledgers)
+            await self._read_durations(ledgers)
         except FeedUnavailable as error:
             logger.info("cannot read the ledger for the services' uptime: %s", error)
+
+    async def _read_durations(self, ledgers: CombinedLedgers) -> None:
+        read_at = self.latency.read_at
+        valid_until = min(read_at - UNSEALED_SECONDS, self.counts_valid_until(read_at))
+        if self._looked_back_at != self._durations_looked_back_at:  # late counts may have late durations
+            valid_until = min(valid_until, read_at - LOOK_BACK_SECONDS)
+        await self.latency.read(self.calculator(), ledgers, valid_until)
+        if self.latency.read_at != read_at:
+            self._durations_looked_back_at = self._looked_back_at
 
     def _start_of_new(self, masks: set[tuple[str, Mask]]) -> float:
         """Return the first interval that a new mask covers, or infinity if the last read knew all of these masks.

@@ -6,7 +6,7 @@ import msgspec
 
 from cfa.config import CfaConfig
 from cfa.messages.titles import title_of
-from cfa.services.budget import earned_budget, full_budget
+from cfa.services.budget import FailureBudget, earned_budget, failure_account
 from cfa.services.figures import ServiceFigures
 from cfa.services.open_incidents import OpenIncident, is_note
 from cfa.services.state_rule import ServiceFacts
@@ -14,6 +14,7 @@ from cfa.services.states import ServiceStates
 from cfa.services.window_counts import LONGEST, ServiceCounts, counts_in_window
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.model.page_after import PageAfterReason, page_after
+from fivenines_core.wire.api_accounts import Accounts
 from fivenines_core.wire.api_services import DiscoveredFrom, Service, ServiceIncident
 from fivenines_core.wire.api_status import WindowCounts
 
@@ -30,9 +31,12 @@ def service_row(
     page_after_seconds, page_after_reason = _page_after(facts, settings)
     requests = counts_in_window(counts.requests, LONGEST, number)
     has_requests = requests.good + requests.bad > 0
-    earned = earned_budget(service)
-    # Without scheduled probes, the attempts of 30 days cannot be foreseen. The earned budget then stands in.
-    full = full_budget(service) if service.budget_failures else earned
+    accounts = accounts_of(service)
+    account = accounts["availability"]
+    # A database has a second, earned budget, which its general names have always meant.
+    general = FailureBudget(account.remaining, account.gone_at) if service.has_uptime else earned_budget(service)
+    full = FailureBudget(None, None) if service.has_uptime else FailureBudget(account.remaining, account.gone_at)
+    is_job_only = settings is not None and not settings.is_measured
     return Service(
         name=service.name,
         title=inventory.title_of(service.name),
@@ -49,17 +53,19 @@ def service_row(
         is_unprobed=states.is_unprobed(number),
         incidents=[_incident(each, inventory) for each in facts.open_incidents],
         source=service.source(),
-        objective=round(1 - service.allowed_failure_ratio, 15),
+        objective=service.objective,
+        window=account.window,
+        accounts={} if is_job_only else accounts,
         has_uptime=service.has_uptime,
-        **asdict(service.uptime()),
+        **asdict(service.in_window),
         good=service.last_30_days.good,
         bad=service.last_30_days.bad,
-        availability=service.last_30_days.availability,
+        availability=account.attainment,
         watched_since=service.watched_since(),
-        burn_rate=service.burn_rate(),
-        budget_remaining=earned.left,
-        budget_gone_at=earned.gone_at,
-        budget_failures=service.budget_failures or None,
+        burn_rate=account.burn_rate,
+        budget_remaining=general.left,
+        budget_gone_at=general.gone_at,
+        budget_failures=None if service.has_uptime else service.budget_failures or None,
         full_budget_remaining=full.left,
         full_budget_gone_at=full.gone_at,
         slow_ms=slow.limit_ms if slow else None,
@@ -69,8 +75,13 @@ def service_row(
         page_after_reason=page_after_reason,
         notifies=inventory.notifies(service.name),
         job=states.jobs.get(number),
-        job_only=settings is not None and not settings.is_measured,
+        job_only=is_job_only,
     )
+
+
+def accounts_of(service: ServiceFigures) -> Accounts:
+    """Return the account of each of a service's objectives."""
+    return service.uptime_accounts() if service.has_uptime else {"availability": failure_account(service)}
 
 
 def _requests_by_source(counts: ServiceCounts, number: int) -> dict[str, WindowCounts]:

@@ -3,8 +3,9 @@
 A *target* is a metrics page, a Prometheus query or a log from which the request counts of servers or clients are read.
 """
 
-from math import ceil, inf
+from math import inf
 
+from cfa.budgets.availability import span_of
 from cfa.engine.evaluator import Evaluator
 from cfa.services.history import uptime_by_step
 from cfa.services.refusals import recent_refusals
@@ -12,7 +13,6 @@ from cfa.services.stops import stopped_times
 from cfa.services.unreadable import unreadable_sources
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.sources import sources_of
-from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.wire.api_services import SourceFigures
 from fivenines_core.wire.series import PUSHED_DOUBT_SECONDS, ScrapeState
 from fivenines_core.wire.status_counts import StatusCounts
@@ -21,15 +21,15 @@ _ROLES = {"servers": "server", "clients": "client"}
 
 
 def source_figures(evaluator: Evaluator, calculator: UptimeCalculator, service: str) -> list[SourceFigures]:
-    """Return each source's figures of the last 30 days."""
+    """Return each source's figures in the service's window."""
     unreadable = unreadable_sources(evaluator, service, calculator.at)
     pending = evaluator.alerts.current.pending_sources(service)
     failing = _failing_sources(calculator, service) | pending.keys()
-    end = ceil(calculator.at)
+    window = span_of(calculator, service)
     figures = []
     for source in sources_of(calculator, service):
         part_labels = calculator.inventory.services[service].part_labels
-        month = source.between(end - BUDGET_SECONDS, end)
+        uptime = source.between(*window)
         targets = _targets_of(evaluator, service, source.name)
         are_read = [is_read for target in targets for is_read in _are_servers_read(target)]
         statuses = [target.statuses for target in targets if target.statuses]
@@ -41,9 +41,9 @@ def source_figures(evaluator: Evaluator, calculator: UptimeCalculator, service: 
         figures.append(
             SourceFigures(
                 name=source.name,
-                uptime=month.uptime,
-                downtime_seconds=month.downtime_seconds,
-                watched_seconds=month.watched_seconds,
+                uptime=uptime.uptime,
+                downtime_seconds=uptime.downtime_seconds,
+                watched_seconds=uptime.watched_seconds,
                 counts_for_uptime=source.counts_for_uptime,
                 watched_until=max((until for _, until in source.timeline.watched), default=None),
                 unreadable_since=unreadable.get(source.name),

@@ -1,19 +1,15 @@
-"""Say how a timeline's downtime has added up over the 30 days of its budget (pure)."""
+"""Say how a timeline's downtime has added up over the days of its budget (pure)."""
 
 from cfa.uptime.timeline import Timeline
-from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.spans import clip
 from fivenines_core.model.time_units import DAY_SECONDS
 
 
-def budget_spent_by_day(timeline: Timeline, end: float) -> list[float | None]:
-    """Return the downtime so far after each 24 hours of the 30 days before ``end``; None if they were not watched."""
-    start = end - BUDGET_SECONDS
+def budget_spent_by_day(timeline: Timeline, start: float, now: int) -> list[float | None]:
+    """Return the downtime so far after each 24 hours from ``start`` on; None if they were not watched."""
     spent: list[float | None] = []
-    for day in range(int(BUDGET_SECONDS // DAY_SECONDS)):
-        until = start + (day + 1) * DAY_SECONDS
-        if clip(timeline.watched, until - DAY_SECONDS, until):
-            spent.append(timeline.uptime(start, until, objective=1.0).downtime_seconds)
-        else:
-            spent.append(None)
+    for day_start in range(int(start), now, DAY_SECONDS):
+        until = min(now, day_start + DAY_SECONDS)
+        is_watched = bool(clip(timeline.watched, day_start, until))
+        spent.append(timeline.downtime_in(start, until) if is_watched else None)
     return spent

@@ -128,6 +128,7 @@ class UptimeCalculator:
         """False if the caller has yet to read the ledger."""
         self._kept = {} if kept is None else kept
         self._times: dict[Hashable, RequestTimes] = {}
+        self._masks: dict[str, list[Mask]] = {}
         self.exclusions = list(exclusions)
         self.excuses = excused_times(record.windows, self.exclusions, inventory.renames, at)
         self.excuses += [excused_incident(each, inventory.renames) for each in record.excluded]
@@ -380,11 +381,16 @@ class UptimeCalculator:
         """
         by_service = {}
         for service in self._scraped | {name for name, own in self.inventory.services.items() if own.part_labels}:
+            by_service[service] = [mask for mask in self.masks_of(service) if mask.names_parts or mask.names_hosts]
+        return by_service
+
+    def masks_of(self, service: str) -> list[Mask]:
+        """Return all of a service's masks."""
+        if service not in self._masks:
             outages = self._outages(service)
             evidence = UptimeEvidence(service=service, outages=outages, failing_times=self.failing_times(service))
-            masks = evidence.masks_of(self._excuses_of(self.inventory.renames.all_names(service)))
-            by_service[service] = [mask for mask in masks if mask.names_parts or mask.names_hosts]
-        return by_service
+            self._masks[service] = evidence.masks_of(self._excuses_of(self.inventory.renames.all_names(service)))
+        return self._masks[service]
 
     def refused_times(self, service: str, route: str) -> list[Span]:
         """Return the intervals in which a route's probes failed with a status that servers count as good, like 401."""

@@ -14,8 +14,8 @@ from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
 RETENTION_SECONDS = 400 * 86400.0
 """Outages, incidents and pages are kept for a year and a month, so that last year's week can be reported."""
-MEMORY_SECONDS = 91 * 86_400.0
-"""Outages stay in memory for as many days as the status page shows. Reports read older ones from the database."""
+MEMORY_SECONDS = 93 * 86_400.0
+"""Outages stay in memory for the longest quarter, and the status page. Reports read older ones from the database."""
 EVERY_CLIENT = ""
 """The ``lone_client`` of a failing time that does not say which client it was. All are masked in its time."""
 

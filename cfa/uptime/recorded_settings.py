@@ -8,7 +8,7 @@ from typing import Self
 
 import msgspec
 
-from fivenines_core.model.inventory import MonitoredCheck, MonitoredService
+from fivenines_core.model.inventory import LatencyObjective, MonitoredCheck, MonitoredService
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.wire.traffic import EvidenceSource, TrafficSource
 
@@ -37,6 +37,7 @@ class RecordedSettings(msgspec.Struct, frozen=True, kw_only=True):
     is_measured: bool
     has_tables: bool
     sources: dict[TrafficSource, SourceSettings]
+    latency: LatencyObjective | None = None
 
     @classmethod
     def of(cls, service: MonitoredService) -> Self:
@@ -63,6 +64,7 @@ class RecordedSettings(msgspec.Struct, frozen=True, kw_only=True):
             is_measured=service.is_measured,
             has_tables=service.has_tables,
             sources=sources,
+            latency=service.latency,
         )
 
     def applied_to(self, service: MonitoredService) -> MonitoredService:
@@ -78,6 +80,7 @@ class RecordedSettings(msgspec.Struct, frozen=True, kw_only=True):
             job=self.job,
             is_measured=self.is_measured,
             has_tables=self.has_tables,
+            latency=self.latency,
             part_labels={name: source.part_label for name, source in sources},
             logged_sources=frozenset(name for name, source in sources if source.is_log),
             polled_sources=frozenset(name for name, source in sources if source.is_polled),

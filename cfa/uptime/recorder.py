@@ -52,7 +52,7 @@ class UptimeRecorder:
         self.parts_over_budget: dict[str, set[str]] = {}
         """By failing service, the parts that are over their error budget (:mod:`cfa.services.parts_over_budget`)."""
         self.earlier_downtime: dict[str, float] = {}
-        """By failing service, its seconds of downtime in the 30 days before (:mod:`cfa.services.earlier_downtime`)."""
+        """By failing service, the seconds of other downtime in its window (:mod:`cfa.services.earlier_downtime`)."""
         self._unsaved_times: dict[str, FailingTime] = {}
         self.reported_at: dict[ServiceSource, float] = {}
         """When the collector last said how far it has read each source."""

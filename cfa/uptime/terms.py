@@ -107,7 +107,7 @@ class TermsHistory:
         general = GeneralTerms(now, config.objectives.default, resources, config.report_zone)
         if _is_new(general, self._general):
             yield general
-        for name, service in services.items():
+        for name, service in self.dated(config.inventory, now).services.items():
             of_service = ServiceTerms(now, name, service.objective, service.group, RecordedSettings.of(service))
             if _is_new(of_service, self._services.get(name, [])):
                 yield of_service
@@ -116,6 +116,19 @@ class TermsHistory:
             of_customer = CustomerTerms(now, customer.name, customer.sla, customer.services, details)
             if _is_new(of_customer, self._customers.get(customer.name, [])):
                 yield of_customer
+
+    def dated(self, inventory: Inventory, now: float) -> Inventory:
+        """Return an inventory whose latency objectives say since when their limits have applied.
+
+        The ledger sorts responses by the limit of their time, so no earlier count can be judged by a new one.
+        """
+        services = dict(inventory.services)
+        for name, service in inventory.services.items():
+            if service.latency and (history := self._services.get(name)):
+                last = history[-1].settings.latency if history[-1].settings else None
+                since = last.since if last and last.limit_ms == service.latency.limit_ms else now
+                services[name] = replace(service, latency=replace(service.latency, since=since))
+        return replace(inventory, services=services)
 
     def _removals(self, config: CfaConfig, now: float) -> Iterator[Terms]:
         """Yield an end for what is no longer configured. Terms without settings or details may have ended long ago."""
@@ -150,6 +163,8 @@ class TermsHistory:
         if not earlier and not later:
             return None
         settings = earlier[-1] if earlier else later[0]
+        if not earlier and settings.latency:  # the first limit on record is the best guess for the time before
+            settings = replace(settings, latency=replace(settings.latency, since=0.0))
         # A source that was added later may have read the period from its past, so its first settings apply too.
         for each in later:
             settings = replace(settings, sources=each.sources | settings.sources)

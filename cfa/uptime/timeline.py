@@ -189,6 +189,11 @@ class Timeline:
             restart_seconds=unknown.restart_seconds,
         )
 
+    def downtime_in(self, start: float, end: float) -> float:
+        """Return only the downtime of a period, which is quicker than all its figures."""
+        recorded = sum(piece.stretch.seconds for piece in self._between(start, end) if not piece.is_excused)
+        return round(recorded + self.stages.unexcused.seconds_in(start, end), 3)
+
     def spread_in(self, spans: Sequence[Span]) -> dict[UnknownTime, float]:
         """Return the late counts whose failures could cost more in some times, each with those seconds.
 

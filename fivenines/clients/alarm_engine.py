@@ -25,6 +25,7 @@ from fivenines.clients.instance import WRONG_INSTANCE_REMEDY
 from fivenines_core.io.certificates import verifying_context
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import listener_url
+from fivenines_core.wire.api_accounts import Budgets
 from fivenines_core.wire.api_customers import CancelResult, CustomerList, SendBody, SendResult
 from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_groups import GroupList
@@ -137,6 +138,11 @@ class AlarmEngineClient:
         """Return ``GET /v1/services``: an overview that lists the services in the worst state."""
         query = urllib.parse.urlencode(filters, errors="replace")
         return self._get(f"/v1/services?{query}" if query else "/v1/services")
+
+    def budgets(self, services: Sequence[str], *, team: str, group: str) -> Budgets:
+        """Return the accounts of some services, or of all, within a team and a group if those are not empty."""
+        query = urllib.parse.urlencode({"service": services, "team": team, "group": group}, True, errors="replace")
+        return self._exchange("GET", f"/v1/budgets?{query}", None, msgspec.json.Decoder(Budgets).decode)
 
     def groups(self) -> dict[str, list[str]]:
         """Return the services of each group, by its title."""

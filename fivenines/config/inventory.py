@@ -23,7 +23,14 @@ from collector.config.log_wording import counters_rule, failure_rule, left_out_r
 from collector.config.logs import LoggedRequests
 from collector.config.scrape import PushedRequests, ServiceCounters
 from collector.config.selector import parse_alternatives, parse_selector
-from fivenines_core.model.inventory import DEFAULT_REMIND_SECONDS, Inventory, MonitoredCheck, MonitoredService
+from fivenines_core.model.budget_window import DEFAULT_WINDOW
+from fivenines_core.model.inventory import (
+    DEFAULT_REMIND_SECONDS,
+    Inventory,
+    LatencyObjective,
+    MonitoredCheck,
+    MonitoredService,
+)
 from fivenines_core.model.part_name import cut_out, part_name
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.resources import STORE
@@ -286,6 +293,7 @@ def _store_probe_rate(canary: CanaryConfig, hosts: Mapping[str, int]) -> float:
 def _with_settings(service: MonitoredService, cfa: CfaConfig) -> MonitoredService:
     name = service.name
     own = cfa.alerts.of(name)
+    slow = cfa.objectives.slow.get(name)
     return replace(
         service,
         objective=cfa.objectives.tables.get(name, cfa.objectives.default),
@@ -296,7 +304,10 @@ def _with_settings(service: MonitoredService, cfa: CfaConfig) -> MonitoredServic
         notifies=own.notifies,
         uptime_from=own.uptime_from,
         when_traffic_stops=own.when_traffic_stops,
-        slow_ms=cfa.objectives.slow[name].limit_ms if name in cfa.objectives.slow else None,
+        slow_ms=slow.limit_ms if slow else None,
+        latency=LatencyObjective(slow.limit_ms, slow.objective) if slow and not service.has_tables else None,
+        # The budget of a database counts probes, of which 30 days are kept.
+        window=DEFAULT_WINDOW if service.has_tables else own.window or DEFAULT_WINDOW,
         discovered_from=own.discovered_from,
         title=own.title or "",
         runbook=own.runbook or "",

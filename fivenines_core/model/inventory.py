@@ -7,6 +7,8 @@ from traffic what is monitored, or how often.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from fivenines_core.model.budget_window import DEFAULT_WINDOW, window_span
+from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.groups import unknown_group
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.model.renames import Renames
@@ -51,6 +53,15 @@ class ClusterObject:
         return f"{self.kind} {self.namespace}/{self.name}"
 
 
+@dataclass(frozen=True, slots=True)
+class LatencyObjective:
+    """The share of a service's successes that must arrive within a limit. Counts before ``since`` had another limit."""
+
+    limit_ms: float
+    objective: float
+    since: float = 0.0
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MonitoredService:
     """A service: what a user names, promises an ``objective`` for, and is paged about.
@@ -81,6 +92,10 @@ class MonitoredService:
     """The objects that serve its host, if it was found in Kubernetes and is not written in the file."""
     job: JobSchedule | None = None
     slow_ms: float | None = None
+    latency: LatencyObjective | None = field(default=None, compare=False)  # canaries need only ``slow_ms``
+    """The objective behind its latency account. A ``dynamodb:`` service has none, because its tables have their own."""
+    window: str = field(default=DEFAULT_WINDOW, compare=False)  # canaries do not use it
+    """The time that its budgets cover (:mod:`fivenines_core.model.budget_window`)."""
     is_measured: bool = True
     has_tables: bool = False
     """True for a ``dynamodb:`` service. The counts of its tables have incidents of their own."""
@@ -224,6 +239,21 @@ class Inventory:
     def title_of(self, name: str) -> str:
         """Return the title of a service, or its name if it has none."""
         return (self.services[name].title or name) if name in self.services else name
+
+    def window_of(self, name: str) -> str:
+        """Return the window of a service's budgets, or the default for any other name."""
+        return self.services[name].window if name in self.services else DEFAULT_WINDOW
+
+    def allowed_downtime(self, name: str, at: float) -> float:
+        """Return the seconds that a service's objective allows in its window at some moment; 0 for any other name."""
+        if name not in self.services:
+            return 0.0
+        start, end = window_span(self.window_of(name), at, self.time_zone)
+        return allowed_seconds(self.services[name].objective, end - start)
+
+    def with_latency(self) -> list[MonitoredService]:
+        """Return the services that have a latency account."""
+        return [service for service in self.services.values() if service.latency]
 
     def notifies(self, name: str) -> bool:
         """Return False for a service with ``notify: none``, and True for any other name."""

@@ -2,6 +2,8 @@
 
 import msgspec
 
+from fivenines_core.model.budget_window import DEFAULT_WINDOW
+from fivenines_core.wire.api_accounts import Accounts
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_status import Cell, WindowCounts
@@ -132,8 +134,9 @@ class DiscoveredFrom(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Service(msgspec.Struct, frozen=True, kw_only=True):
-    """A row of ``GET /v1/services``. Its figures cover 30 days.
+    """A row of ``GET /v1/services``. Its uptime and budgets cover its ``window``, and its counts 30 days.
 
+    * ``accounts``: that of ``availability``, and with ``slow`` that of ``latency``. A job has none.
     * ``group``: the title of its group. It is absent if the service has none.
     * ``recovered_at``: since when an ``ok`` service has worked again while its incident stays open.
     * ``is_unprobed``: an open incident keeps it failing or degraded while its checks have no recent result.
@@ -148,14 +151,12 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     * ``planned_seconds``, ``planned_downtime_seconds``: the length of excluded work, and the downtime it took out.
     * ``uptime_estimated``: some of the time has no record of outages, or there are ``estimated_downtime_seconds``.
     * ``failed_requests``: the real requests behind the downtime. With ``has_only_failures``, none succeeded.
-    * ``availability``: the share of probes or requests that succeeded.
+    * ``availability``: the uptime, or for a database the share of its probes or requests that succeeded.
     * ``watched_since``: the hour of the first probe, until that is 30 days ago.
-    * ``budget_failures``: the failed probes that the objective allows; null without planned probes.
-    * ``budget_remaining``: the fraction that is left of the failures allowed among the attempts made so far.
-    * ``full_budget_remaining``: the fraction that is left of ``budget_failures``, which covers a full 30 days of probes.
-      Without planned probes, it is the same as ``budget_remaining``.
-    * ``burn_rate``: that of the last hour. ``budget_gone_at`` and ``full_budget_gone_at`` estimate when each of the two
-      budgets will be spent at this rate. They are null if that never happens, or has happened already.
+    * ``budget_remaining``, ``burn_rate``, ``budget_gone_at``: those of the account for availability. For a database,
+      the budget is here the failures allowed among the attempts made so far.
+    * ``budget_failures``, ``full_budget_remaining``, ``full_budget_gone_at``: only for a database, the failures allowed
+      among 30 days' planned probes, the fraction of them that is left, and when they will be spent.
     * ``traffic``: the requests that its ``servers`` and its ``clients`` have counted in 30 days.
     * ``pending_seconds``: the downtime that counts towards the page, while it is down and has not paged.
     * ``page_after_reason``: ``configured``, ``objective`` or ``recent_short_outage``; null without checks.
@@ -180,6 +181,8 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     incidents: list[ServiceIncident] = []
     source: str | None = None
     objective: float = 0.0
+    window: str = DEFAULT_WINDOW
+    accounts: Accounts = {}
     has_uptime: bool = False
     uptime: float | None = None
     uptime_verdict: str | None = None
@@ -261,7 +264,7 @@ class Refusals(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class SourceFigures(msgspec.Struct, frozen=True, kw_only=True):
-    """A service's uptime in 30 days by its ``checks``, its ``servers`` or its ``clients`` alone; null without results.
+    """A service's uptime in its window by its ``checks``, its ``servers`` or its ``clients`` alone; null without results.
 
     ``watched_seconds`` is the time that its figures cover, which may be far less than the service's.
     ``counts_for_uptime`` is false if ``uptime_from`` leaves the source out. ``watched_until`` is the end of its results,
@@ -300,7 +303,7 @@ class ServiceDetail(Service, frozen=True, kw_only=True):
 
     ``parts_omitted`` counts those beyond the request's ``limit``. ``blips`` has the newest 20 of the last 30 days.
     ``sources`` is empty for a service without real traffic. ``counted_at`` and ``reading_past`` are as in ``Services``.
-    ``budget_spent_seconds`` is the downtime so far after each 24 hours of the last 30 days, or null if they are unwatched.
+    ``budget_spent_seconds`` is the downtime so far after each 24 hours of the window, or null if they are unwatched.
     ``gaps`` are the times in those days in which it had no requests, although it usually has some. They are listed only
     if they would spend its error budget, were they counted as downtime. ``locked_out`` is as in ``Parts``.
     """

@@ -212,7 +212,7 @@ class AffectedService:
       time of the latest failed request. Each is 0 if there is none.
     * ``downtime_seconds``: its downtime in the current episode, planned work included. It is None for a location's
       ticket, in a delayed notification, and in older records.
-    * ``earlier_downtime_seconds``: its downtime in the 30 days before that, or None until that has been looked up.
+    * ``earlier_downtime_seconds``: the other downtime in its window, or None until that has been looked up.
     * ``budget_burned``: the fraction of its own 30-day error budget that the failure has cost.
     * ``unwatched_seconds``: the time in its latest outage for which there are no results, and which is no downtime.
     * ``blip_seconds``: the downtime of earlier blips, if they made it page before its ``page_after`` was over.

@@ -7,6 +7,7 @@ from cfa.api.openapi import shapes
 from cfa.api.openapi.shapes import AnyObject, Limit, Names, Offset, Period, Time
 from cfa.deployments.gate.decision import GateQuery, GateResponse
 from fivenines_core.wire import public_status
+from fivenines_core.wire.api_accounts import Budgets
 from fivenines_core.wire.api_customers import CancelResult, CustomerList, SendBody, SendResult
 from fivenines_core.wire.api_exclusions import ExcludeBody, IncidentExclusions, Preview
 from fivenines_core.wire.api_groups import GroupList
@@ -79,7 +80,7 @@ def _collection(path: str, noun: str, item: type, body: type) -> tuple[ApiRoute,
 
 _PAGE = {"limit": Limit, "offset": Offset}
 _STATE = Literal["failing", "degraded", "unknown", "maintenance", "ok"]
-_ORDER = Literal["worst", "group"]
+_ORDER = Literal["worst", "group", "budget"]
 _SERVICES = {"q": str, "state": _STATE, "service": list[str], "team": str, "group": str, "order": _ORDER, **_PAGE}
 _SEARCH = {"q": str, "service": str, "severity": Severity, "blips": Literal["only", "exclude"], "until": Time, **_PAGE}
 _INCIDENTS = {"state": Literal["open", "closed", "all"], "since": Time, **_SEARCH}
@@ -104,6 +105,13 @@ ROUTES = (
     ),
     ApiRoute("GET /v1/services/{name}/part", "Show a tenant or route", PartWithOutages, {"part": str}, required="part"),
     ApiRoute("GET /v1/history", "Graph up to 100 services", History, _HISTORY, required="service", errors=(502,)),
+    ApiRoute(
+        "GET /v1/budgets",
+        "List the accounts of services' objectives, least left first",
+        Budgets,
+        {"service": list[str], "team": str, "group": str},
+        errors=(404,),
+    ),
     ApiRoute("GET /v1/groups", "List groups with their services", GroupList),
     ApiRoute("GET /v1/locations", "List locations", Fleet),
     ApiRoute("GET /v1/by-location", "Compare locations, worst first", ByLocation, _BY_LOCATION, errors=(404,)),

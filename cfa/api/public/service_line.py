@@ -80,8 +80,10 @@ def service_line(
         healthy=job.healthy_spans(situation.at) if job else (),
     )
     end = ceil(situation.at)
+    month = situation.board.figures(situation.numbers[name]).of_last(BUDGET_SECONDS)  # whatever its window is
+    availability = month.uptime if row.has_uptime else row.availability
     # A service that can have an uptime has none until it was first watched.
-    common_uptime = Uptime() if row.uptime is None else of_everybody.uptime(end - BUDGET_SECONDS, end, objective)
+    common_uptime = Uptime() if month.uptime is None else of_everybody.uptime(end - BUDGET_SECONDS, end, objective)
     state = _state(situation, row, impacts.values())
     limited_to = _limited_to(situation, name, impacts) if state == "disrupted" else None
     service = public.Service(
@@ -90,19 +92,19 @@ def service_line(
         state="degraded" if limited_to else state,
         limited_to=limited_to,
         has_uptime=row.has_uptime,
-        uptime=row.uptime,
-        uptime_estimated=row.uptime_estimated,
-        estimated_downtime_seconds=row.estimated_downtime_seconds,
-        has_only_failures=row.has_only_failures,
-        uptime_meets_objective=None if row.uptime is None else row.uptime >= objective,
-        downtime_seconds=row.downtime_seconds,
+        uptime=month.uptime,
+        uptime_estimated=month.uptime_estimated,
+        estimated_downtime_seconds=month.estimated_downtime_seconds,
+        has_only_failures=month.has_only_failures,
+        uptime_meets_objective=None if month.uptime is None else month.uptime >= objective,
+        downtime_seconds=month.downtime_seconds,
         planned_downtime_seconds=common_uptime.planned_downtime_seconds,
         excluded_downtime_seconds=common_uptime.excluded_downtime_seconds,
         exclusions=exclusion_entries(of_everybody, situation.at) if common_uptime.excluded_downtime_seconds else (),
         recorded_downtime=recorded_on(situation.calendar, of_everybody) if row.has_uptime else (),
-        availability=row.availability,
-        meets_objective=None if row.availability is None else row.availability >= objective,
-        watched_since=_watched_since(row, days, situation.config.inventory.time_zone),
+        availability=availability,
+        meets_objective=None if availability is None else availability >= objective,
+        watched_since=_watched_since(row, month, days, situation.config.inventory.time_zone),
         days=days,
         outages=outages_on(situation.calendar, timeline)
         if row.has_uptime and has_contract
@@ -205,13 +207,13 @@ def _incidents_of_parts(situation: StatusSituation, name: str) -> set[str | None
     return {time.incident for time in evidence.failing_times} - general
 
 
-def _watched_since(row: Service, days: Sequence[public.Day], time_zone: str) -> date | None:
+def _watched_since(row: Service, month: Uptime, days: Sequence[public.Day], time_zone: str) -> date | None:
     """Return the first day with data if it is recent.
 
     If the service has an uptime, that is the first day with one. Otherwise it is the day of the first probe on the
     board or, if the board lacks that, the first day with counts.
     """
-    if row.uptime is not None:  # a log's past reaches further back than the first probe
+    if month.uptime is not None:  # a log's past reaches further back than the first probe
         return first_day_if_recent(days, [day for day in days if day.uptime is not None])
     if row.watched_since is not None:
         return datetime.fromtimestamp(row.watched_since, ZoneInfo(time_zone)).date()

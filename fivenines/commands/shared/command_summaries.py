@@ -24,6 +24,7 @@ SUMMARIES = {
     "subscribers": "List or remove the people who get a status page's updates by mail.",
     "mitigation": "Show the automatic actions taken against incidents.",
     "deployed": "Record a deployment, for pages, graphs and the weekly report.",
+    "budget": "Show what is left of each error budget, and how fast it burns.",
     "gate": "Decide whether to promote, hold or roll back a deployment.",
     "report": "Write an availability report for a week, a month or a day.",
     "customers": "List each customer's uptime and SLA credit, or send their reports.",

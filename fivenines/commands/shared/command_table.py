@@ -45,6 +45,7 @@ SECTIONS = {
         "subscribers": "commands.on_call.subscribers:app",
         "mitigation": "commands.on_call.mitigation:mitigation",
         "deployed": "commands.on_call.deployed:deployed",
+        "budget": "commands.on_call.budget:budget",
         "gate": "commands.on_call.gate:gate",
     },
     "Reports and recorded data": {

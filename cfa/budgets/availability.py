@@ -1,0 +1,56 @@
+"""Keep the account of a service's objective for availability, which is its downtime in time (pure)."""
+
+from math import ceil
+
+from cfa.budgets.burning import Spending, Spent, is_recent, with_outlook
+from cfa.uptime.calculator import STALE_SECONDS, UptimeCalculator
+from cfa.uptime.timeline import Timeline, Uptime
+from fivenines_core.model.budget_window import window_span
+from fivenines_core.model.spans import Span, clip, length
+from fivenines_core.wire.api_accounts import Account
+
+
+def span_of(calculator: UptimeCalculator, service: str) -> Span:
+    """Return the time that a service's window covers now. Outages are recorded in whole seconds."""
+    inventory = calculator.inventory
+    return window_span(inventory.window_of(service), ceil(calculator.at), inventory.time_zone)
+
+
+def downtime_spending(timeline: Timeline) -> Spending:
+    """Return the function that gives the downtime and the watched seconds of any time."""
+
+    def spending(start: float, end: float) -> Spent:
+        return Spent(timeline.downtime_in(start, end), length(clip(timeline.watched, start, end)))
+
+    return spending
+
+
+def availability_account(calculator: UptimeCalculator, timeline: Timeline, objective: float, uptime: Uptime) -> Account:
+    """Return a service's account. ``uptime`` holds the figures of its window, and is empty until they have been read."""
+    start, end = span_of(calculator, timeline.service)
+    window = calculator.inventory.window_of(timeline.service)
+    if uptime.uptime_verdict is None:
+        return Account(objective=objective, window=window, start=start, end=end, unit="seconds")
+    watched = clip(timeline.watched, start, end)
+    account = Account(
+        objective=objective,
+        window=window,
+        start=start,
+        end=end,
+        unit="seconds",
+        allowed=uptime.downtime_allowed_seconds,
+        spent=uptime.downtime_seconds,
+        remaining=uptime.downtime_budget_remaining,
+        attainment=uptime.uptime,
+        verdict=uptime.uptime_verdict,
+        counted_since=watched[0][0] if watched else None,
+        is_measured=bool(watched) and _is_measured(calculator, timeline),
+    )
+    return with_outlook(account, [downtime_spending(timeline)], ceil(calculator.at))
+
+
+def _is_measured(calculator: UptimeCalculator, timeline: Timeline) -> bool:
+    _, until = timeline.watched[-1]
+    if calculator.counts_traffic(timeline.service):  # passing checks say nothing about requests that nobody has read
+        until = min(until, calculator.shares.read_at + STALE_SECONDS)
+    return is_recent(until, calculator.inventory.services.get(timeline.service), calculator.at)

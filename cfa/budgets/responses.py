@@ -1,0 +1,98 @@
+"""Choose the responses that count for a service's latency objective, and take our own probes out of them (pure)."""
+
+from math import ceil
+
+import numpy as np
+
+from cfa.budgets.burning import Spent
+from cfa.budgets.durations import SLOW, SUCCESSES, TIMED, Durations, Line
+from cfa.uptime.requests.downtime import spans_of
+from fivenines_core.model.inventory import Inventory, MonitoredService
+from fivenines_core.model.spans import Span
+from fivenines_core.wire.arrays import Ints
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.traffic import MIN_FRACTION_OF_PROBES, EvidenceSource
+
+LEFT_OVER_PROBES = 10
+LEFT_OVER_SHARE = 0.001
+"""So many probes, and this share of them, may stay among the servers' requests. Alone, they are no real requests."""
+
+
+class Responses:
+    """What one source has counted in the intervals from ``start`` on."""
+
+    def __init__(self, source: EvidenceSource, start: int, counts: Ints) -> None:
+        self.source = source
+        self._start = start
+        self._counts = counts
+        # Column n holds the sums of the first n intervals.
+        self._sums = np.zeros((2, counts.shape[1] + 1), np.int64)
+        np.cumsum(counts[[SLOW, SUCCESSES]], axis=1, out=self._sums[:, 1:])
+
+    def between(self, start: float, end: float) -> Spent:
+        """Return the slow responses among the successes. An interval in which the time begins counts in proportion."""
+        intervals = self._counts.shape[1]
+        first, fraction = divmod(max(0.0, start - self._start) / INTERVAL_SECONDS, 1)
+        last = min(intervals, ceil((end - self._start) / INTERVAL_SECONDS))
+        if first >= last:
+            return Spent(0, 0)
+        before, after_first, until_end = self._sums[:, [int(first), int(first) + 1, last]].T
+        return Spent(*(until_end - before - fraction * (after_first - before)).tolist())
+
+    def timed(self) -> list[Span]:
+        """Return the intervals in which it had any duration, even if that does not count."""
+        return spans_of(self._start + INTERVAL_SECONDS * np.flatnonzero(self._counts[TIMED]))
+
+
+def counted_responses(
+    durations: Durations, inventory: Inventory, service: MonitoredService, start: int, end: int
+) -> list[Responses]:
+    """Return the sources that have real requests with durations in some intervals, or else the probes."""
+    lines = {line: durations.counts(service.name, line, start, end) for line in Line}
+    probes = lines[Line.PROBES]
+    with_probes = lines[Line.SERVERS_WITH_PROBES]
+    if with_probes is not None and probes is not None:
+        with_probes = _without_probes(with_probes, probes, _share_that_servers_count(inventory, service))
+    of_servers = [counts for counts in (lines[Line.SERVERS], with_probes) if counts is not None]
+
+    candidates: list[tuple[EvidenceSource, Ints | None]] = [
+        ("servers", np.sum(of_servers, axis=0) if of_servers else None),
+        ("clients", lines[Line.CLIENTS_ATTEMPTS]),
+        ("clients", lines[Line.CLIENTS_CALLS]),
+    ]
+    real = [
+        Responses(name, start, counts) for name, counts in candidates if counts is not None and counts[SUCCESSES].any()
+    ]
+    if real or probes is None:
+        return real
+    return [Responses("checks", start, probes)]
+
+
+def _share_that_servers_count(inventory: Inventory, service: MonitoredService) -> float:
+    """Return which share of a service's probes goes to paths that its servers count. Histograms name no check."""
+    rates = {
+        check.id: max(1, len(inventory.locations_of(check))) * check.address_count / check.interval_seconds
+        for check in service.checks.values()
+    }
+    return sum(rates[check] for check in service.probed_parts) / sum(rates.values())
+
+
+def _without_probes(of_servers: Ints, all_probes: Ints, share: float) -> Ints:
+    """Take the probes that were slow for the canary off the slow requests, and the others off the fast ones."""
+    probes = np.rint(all_probes * share).astype(np.int64) * (of_servers[TIMED] > 0)
+    # Many servers leave their health checks out of their histogram. They then often have fewer requests than probes.
+    included = np.minimum(probes[TIMED], of_servers[TIMED])
+    if included.sum() < MIN_FRACTION_OF_PROBES * probes[TIMED].sum():
+        return of_servers
+    successes = _less(of_servers[SUCCESSES], probes[SUCCESSES])
+    if successes.sum() <= LEFT_OVER_PROBES + LEFT_OVER_SHARE * probes[SUCCESSES].sum():
+        successes[:] = 0
+    slow = np.minimum(_less(of_servers[SLOW], probes[SLOW]), successes)
+    return np.array([of_servers[TIMED], successes, slow])
+
+
+def _less(requests: Ints, probes: Ints) -> Ints:
+    """Subtract the probes of each interval. Those that it lacks come off the next, because servers count a little later."""
+    left = requests - probes
+    left[1:] += left[:-1].clip(max=0)
+    return left.clip(min=0)
