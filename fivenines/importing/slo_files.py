@@ -30,6 +30,8 @@ class Slo:
     target: float = 0.0
     window: str = ""
     """The time that its error budget is for, if the file says so."""
+    follows_calendar: bool = False
+    """True if its budget begins anew with each period of the calendar. Otherwise its window rolls."""
     queries: dict[Role, str] = field(default_factory=dict)
     names_counters: bool = False
     """True if a selector without ``rate`` is a counter. Otherwise it is a gauge, or a rate that a rule has recorded."""
@@ -113,6 +115,7 @@ def _read_openslo(node: Node, objective: Node, indicators: Mapping[str, Node]) -
         if windows := _at(spec, "timeWindow") or _at(spec, "timeWindows"):
             window = windows.as_list()[0]
             slo.window = _text(window, "duration") or f"{_text(window, 'count')} {_text(window, 'unit')}"
+            slo.follows_calendar = has_key(window, "calendar") or _text(window, "isRolling").lower() == "false"
         if (method := _text(spec, "budgetingMethod")) not in ("", "Occurrences"):
             slo.entry.changes.append(f"budgetingMethod {method} is not imported; a contract can count time slices")
         indicator = _indicator(objective, indicators)

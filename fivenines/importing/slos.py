@@ -1,13 +1,12 @@
 """Turn SLOs into services that read their counters from Prometheus (pure).
 
 Each SLO of availability becomes a service. An SLO of latency becomes the ``slow`` of the one with the same requests.
-If there is none, it becomes a service too, provided that its histogram tells failed requests from the others.
+If there is none, it becomes a service too, whose objective for availability is the default one.
 """
 
 from collections import Counter
 from collections.abc import Sequence
 
-from cfa.config.openslo import PERIODS
 from collector.config.scrape import CountedRequests
 from collector.config.selector import Matcher, format_matchers, match_all
 from collector.ingest.status_labels import is_status_label
@@ -15,6 +14,7 @@ from collector.scrape.latency import unit_ms
 from fivenines.importing.model import Entry, Findings, Settings
 from fivenines.importing.slo_files import Slo
 from fivenines.importing.slo_queries import Ratio, Selector, ratio_of
+from fivenines.importing.slo_windows import DEFAULT_WINDOW, window_of
 from fivenines.importing.texts import ALL_STATUSES, one_or_list, service_name
 from fivenines_core.model.formatting import objective_percent
 
@@ -29,7 +29,10 @@ _PAST_NOTE = (
     f"fivenines up reads the last {PAST} of requests, as far as Prometheus has kept them; "
     "fivenines report --month YYYY-MM then gives last month's report"
 )
-_SLOW_NOTE = "slow requests give a ticket and no page, have no past, and are counted among the successful ones only"
+_SLOW_NOTE = "slow requests have no past, and are counted among the successful ones only"
+_USUAL_FAILURES = Matcher("code", "=~", "5..")
+_HTTP_SUCCESSES = ("200", "2xx")
+_OTHER_SUCCESSES = ("ok", "OK", "success", "SUCCESS")
 
 
 def import_slos(slos: Sequence[Slo], prometheus: str | None, findings: Findings) -> None:
@@ -46,7 +49,8 @@ def import_slos(slos: Sequence[Slo], prometheus: str | None, findings: Findings)
             if ratio.subset.name.endswith("_bucket"):
                 latencies.append((slo, ratio))
             else:
-                _write_counters(slo, ratio, prometheus)
+                slo.entry.settings["objective"] = objective_percent(slo.target)
+                _write_service(slo, ratio, prometheus)
                 availabilities.append((slo, ratio))
 
     merged = set()
@@ -62,14 +66,17 @@ def import_slos(slos: Sequence[Slo], prometheus: str | None, findings: Findings)
         findings.notes.append(_SLOW_NOTE)
 
 
-def _write_counters(slo: Slo, ratio: Ratio, prometheus: str) -> None:
+def _write_service(slo: Slo, ratio: Ratio, prometheus: str) -> None:
     counters = {"prometheus": prometheus, "total": str(ratio.total), **_failure_settings(ratio), "past": PAST}
     if len(ratio.grouping) == 1:
         counters["part"] = ratio.grouping[0]
     elif ratio.grouping:
         labels = ", ".join(ratio.grouping)
         slo.entry.changes.append(f"its requests are not divided by {labels}; choose one of these labels as part")
-    slo.entry.settings = {"objective": objective_percent(slo.target), "counters": counters}
+    window = window_of(slo)
+    if window and window != DEFAULT_WINDOW:
+        slo.entry.settings["window"] = window
+    slo.entry.settings["counters"] = counters
     _note_differences(slo, slo.entry)
 
 
@@ -138,30 +145,43 @@ def _add_slow(slo: Slo, ratio: Ratio, availabilities: list[tuple[Slo, Ratio]], p
         entry.notes.append(f"its slow is the SLO {slo.entry.name}")
         entry.changes += [f"{slo.entry.name}: {change}" for change in slo.entry.changes]
         _note_differences(slo, entry)
-    elif failures := _server_errors(ratio):
-        entry = slo.entry
-        _write_counters(slo, failures, prometheus)
-        availabilities.append((slo, failures))
-        entry.changes.append("no SLO counts its failures, so 5xx count as failed, and its objective holds for them too")
     else:
-        raise ValueError(
-            "no SLO counts the failures of the same requests, and a service needs them; write counters with bad, "
-            f"duration: {histogram}, and slow: {limit}"
+        entry = slo.entry
+        failures = _presumed_failures(ratio)
+        _write_service(slo, failures, prometheus)
+        availabilities.append((slo, failures))
+        entry.changes.append(
+            f"no SLO counts its failures, so it has the default objective, and {entry.settings['counters']['bad']} "
+            "counts as failed; fivenines config check --ask shows whether its histogram has that label"
         )
     entry.settings["slow"] = {"limit": limit, "objective": objective_percent(slo.target)}
     entry.settings["counters"]["duration"] = histogram
     return entry
 
 
-def _server_errors(latency: Ratio) -> Ratio | None:
-    """Return the 5xx among a histogram's requests, if the SLO shows which label has their HTTP status."""
+def _presumed_failures(latency: Ratio) -> Ratio:
+    """Return the failures among the requests of a latency SLO, which does not count them."""
     conditions = _request_conditions(latency.total)
     total = Selector(latency.total.name, tuple(each for each in latency.total.matchers if each in conditions))
-    for status in (each for each in latency.total.matchers if each not in conditions):
-        if status.matches({status.label: "200"}) and not status.matches({status.label: "500"}):
-            failed = Selector(total.name, (*total.matchers, Matcher(status.label, "=~", "5..")))
-            return Ratio(total, failed, is_subset_good=False, grouping=latency.grouping)
-    return None
+    statuses = [each for each in latency.total.matchers if each not in conditions]
+    # A wrong guess gives no wrong figure: the collector counts nothing if the label is missing, and says so.
+    failure = _opposite_of_success(statuses[0]) if statuses else _USUAL_FAILURES
+    failed = Selector(total.name, (*total.matchers, failure))
+    return Ratio(total, failed, is_subset_good=False, grouping=latency.grouping)
+
+
+def _opposite_of_success(status: Matcher) -> Matcher:
+    """Return the condition for failed requests, given one that the successful ones meet."""
+    if any(status.matches({status.label: value}) for value in _HTTP_SUCCESSES) and not _takes_any_word(status):
+        return Matcher(status.label, "=~", "5..")
+    if any(status.matches({status.label: value}) for value in _OTHER_SUCCESSES):
+        return status.negated()
+    raise ValueError(f"{format_matchers((status,))} selects no successful requests, and only those can be slow")
+
+
+def _takes_any_word(status: Matcher) -> bool:
+    """Return True for a condition such as ``result!="error"``, which 200 meets although it is no HTTP status."""
+    return status.is_negative and not any(character.isdigit() for character in status.value)
 
 
 def _has_same_requests(counter: Selector, histogram: Selector) -> bool:
@@ -202,5 +222,15 @@ def _limit_ms(bucket: Selector) -> float:
 def _note_differences(slo: Slo, entry: Entry) -> None:
     if not entry.has_alerted and (slo.has_tickets or slo.entry.has_alerted):
         entry.changes.append(f"the alerts of {slo.entry.name} reach nobody, because notify: none stops tickets too")
-    if slo.window and slo.window not in PERIODS:
-        entry.notes.append(f"the error budget is for 30 days, and not for {slo.window}")
+    window = window_of(slo)
+    if window is None:
+        kind = "a calendar period of " if slo.follows_calendar else ""
+        entry.notes.append(
+            f"the error budget is not for {kind}{slo.window}, because a window is 7 to 90 days, month or quarter"
+        )
+    elif window != entry.settings.get("window", DEFAULT_WINDOW):
+        entry.notes.append(
+            f"the error budget of {slo.entry.name} is not for {window}, because a service has one window"
+        )
+    elif slo.follows_calendar:
+        entry.notes.append(f"its budget begins anew on the first day of each {window}, in the file's time_zone")

@@ -98,7 +98,6 @@ def test_the_settings_select_what_the_queries_do(errors, total, expected):
         (sloth(events(["a"], rate(ALL))), "is missing"),
         (sloth(SERVED | {"objective": "high"}), "no number"),
         (sloth(SERVED | {"sli": {"plugin": {"id": "common/http"}}}), "plugin common/http"),
-        (sloth(QUICK), "duration: http_seconds, and slow: 250 ms"),
         (pyrra({"latencyNative": {"latency": "1s"}}), "native histogram"),
         (pyrra({"bool_gauge": {"metric": "up"}}), "counts no requests"),
         (openslo(indicator=indicator("Datadog", good="a", total="b")), "in Datadog"),
@@ -122,9 +121,9 @@ def test_a_bucket_becomes_the_slow_of_the_service_with_the_same_requests(bound, 
     assert services()["shop"]["counters"] == COUNTERS | {"duration": "http_seconds"}
 
 
-def test_a_second_limit_and_that_of_another_service_are_left_out():
+def test_a_second_limit_is_left_out_and_that_of_another_service_stays_apart():
     report = report_on(sloth(SERVED, QUICK, QUICK | {"name": "second"}), sloth(QUICK, service="cart"))
-    assert statuses(report) == {"served": "same", "second": "left out", "quick": "left out"}
+    assert statuses(report) == {"served": "same", "second": "left out", "quick": "changed"}
     assert services()["shop"]["slow"] == {"limit": "250 ms", "objective": "99 %"}
 
 
@@ -133,21 +132,85 @@ def latency(histogram, conditions="", name="quick"):
     return pyrra({"latency": {"success": {"metric": success}, "total": {"metric": total}}}, name)
 
 
-@pytest.mark.parametrize("status", ['code=~"2.."', 'code!~"5.."', 'code="200"'])
-def test_a_latency_slo_alone_becomes_a_service_if_it_shows_the_label_of_the_status(status):
+@pytest.mark.parametrize(
+    ("status", "bad"),
+    [
+        ('code=~"2.."', 'code=~"5.."'),
+        ('code!~"5.."', 'code=~"5.."'),
+        ('code!="404"', 'code=~"5.."'),
+        ('status="2xx"', 'status=~"5.."'),
+        ('result="ok"', 'result!="ok"'),
+        ('result!="error"', 'result="error"'),
+        ("", 'code=~"5.."'),
+    ],
+)
+def test_a_latency_slo_alone_becomes_a_service_without_an_objective_for_availability(status, bad):
     (check,) = report_on(latency("http_seconds", f'job="shop",{status}'))["checks"]
-    assert "5xx count as failed" in reasons(check)
+    assert f"the default objective, and {bad} counts as failed" in reasons(check)
     assert services()["quick"] == {
-        "objective": "99.95 %",
-        "counters": COUNTERS | {"total": TIMED, "duration": "http_seconds"},
+        "counters": COUNTERS | {"total": TIMED, "bad": bad, "duration": "http_seconds"},
         "slow": {"limit": "250 ms", "objective": "99.95 %"},
     }
 
 
-@pytest.mark.parametrize("conditions", ['job="shop"', 'result="ok"', 'status="2xx"'])
-def test_a_latency_slo_alone_is_named_if_no_request_could_fail(conditions):
-    report = report_on(latency("http_seconds", conditions))
-    assert statuses(report) == {"quick": "left out"}
+def test_a_latency_slo_of_fewer_requests_than_its_neighbour_keeps_its_conditions():
+    total, fast = TIMED.replace("}", ',verb!="WATCH"}'), FAST.replace("}", ',verb!="WATCH"}')
+    report_on(sloth(SERVED, events(f"{rate(total)} - {rate(fast)}", rate(total), name="quick", objective=90)))
+    assert "slow" not in services()["shop-served"]
+    assert services()["shop-quick"] == {
+        "counters": COUNTERS | {"total": total, "duration": "http_seconds"},
+        "slow": {"limit": "250 ms", "objective": "90 %"},
+    }
+
+
+def test_a_latency_slo_of_failed_requests_is_left_out():
+    (check,) = report_on(latency("http_seconds", 'code="500"'))["checks"]
+    assert (check["status"], "selects no successful requests" in reasons(check)) == ("left out", True)
+
+
+def with_time_window(**window):
+    return openslo(indicator=indicator(bad=FAILED, total=ALL), timeWindow=[window])
+
+
+@pytest.mark.parametrize(
+    ("document", "window"),
+    [
+        (pyrra(pyrra_ratio(), window="4w"), "28d"),
+        (pyrra(pyrra_ratio(), window="168h"), "7d"),
+        (pyrra(pyrra_ratio(), window="4w2d"), None),
+        (with_time_window(duration="1M", isRolling=True), None),
+        (with_time_window(duration="1Q", isRolling=True), "90d"),
+        (with_time_window(duration="1M", isRolling=False), "month"),
+        (with_time_window(duration="1Q", calendar={"timeZone": "UTC"}), "quarter"),
+        (with_time_window(count=2, unit="Week", isRolling=True), "14d"),
+    ],
+)
+def test_the_window_is_kept(document, window):
+    (check,) = report_on(document)["checks"]
+    assert (check["status"], services()["shop"].get("window")) == ("same", window)
+    assert "is not for" not in str(check["notes"])
+
+
+@pytest.mark.parametrize(
+    ("document", "words"),
+    [
+        (pyrra(pyrra_ratio(), window="1d"), "not for 1d"),
+        (pyrra(pyrra_ratio(), window="13w"), "not for 13w"),
+        (pyrra(pyrra_ratio(), window="7d12h"), "not for 7d12h"),
+        (pyrra(pyrra_ratio(), window="long"), "not for long"),
+        (with_time_window(duration="1w", isRolling=False), "not for a calendar period of 1w"),
+    ],
+)
+def test_a_window_that_cannot_be_kept_is_named(document, words):
+    (check,) = report_on(document)["checks"]
+    assert words in str(check["notes"])
+    assert "window" not in services()["shop"]
+
+
+def test_a_latency_slo_takes_the_window_of_its_service():
+    (check,) = report_on(pyrra(pyrra_ratio(), window="2w"), latency("http_seconds", 'job="shop"'))["checks"]
+    assert services()["shop"]["window"] == "14d"
+    assert "the error budget of quick is not for 30d" in str(check["notes"])
 
 
 @pytest.mark.parametrize(("histogram", "is_joined"), [("app_request_seconds", True), ("app_disk_seconds", False)])
@@ -204,9 +267,9 @@ def test_several_slos_of_a_service_are_named_apart():
 
 
 def test_each_difference_is_named_once():
-    write({f"{name}.yaml": pyrra(pyrra_ratio(), name, window="2w") for name in "abc"})
+    write({f"{name}.yaml": pyrra(pyrra_ratio(), name, window="1d") for name in "abc"})
     output = run("import", ".", "--prometheus", PROMETHEUS).output
-    assert [output.count(words) for words in ("not for 2w", "by downtime", "its own rule")] == [1, 1, 1]
+    assert [output.count(words) for words in ("not for 1d", "by downtime", "its own rule")] == [1, 1, 1]
 
 
 def test_several_labels_of_a_grouping_are_named():
