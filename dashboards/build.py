@@ -1,6 +1,7 @@
 """Write the Grafana dashboards as JSON files, with their provisioning files (shell)."""
 
 import json
+from collections.abc import Mapping
 from pathlib import Path
 
 from dashboards.boards import alarms, fleet, region_now, service, services, sources, store
@@ -12,6 +13,8 @@ BOARDS: dict[str, Json] = {
     for module in (services, service, region_now, sources, fleet, store, alarms)
 }
 """The dashboards, by file name without the extension."""
+SERVICE_BOARDS = {name: board for name, board in BOARDS.items() if board is not store.BOARD}
+"""Those for an installation without the bundled store."""
 GENERATED = Path(__file__).parent / "generated"
 PROVISIONING = Path(__file__).parent / "provisioning"
 
@@ -21,9 +24,9 @@ def to_text(board: Json) -> str:
     return json.dumps(board, indent=2, sort_keys=True, ensure_ascii=False) + "\n"
 
 
-def build(out_dir: Path = GENERATED) -> list[Path]:
+def build(out_dir: Path = GENERATED, boards: Mapping[str, Json] = BOARDS) -> list[Path]:
     """Write each dashboard as ``NAME.json``, and return the paths written. Raises ``OSError``."""
-    files = {out_dir / f"{name}.json": to_text(board) for name, board in BOARDS.items()}
+    files = {out_dir / f"{name}.json": to_text(board) for name, board in boards.items()}
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)

@@ -4,7 +4,7 @@ Any client that satisfies :class:`GrafanaClient` works, so a maintained fork can
 """
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Protocol, cast
 from urllib.parse import urlsplit
@@ -76,9 +76,12 @@ class GrafanaClient(Protocol):
 
 
 def push(
-    config: GrafanaConfig, client: GrafanaClient | None = None, on_pushed: Callable[[str], None] = lambda _: None
+    config: GrafanaConfig,
+    client: GrafanaClient | None = None,
+    on_pushed: Callable[[str], None] = lambda _: None,
+    boards: Mapping[str, Json] = BOARDS,
 ) -> list[str]:
-    """Push every dashboard to the configured folder, returning a status line each. Raises :class:`GrafanaError`.
+    """Push the dashboards to the configured folder, returning a status line each. Raises :class:`GrafanaError`.
 
     ``on_pushed`` gets each line at once, since a later dashboard may fail.
     """
@@ -87,7 +90,7 @@ def push(
         with system_trust():
             folder = _folder_uid(client, config.folder)
             lines = []
-            for board in BOARDS.values():
+            for board in boards.values():
                 lines.append(_upsert(client, config, folder, board))
                 on_pushed(lines[-1])
             return lines

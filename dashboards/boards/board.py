@@ -44,11 +44,8 @@ def board(name: str, title: str, description: str, *lines: str | Sequence[Panel]
     )
     if variable:
         builder.with_variable(_variable(variable))
-    incidents = q.incidents('severity!="watch"', *([q.SERVICE] if variable == "service" else []))
-    if variable == "group":
-        incidents = q.in_groups(incidents)
-    builder.annotation(_annotation("Incidents", "red", incidents, "{{service}}: {{severity}} {{incident}}"))
-    builder.annotation(_annotation("Deployments", "purple", q.deployments(), "{{job}} runs {{version}}"))
+    builder.annotation(_incidents(variable))
+    builder.annotation(_deployments(variable))
     for line in lines:
         if isinstance(line, str):
             builder.with_row(dashboard.Row(line))
@@ -80,6 +77,21 @@ def _variable(name: str) -> dashboard.QueryVariable:
     return (
         variable.multi(True).include_all(True).all_value(".*").current(model.VariableOption(True, ["All"], ["$__all"]))
     )
+
+
+def _incidents(variable: str | None) -> dashboard.AnnotationQuery:
+    incidents = q.incidents('severity!="watch"', *([q.SERVICE] if variable == "service" else []))
+    if variable == "group":
+        incidents = q.in_groups(incidents)
+    return _annotation("Incidents", "red", incidents, "{{service}}: {{severity}} {{incident}}")
+
+
+def _deployments(variable: str | None) -> dashboard.AnnotationQuery:
+    """Mark the deployments of the chosen services. A dashboard about no service marks those of scraped processes."""
+    if variable not in ("service", "group"):
+        return _annotation("Deployments", "purple", q.new_builds(), "{{job}} runs {{version}}")
+    deployments = q.deployments(q.SERVICE) if variable == "service" else q.in_groups(q.deployments())
+    return _annotation("Deployments", "purple", deployments, "{{service}} runs {{version}}").use_value_for_time(True)
 
 
 def _annotation(name: str, color: str, expression: str, title: str) -> dashboard.AnnotationQuery:

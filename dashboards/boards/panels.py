@@ -27,9 +27,9 @@ _SERIES_COLORS = {
     "blue": "success|accepted|canaries|checks|availability|p50|5m|store|resolve|entries|budget left",
     "red": "server_fault|page|failed",
     "orange": "timeout|servers|ticket|1h",
-    "purple": "unreachable|customers|clients|p99|6h",
+    "purple": "unreachable|customers|clients|p99|6h|latency",
     "yellow": "wrong_answer|refused",
-    GRAY: "customer_fault|throttled|duplicate|watch|objective",
+    GRAY: "customer_fault|throttled|duplicate|watch|objective|limit",
 }
 
 
@@ -82,7 +82,7 @@ AVAILABILITY = Scale("percentunit", 4)
 FAILURE_RATIO = Scale("percentunit", 4, round_up=True)
 BUDGET = Scale("percentunit", 0, {-1: "red", 0.1: "orange", 0.5: "blue"}, {-1: "overspent"})
 BURN_DOWN = Scale("percentunit", 2)
-# At a burn rate of 1 the error budget lasts exactly 30 days. At 14.4, one hour spends 2 % of it.
+# At a burn rate of 1 the error budget lasts exactly its window. At 14.4, one hour spends 2 % of the budget of 30 days.
 BURN = Scale("suffix:×", 1, {0: "text", 1: "orange", 14.4: "red"})
 FAULTS = Scale("none", 0, {0: "blue", 1: "red"})
 WARNINGS = Scale("none", 0, {0: "blue", 1: "orange"})
@@ -144,7 +144,7 @@ def graph(title: str, description: str, scale: Scale, lines: Mapping[str, str]) 
     )
     for index, (legend, expression) in enumerate(lines.items()):
         panel.with_target(scale.query(expression, chr(ord("A") + index)).legend_format(legend).range())
-        if legend == "objective":
+        if legend in ("objective", "limit"):
             panel.override_by_name(legend, _settings({"custom.lineStyle": {"fill": "dash", "dash": [8, 8]}}))
     for color, names in _SERIES_COLORS.items():
         panel.override_by_regexp(f"/^({names})$/", _settings({"color": {"mode": "fixed", "fixedColor": color}}))
@@ -184,7 +184,7 @@ def value_table(
     panel = _configure(table.Panel(), title, description, Scale()).no_value(when_empty or "–").min_width(90).height(7)
     panel.align(style.FieldTextAlignment.LEFT)
     # This maps each field of the queries' results to its column's heading, in the order of the columns.
-    headings = {label: label.capitalize() for label in labels}
+    headings = {label: label[0].upper() + label[1:] for label in labels}
     for index, (heading, (scale, expression)) in enumerate(columns.items()):
         query_name = chr(ord("A") + index)
         panel.with_target(scale.query(expression, query_name).format(PromQueryFormat.TABLE).instant())

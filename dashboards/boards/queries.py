@@ -135,6 +135,12 @@ def service_latency(histogram: str, quantile: float, *, by: str = "service") -> 
     return f"histogram_quantile({quantile}, {service_rate(f'{histogram}_bucket', by=f'le, {by}')})"
 
 
+def request_latency(quantile: float, *matchers: str) -> str:
+    """Return a latency quantile of each service's successful real requests, by the source that has timed them."""
+    buckets = rate("service_request_duration_seconds_bucket", *matchers, by="le, service, source")
+    return f"histogram_quantile({quantile}, {buckets})"
+
+
 def if_observed(expression: str, *, on: str = "region") -> str:
     """Keep an expression's values only where the alarm engine has recent results.
 
@@ -160,8 +166,14 @@ def incidents(*matchers: str) -> str:
     return f"1000 * min by (service, incident, severity) ({started})"
 
 
-def deployments() -> str:
-    """Return PromQL for deployments: versions that a process runs now but did not run one step ago.
+def deployments(*matchers: str) -> str:
+    """Return the time of each service's deployments, in milliseconds."""
+    deployed = engine("cfa_service_deployment_timestamp_seconds", *matchers)
+    return f"1000 * max by (service, version) ({deployed})"
+
+
+def new_builds() -> str:
+    """Return PromQL for the versions that any scraped process runs now but did not run one step ago.
 
     A job must have had more than one version recently, so that a mere restart does not count.
     """

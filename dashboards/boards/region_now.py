@@ -3,6 +3,7 @@
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
+from dashboards.boards.budgets import remaining_budget
 
 
 def _window(metric: str, kind: str, windows: str) -> str:
@@ -27,8 +28,6 @@ def _attempts(results: str, by: str = "zone, endpoint") -> str:
 
 _BY_LOCATION = f"{_attempts('good', 'zone')} / ({_attempts('good|bad', 'zone')} > 0)"
 _LATENCY = q.engine("cfa_matrix_latency_seconds", q.ZONE, 'quantile="0.99"')
-_BUDGET_IN_TIME = q.engine("cfa_service_downtime_budget_remaining_ratio")
-_BUDGET_IN_REQUESTS = q.engine("cfa_service_full_budget_remaining_ratio")
 
 BOARD = board(
     "region-now", "Region now", "Which zones, endpoints and operations fail, as canaries see it.",
@@ -40,8 +39,8 @@ BOARD = board(
             p.AVAILABILITY, f"min({_window('cfa_availability_ratio', 'region', '5m')})",
         ),
         p.single_stat(
-            "Budget left", "The error budget of 30 days, of the service that has least left.",
-            p.BUDGET, q.budget_left(f"min({_BUDGET_IN_TIME} or on (service) {_BUDGET_IN_REQUESTS})"),
+            "Budget left", "The error budget for availability, of the service that has least left.",
+            p.BUDGET, q.budget_left(f"min({remaining_budget()})"),
         ),
         p.single_stat(
             "Cells seen", "The share of the matrix with a result in the last minute.",

@@ -1,11 +1,12 @@
-"""The Grafana dashboard *Service*, which compares one service with its objective and shows where it fails (pure)."""
+"""The Grafana dashboard *Service*, which compares one service with its objectives and shows where it fails (pure)."""
 
 from grafana_foundation_sdk.models.common import GraphDrawStyle, VisibilityMode
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
-from dashboards.boards.services import recent_successes, remaining_budget, service_stats, worst_parts
+from dashboards.boards.budgets import AVAILABILITY, LATENCY, budget_table, highest, lowest, remaining_budget
+from dashboards.boards.services import recent_successes, service_stats, worst_parts
 from fivenines_core.model.formatting import WHAT_IT_SEES
 
 _STATS = service_stats(q.SERVICE)
@@ -18,7 +19,7 @@ _DESCRIPTIONS = {
     "Based on": "Time without a record of outages is estimated from probe counts. A store is measured in requests.",
     "Downtime": "The outages of the last 30 days, without planned work.",
     "Allowed": "The downtime that the objective allows in 30 days.",
-    "Budget left": "The part of the budget of 30 days that is left.",
+    "Budget left": "The part of the budget for availability that is left in its window.",
 }
 _TILES = [p.single_stat(title, description, *_STATS[title]) for title, description in _DESCRIPTIONS.items()]
 _ATTEMPTS, _DURATIONS = "canary_probe_attempts_total", "canary_probe_duration_seconds"
@@ -41,18 +42,33 @@ def _uptime_by(source: str, window: str) -> str:
 
 
 BOARD = board(
-    "service", "Service", "One service against its objective, and where it fails.",
+    "service", "Service", "One service against its objectives, and where it fails.",
     _TILES[:4],
     _TILES[4:],
+    [budget_table(q.SERVICE).height(4)],
+    [
+        p.graph(
+            "Budget burn-down", "What was left of each budget at each moment. Below zero it is overspent.",
+            p.BURN_DOWN, {"availability": remaining_budget(q.SERVICE), "latency": lowest(LATENCY.left, q.SERVICE)},
+        ),
+        p.graph(
+            "Burn rate", "Rolling hour. At 1 a budget lasts exactly its window.",
+            p.BURN, {"availability": highest(AVAILABILITY.burn_rate, q.SERVICE), "latency": highest(LATENCY.burn_rate, q.SERVICE)},
+        ),
+    ],
     [
         p.graph(
             "Request rate", "Good and failed requests, as each source counts them. A source that has counted none has no line.",
             p.RATE, {source: q.service_rate(counter, q.VALID, by="service") for source, counter in _COUNTERS.items()},
         ),
         p.graph(
-            "Budget burn-down", "What was left of the budget of the 30 days before each moment. Below zero it is overspent.",
-            p.BURN_DOWN, {"budget left": remaining_budget(q.SERVICE)},
-        ),
+            "Request latency", "Successful real requests, estimated from histogram buckets. Servers may also count the checks' probes.",
+            p.SECONDS, {
+                "{{source}}, p99": q.request_latency(0.99, q.SERVICE),
+                "{{source}}, p50": q.request_latency(0.5, q.SERVICE),
+                "limit": lowest("cfa_service_slow_limit_seconds", q.SERVICE),
+            },
+        ).no_value("Only for real traffic with durations"),
     ],
     [
         p.graph("Probes that succeeded", "Rolling five minutes.", p.AVAILABILITY, {"success": recent_successes(q.SERVICE)}),
@@ -102,7 +118,7 @@ BOARD = board(
             for name, quantile in (("median", 0.5), ("p99", 0.99))
         ),
     ],
-    "Incidents and budget",
+    "Incidents and history",
     [
         p.value_table(
             "Open incidents", "The console has the cause and the evidence of each.",
@@ -118,14 +134,6 @@ BOARD = board(
             "Failed share by day", "The share of time that was down, or of a store's requests that failed. Today's bar covers 24 hours. A day without a dot is unknown.",
             p.FAILURE_RATIO, {"failed": f"1 - ({_DAY_UPTIME} or ({_DAY_REQUESTS} unless {_IN_TIME}))"},
         ).time_from("90d").interval("1d").draw_style(GraphDrawStyle.BARS).bar_max_width(4).fill_opacity(100).show_points(VisibilityMode.ALWAYS),
-    ],
-    "A store's budget",
-    [
-        p.graph(
-            "Burn rate", "At 1 the budget lasts exactly 30 days. At 14.4 an hour costs 2 % of it.",
-            p.BURN, {"1h": f"max({q.engine('cfa_service_burn_rate', q.SERVICE)}) unless {_IN_TIME}"},
-        ).no_value("Only for a store"),
-        p.single_stat("Budget gone", "When the budget is spent if failures go on as in the last hour.", *_STATS["Budget gone"]).height(7),
     ],
     variable="service",
 )  # fmt: skip

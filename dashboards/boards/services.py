@@ -5,22 +5,10 @@ from collections.abc import Callable
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
+from dashboards.boards.budgets import GONE, budget_gone, budget_table, remaining_budget
 
-_NO_FORECAST = -2
-"""The placeholder in "Budget gone" for a service that is measured in time. Only a store has a forecast."""
 _NO_PARTS = "No data. Either no tenants or routes are counted, or their figures have not arrived."
 """The tables are also empty while the alarm engine is down, so this must not read as good news."""
-
-
-def remaining_budget(*matchers: str) -> str:
-    """Return the share of each service's budget that is left in its worst region. It is negative if overspent."""
-
-    def worst(metric: str) -> str:
-        return f"min by (service) ({q.engine(metric, *matchers)})"
-
-    # Only a store, which has no verdict on its uptime, has its budget in requests.
-    of_store = f"{worst('cfa_service_full_budget_remaining_ratio')} unless {worst('cfa_service_uptime_verdict')}"
-    return f"({worst('cfa_service_downtime_budget_remaining_ratio')} or ({of_store}))"
 
 
 def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
@@ -43,9 +31,6 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
 
     store_budget = worst("cfa_service_full_budget_remaining_ratio")
     none = f"0 * {worst('cfa_service_state')} + {q.NONE}"
-    forecast_ms = f"1000 * {worst('cfa_service_full_budget_gone_timestamp_seconds')}"
-    # This is -1 ("not at this rate") while some budget is left, and 0 ("already") otherwise.
-    without_forecast = f"0 - ({q.if_observed(store_budget, on='service')} > bool 0)"
     return {
         "State": (p.STATE, q.service_state(*matchers)),
         "Since": (p.MOMENT, f"1000 * {worst('cfa_service_state_since_timestamp_seconds', aggregation='max')}"),
@@ -55,10 +40,7 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
         "Allowed": (p.DOWNTIME, or_store(f"round({worst('cfa_service_downtime_allowed_seconds')})", none)),
         "Budget left": (p.BUDGET, q.budget_left(remaining_budget(*matchers))),
         "Last 24 hours": (p.AVAILABILITY, q.if_observed(uptime("1d"), on="service")),
-        "Budget gone": (
-            p.Scale("dateTimeFromNow", colors={0: "red", 1: "orange"}, words={0: "already", q.NONE: "not at this rate", _NO_FORECAST: "–"}),
-            f"0 * {in_time} + {_NO_FORECAST} or {forecast_ms} or {without_forecast}",
-        ),
+        "Budget gone": (GONE, budget_gone(*matchers)),
         # This is 1 if the uptime is estimated, 0 for any other uptime, and NONE for a store.
         "Based on": (
             p.Scale(words={0: "time", 1: "estimated time", q.NONE: "requests"}),
@@ -69,7 +51,7 @@ def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
 
 def recent_successes(*matchers: str) -> str:
     """Return the share of each service's probes, or else requests, that succeeded in the last five minutes."""
-    ratio = q.engine("cfa_service_availability_ratio", *matchers, 'window="5m"')
+    ratio = q.engine("cfa_service_attempts_good_ratio", *matchers, 'window="5m"')
     return q.if_observed(f"min by (service) ({ratio})", on="service")
 
 
@@ -124,10 +106,11 @@ BOARD = board(
     ],
     [
         p.value_table(
-            "Services, worst first", "The last 30 days. A store is measured in requests, and has a forecast. Click a name for details.",
+            "Services, worst first", "Uptime and downtime of 30 days, and the budget for availability in its own window. A store is measured in requests. Click a name for details.",
             ("service",), _COLUMNS, ("-State", "Budget left", "Service"),
         ).height(8),
     ],
+    [budget_table(narrow=q.in_groups)],
     [
         p.graph(
             "Probes that succeeded", "Rolling five minutes, for the ten services with the worst state in this time range.",
@@ -137,6 +120,10 @@ BOARD = board(
             "Probe latency, p99", "Good answers to canaries, for the same ten services.",
             p.SECONDS, {"{{service}}": f"histogram_quantile(0.99, {_DURATIONS})"},
         ).no_value("No data. Does Prometheus have the collector's token?"),
+        p.graph(
+            "Request latency, p99", "Successful real requests of the same ten services, by the slower of servers and clients.",
+            p.SECONDS, {"{{service}}": f"max by (service) ({q.request_latency(0.99)}) and on (service) {_WORST}"},
+        ).no_value("Only for real traffic with durations"),
     ],
     [p.timeline("State over time", "The same ten services.", p.STATE, f"{q.service_state()} and on (service) {_WORST}", "{{service}}").height(6)],
     *worst_parts(lambda metric: q.in_groups(q.engine(metric))),

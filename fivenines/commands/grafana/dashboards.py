@@ -9,8 +9,10 @@ from dashboards.prometheus import PROMETHEUS_URL
 from fivenines.commands.shared.options import FINDING, ConfigOption, fail, load_config_or_exit, load_effective_config
 from fivenines.commands.shared.output import exit_on
 from fivenines.commands.shared.writing import writing_to
+from fivenines.config import Config
 from fivenines.config.origin import Purpose
-lazy from dashboards.build import GENERATED
+lazy from dashboards.boards.board import Json
+lazy from dashboards.build import BOARDS, GENERATED, SERVICE_BOARDS
 lazy from dashboards.build import build as build_boards
 lazy from dashboards.check import check as check_boards
 lazy from dashboards.grafana import GrafanaError
@@ -43,7 +45,7 @@ def build(
     needs_provisioning = out.resolve() != GENERATED.resolve()
     settings = load_effective_config(config) if needs_provisioning else None
     with writing_to("dashboards build", out, "provisioning"):
-        paths = build_boards(out)
+        paths = build_boards(out, BOARDS if settings is None else _boards_for(settings))
         if settings is not None:
             paths += write_provisioning(settings, out, prometheus)
     for path in paths:
@@ -70,5 +72,12 @@ def push(config: ConfigOption = None) -> None:
 
     Example: fivenines dashboards push --config fivenines.yaml
     """
+    settings = load_config_or_exit(config, purpose=Purpose(("grafana",)))
     with exit_on(GrafanaError, prefix="fivenines dashboards push"):
-        push_boards(load_config_or_exit(config, purpose=Purpose(("grafana",))).grafana, on_pushed=typer.echo)
+        push_boards(settings.grafana, on_pushed=typer.echo, boards=_boards_for(settings))
+
+
+def _boards_for(config: Config) -> dict[str, Json]:
+    """Return the dashboards for an installation. That of the bundled store would be empty without it."""
+    scrapes_store = any(server.role in ("router", "node") for server in config.collector.scrape)
+    return BOARDS if config.is_demo or scrapes_store else SERVICE_BOARDS

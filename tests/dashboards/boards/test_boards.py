@@ -60,10 +60,12 @@ def test_an_empty_table_of_tenants_says_why_and_an_empty_cell_has_a_dash(name: s
 
 
 @pytest.mark.parametrize("name", ["services", "service", "region-now"])
-def test_a_graph_of_the_probes_latency_says_so(name: str) -> None:
-    titles = [one["title"] for one in BOARDS[name]["panels"] if "latency" in one["title"].lower()]
-    assert titles
-    assert all(title.startswith("Probe latency") for title in titles)
+def test_a_graph_of_latency_says_whether_it_is_of_probes_or_of_real_requests(name: str) -> None:
+    graphs = [one for one in BOARDS[name]["panels"] if "latency" in one["title"].lower()]
+    assert graphs
+    for graph in graphs:
+        is_of_requests = "service_request_duration_seconds" in graph["targets"][0]["expr"]
+        assert graph["title"].startswith("Request latency" if is_of_requests else "Probe latency")
 
 
 @pytest.mark.parametrize("name", ["services", "service"])

@@ -36,9 +36,12 @@ def samples() -> dict[str, dict[int, float]]:
     for service in (*GROUPS, *CROWD):
         labels = f'{active},service="{service}"'
         gauges[f"cfa_service_state{{{labels}}}"] = q.OK if service in GROUPS else q.FAILING
-        gauges[f'cfa_service_availability_ratio{{{labels},window="5m"}}'] = 1
+        gauges[f'cfa_service_attempts_good_ratio{{{labels},window="5m"}}'] = 1
         gauges[f'cfa_service_incident_start_timestamp_seconds{{{labels},incident="i",severity="page"}}'] = NOW
         gauges[f'cfa_worst_part_uptime_ratio{{{labels},part="acme"}}'] = 1
+        gauges[f'cfa_service_budget_window_info{{{labels},window="30d"}}'] = 1
+        gauges[f"cfa_service_objective_ratio{{{labels}}}"] = 0.999
+        gauges[f'cfa_service_deployment_timestamp_seconds{{{labels},version="2"}}'] = NOW
         gauges[f"cfa_service_parts_missed{{{labels}}}"] = 0
     series = {name: dict.fromkeys(TIMES, value) for name, value in gauges.items()}
     with_groups = [at for at in TIMES if at > BEFORE_GROUPS]

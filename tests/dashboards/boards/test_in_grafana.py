@@ -28,12 +28,20 @@ GAUGES = {
         "service_uptime_verdict": 2,
         "service_downtime_seconds": 3240,
         "service_downtime_allowed_seconds": 2592,
-        "service_downtime_budget_remaining_ratio": -0.25,
-        "service_full_budget_remaining_ratio": 0.9,
+        "service_attainment_ratio": 0.99875,
+        "service_error_budget_remaining_ratio": -0.25,
+        "service_burn_rate": 900,
+        "service_latency_objective_ratio": 0.99,
+        "service_latency_attainment_ratio": 0.996,
+        "service_latency_budget_remaining_ratio": 0.6,
+        "service_latency_burn_rate": 20,
+        "service_latency_budget_gone_timestamp_seconds": NOW + 7200,
         "service_parts_missed": 1,
         "service_parts_timestamp_seconds": NOW - 120,
     },
     'service="shop",window="30d"': {"service_uptime_ratio": 0.99875},
+    'service="shop",window="month"': {"service_budget_window_info": 1},
+    'service="007",window="7d"': {"service_budget_window_info": 1},
     'service="shop",window="1d"': {"service_uptime_ratio": 0.9625},
     'service="shop",incident="i-1",severity="page"': {"service_incident_start_timestamp_seconds": NOW - 300},
     'service="shop",part="acme"': {
@@ -46,8 +54,8 @@ GAUGES = {
         "worst_part_downtime_seconds": 259_200,
         "worst_part_uptime_verdict": 2,
     },
-    'service="007"': {"service_state": q.UNKNOWN, "service_uptime_verdict": 1},
-    'service="store"': {"service_state": q.OK, "service_full_budget_remaining_ratio": 0.5},
+    'service="007"': {"service_state": q.UNKNOWN, "service_uptime_verdict": 1, "service_objective_ratio": 0.99},
+    'service="store"': {"service_state": q.OK, "service_full_budget_remaining_ratio": 0.5, "service_burn_rate": 0},
     'location="az1"': {"location_state": 0, "location_checks": 3},
     'location="az2"': {"location_state": 3, "location_checks": 0},
     'zone="az1",endpoint="shop",result="good"': {"matrix_attempts": 0},
@@ -126,13 +134,26 @@ def test_services_are_listed_worst_first_with_a_dash_for_what_is_unknown(shown: 
         "State": ["Failing", "No data", "OK"],
         "Since": ["5 minutes ago", "–", "–"],
         "Uptime": ["99.8750%", "–", "–"],
-        "Objective": ["99.9000%", "–", "–"],
+        "Objective": ["99.9000%", "99.0000%", "–"],
         "Downtime": ["00:54:00", "–", "–"],
         "Allowed": ["00:43:12", "–", "–"],
         "Budget left": ["overspent", "–", "50%"],
         "Last 24 hours": ["96.2500%", "–", "–"],
-        "Budget gone": ["–", "–", "not at this rate"],
+        "Budget gone": ["already", "–", "not at this rate"],
         "Based on": ["time", "time", "requests"],
+    }
+
+
+def test_each_objective_has_a_row_with_its_window(shown: dict[str, Texts]) -> None:
+    assert shown["services: Error budgets"] == {
+        "Service": ["shop", "007", "shop"],
+        "SLI": ["availability", "availability", "latency"],
+        "Window": ["month", "7d", "month"],
+        "Objective": ["99.9000%", "99.0000%", "99.0000%"],
+        "Attained": ["99.8750%", "–", "99.6000%"],
+        "Budget left": ["overspent", "–", "60%"],
+        "Burn rate": ["900.0 ×", "–", "20.0 ×"],
+        "Budget gone": ["already", "–", "in 2 hours"],
     }
 
 
@@ -167,7 +188,7 @@ def test_the_request_rate_adds_up_the_good_and_failed_requests_of_all_tenants(sh
 
 
 def test_the_burn_down_goes_below_zero_and_covers_a_store(url: str, shown: dict[str, Texts]) -> None:
-    assert shown["service: Budget burn-down"]["budget left"][-1] == "-25.00%"
+    assert shown["service: Budget burn-down"]["availability"][-1] == "-25.00%"
     assert Reader(url, NOW, "store").shown("service", "Budget burn-down") == [0.5]
 
 

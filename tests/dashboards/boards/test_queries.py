@@ -30,7 +30,7 @@ def samples() -> dict[str, dict[int, float]]:
                 gauges[f"cfa_service_uptime_verdict{{{labels}}}"] = 1
             if availability:
                 gauges[f'cfa_service_uptime_ratio{{{labels},window="30d"}}'] = availability
-                gauges[f"cfa_service_downtime_budget_remaining_ratio{{{labels}}}"] = budget
+                gauges[f"cfa_service_error_budget_remaining_ratio{{{labels}}}"] = budget
                 gauges[f"cfa_service_downtime_seconds{{{labels}}}"] = (1 - availability) * 30 * 86_400
         for source, uptime in (("checks", 1), ("clients", 0.9993)):
             gauges[f'cfa_service_source_uptime_ratio{{{engine},service="a.b",source="{source}",window="30d"}}'] = uptime
@@ -168,7 +168,7 @@ def test_the_first_page_is_drawn(url: str) -> None:
 
 def test_only_a_change_of_version_is_a_deployment(url: str) -> None:
     """The first scrape is none, nor is one more instance, nor a library with a version of its own."""
-    assert [at for at in TIMES if Reader(url, at).values(q.deployments())] == [TIMES[40]]
+    assert [at for at in TIMES if Reader(url, at).values(q.new_builds())] == [TIMES[40]]
 
 
 def test_freshness_is_the_oldest_that_any_zone_sees(url: str) -> None:

@@ -57,6 +57,14 @@ def test_the_demo_has_every_server_and_a_missing_token_is_named():
     assert not Path(".fivenines").exists()
 
 
+@pytest.mark.parametrize(("settings", "has_store"), [("{}", True), ("services: {shop: https://shop.example}", False)])
+def test_only_the_stores_users_get_its_dashboard(settings, has_store):
+    Path("fivenines.yaml").write_text(settings)
+    build()
+    assert (FOLDER.parent / "service.json").exists()
+    assert (FOLDER.parent / "store.json").exists() == has_store
+
+
 @pytest.mark.slow
 def test_an_edited_file_is_kept_and_named():
     build()
