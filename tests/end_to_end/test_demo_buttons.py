@@ -11,7 +11,7 @@ WORDS_OF_PAGES = {
     "zone": ("of probes in zone az1",),
     "tenant": ("tenant elm is down", "mostly HTTP 500", "Seen by servers and clients; checks see nothing"),
     "balancer": ("Seen by clients; servers and checks see nothing", "Where: balancer lb-2 has all the failures"),
-    "shop": ("HTTP 500 on step 1, POST /login", "Seen by: checks", "2.16"),
+    "shop": ("HTTP 500 on step 1, POST /login", "Seen by: checks", "demo-shop 2.15 was deployed"),
     "slow": ("slow", "500 ms"),
 }
 
@@ -29,4 +29,5 @@ def test_each_button_gives_one_page_that_names_the_source(up, tmp_path):
     assert "99.999" in demo_visitor.read("/")
     assert "elm" in demo_visitor.read("/reports/this-week")
     assert "A migration locked" in demo_visitor.read("/reports/last-week")
+    assert "2.14 was deployed" in demo_visitor.read("/reports/last-week")
     assert len(demo_visitor.sent(tmp_path, "PAGE")) == len(WORDS_OF_PAGES)

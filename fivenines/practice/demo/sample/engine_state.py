@@ -40,6 +40,7 @@ def write_sample_engine_state(config: Config) -> None:
         incidents=tuple((incident.timeline[-1].at, incident) for incident in incidents),
         outages=tuple(outage for each in records for outage in each.outages_of_checks()),
         failing_times=tuple(time for each in records for time in each.failing_times()),
+        deployments=tuple(deployment for outage in counts.outages for deployment in outage.deployments),
         snapshot=Snapshot(cursor=0, received_at=NEVER, judgement=_evaluator(config, counts).snapshot(), answered=b"[]"),
     )
     terms = TermsHistory((), config.cfa.inventory.renames).changes(config.cfa, counts.starts.start)

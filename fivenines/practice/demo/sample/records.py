@@ -146,6 +146,7 @@ class SampleRecords:
             services=(outage.service,),
             checks=affected.checks,
             affected=(affected,),
+            deployments=outage.deployments[-1:],
         )
 
     def _evidence(self) -> IncidentEvidence:

@@ -30,8 +30,9 @@ type StoreCall = Callable[[str, dict[str, Any]], Awaitable[bytes | None]]
 CUSTOMER_PATHS = ("/login", "/account", "/products", "/find")
 PRODUCTS = ("tea", "coffee", "cocoa")
 CUSTOMER = {"user": "canary", "password": "demo"}
-GOOD_VERSION = "2.15"
-FIRST_BAD_MINOR_VERSION = 16
+GOOD_VERSION = "2.13"
+FIRST_BAD_MINOR_VERSION = 15
+"""These go on from the deployments of the sample history."""
 DURATION_BOUNDS_SECONDS = (0.001, 0.01, 0.1, 0.5, 1.0)
 MAX_SESSIONS = 500
 """A new session overwrites the oldest, so the table does not grow."""

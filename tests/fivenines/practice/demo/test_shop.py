@@ -122,7 +122,7 @@ async def test_each_bad_deployment_is_a_new_version_that_is_rolled_back():
         for method in ("GET", "PUT", "GET", "DELETE", "PUT"):
             await server.request(method, ShopFault.DEPLOYMENT.path)
             versions += [sample.labels["version"] for sample in await samples_of(server, "shop_build_info")]
-    assert versions == ["2.15", "2.16", "2.16", "2.15", "2.17"]
+    assert versions == ["2.13", "2.15", "2.15", "2.13", "2.16"]
 
 
 @pytest.mark.parametrize(
