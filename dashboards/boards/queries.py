@@ -54,6 +54,16 @@ def engine(metric: str, *matchers: str) -> str:
     return f"({select(metric, *matchers)} and on (region, instance) {fresh('cfa_active')} == 1)"
 
 
+def lowest(metric: str, *matchers: str) -> str:
+    """Return each service's lowest value of a gauge of the alarm engine."""
+    return f"min by (service) ({engine(metric, *matchers)})"
+
+
+def highest(metric: str, *matchers: str) -> str:
+    """Return each service's highest value of a gauge of the alarm engine."""
+    return f"max by (service) ({engine(metric, *matchers)})"
+
+
 def rate(metric: str, *matchers: str, by: str = "") -> str:
     """Return a counter's events per second, summed by the labels in ``by``."""
     return f"sum by ({by}) (rate({select(metric, *matchers)}[$__rate_interval]))"

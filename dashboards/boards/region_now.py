@@ -3,7 +3,7 @@
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
-from dashboards.boards.budgets import remaining_budget
+from dashboards.boards.budgets import availability
 
 
 def _window(metric: str, kind: str, windows: str) -> str:
@@ -40,7 +40,7 @@ BOARD = board(
         ),
         p.single_stat(
             "Budget left", "The error budget for availability, of the service that has least left.",
-            p.BUDGET, q.budget_left(f"min({remaining_budget()})"),
+            p.BUDGET, q.budget_left(f"min({availability().left})"),
         ),
         p.single_stat(
             "Cells seen", "The share of the matrix with a result in the last minute.",

@@ -5,21 +5,22 @@ from grafana_foundation_sdk.models.common import GraphDrawStyle, VisibilityMode
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
-from dashboards.boards.budgets import AVAILABILITY, LATENCY, budget_table, highest, lowest, remaining_budget
+from dashboards.boards.budgets import availability, budget_table, latency
 from dashboards.boards.services import recent_successes, service_stats, worst_parts
 from fivenines_core.model.formatting import WHAT_IT_SEES
 
+_ACCOUNTS = {"availability": availability(q.SERVICE), "latency": latency(q.SERVICE)}
 _STATS = service_stats(q.SERVICE)
 _QUERIES = {title: query for title, (_scale, query) in _STATS.items()}
 _DESCRIPTIONS = {
     "State": "The state that the console shows.",
     "Since": "When this state began.",
-    "Uptime": "1 − downtime ÷ watched time over 30 days, rounded down. For a store, the requests that succeeded.",
+    "Uptime": "1 − downtime ÷ watched time in the service's window, rounded down. For a store, the requests that succeeded.",
     "Objective": "The promised uptime.",
     "Based on": "Time without a record of outages is estimated from probe counts. A store is measured in requests.",
-    "Downtime": "The outages of the last 30 days, without planned work.",
-    "Allowed": "The downtime that the objective allows in 30 days.",
-    "Budget left": "The part of the budget for availability that is left in its window.",
+    "Downtime": "The outages in the window, without planned work.",
+    "Allowed": "The downtime that the objective allows in the window.",
+    "Budget left": "The part of the budget for availability that is left.",
 }
 _TILES = [p.single_stat(title, description, *_STATS[title]) for title, description in _DESCRIPTIONS.items()]
 _ATTEMPTS, _DURATIONS = "canary_probe_attempts_total", "canary_probe_duration_seconds"
@@ -49,11 +50,11 @@ BOARD = board(
     [
         p.graph(
             "Budget burn-down", "What was left of each budget at each moment. Below zero it is overspent.",
-            p.BURN_DOWN, {"availability": remaining_budget(q.SERVICE), "latency": lowest(LATENCY.left, q.SERVICE)},
+            p.BURN_DOWN, {name: account.left for name, account in _ACCOUNTS.items()},
         ),
         p.graph(
             "Burn rate", "Rolling hour. At 1 a budget lasts exactly its window.",
-            p.BURN, {"availability": highest(AVAILABILITY.burn_rate, q.SERVICE), "latency": highest(LATENCY.burn_rate, q.SERVICE)},
+            p.BURN, {name: account.burn_rate for name, account in _ACCOUNTS.items()},
         ),
     ],
     [
@@ -66,7 +67,7 @@ BOARD = board(
             p.SECONDS, {
                 "{{source}}, p99": q.request_latency(0.99, q.SERVICE),
                 "{{source}}, p50": q.request_latency(0.5, q.SERVICE),
-                "limit": lowest("cfa_service_slow_limit_seconds", q.SERVICE),
+                "limit": q.lowest("cfa_service_slow_limit_seconds", q.SERVICE),
             },
         ).no_value("Only for real traffic with durations"),
     ],
@@ -127,8 +128,8 @@ BOARD = board(
     ],
     [
         p.graph(
-            "Uptime over time", "Rolling 24 hours and 30 days. Below the objective, the budget is spent too fast.",
-            p.AVAILABILITY, {"24 hours": _QUERIES["Last 24 hours"], "30 days": _QUERIES["Uptime"], "objective": _QUERIES["Objective"]},
+            "Uptime over time", "Rolling 24 hours, and the service's window. Below the objective, the budget is spent too fast.",
+            p.AVAILABILITY, {"24 hours": _QUERIES["Last 24 hours"], "window": _QUERIES["Uptime"], "objective": _QUERIES["Objective"]},
         ),
         p.graph(
             "Failed share by day", "The share of time that was down, or of a store's requests that failed. Today's bar covers 24 hours. A day without a dot is unknown.",

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
-from dashboards.boards.budgets import GONE, budget_gone, budget_table, remaining_budget
+from dashboards.boards.budgets import GONE, availability, budget_table
 
 _NO_PARTS = "No data. Either no tenants or routes are counted, or their figures have not arrived."
 """The tables are also empty while the alarm engine is down, so this must not read as good news."""
@@ -13,38 +13,27 @@ _NO_PARTS = "No data. Either no tenants or routes are counted, or their figures 
 
 def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
     """Return the scale and query of each main service statistic, by heading. Across regions the worst value is used."""
-
-    def worst(metric: str, *more: str, aggregation: str = "min") -> str:
-        return f"{aggregation} by (service) ({q.engine(metric, *matchers, *more)})"
-
+    account = availability(*matchers)
     # This has a value only for services that are measured in time, and none for a store, which is measured in requests.
     # Below, "0 * X + N" is PromQL for the constant N wherever X has a value.
-    in_time = worst("cfa_service_uptime_verdict")
-
-    def or_store(figure: str, of_store: str) -> str:
-        """Fall back for services that have no uptime, but not for one whose uptime is unknown."""
-        return f"({figure} or ({of_store} unless {in_time}))"
-
-    def uptime(window: str) -> str:
-        matcher = f'window="{window}"'
-        return or_store(worst("cfa_service_uptime_ratio", matcher), worst("cfa_service_availability_ratio", matcher))
-
-    store_budget = worst("cfa_service_full_budget_remaining_ratio")
-    none = f"0 * {worst('cfa_service_state')} + {q.NONE}"
+    in_time = q.lowest("cfa_service_uptime_verdict", *matchers)
+    none_for_store = f"(0 * {q.lowest('cfa_service_state', *matchers)} + {q.NONE} unless {in_time})"
+    store_budget = q.lowest("cfa_service_full_budget_remaining_ratio", *matchers)
+    last_day = q.lowest("cfa_service_availability_ratio", *matchers, 'window="1d"')
     return {
         "State": (p.STATE, q.service_state(*matchers)),
-        "Since": (p.MOMENT, f"1000 * {worst('cfa_service_state_since_timestamp_seconds', aggregation='max')}"),
-        "Uptime": (p.AVAILABILITY, uptime("30d")),
-        "Objective": (p.AVAILABILITY, worst("cfa_service_objective_ratio", aggregation="max")),
-        "Downtime": (p.DOWNTIME, or_store(f"round({worst('cfa_service_downtime_seconds', aggregation='max')})", none)),
-        "Allowed": (p.DOWNTIME, or_store(f"round({worst('cfa_service_downtime_allowed_seconds')})", none)),
-        "Budget left": (p.BUDGET, q.budget_left(remaining_budget(*matchers))),
-        "Last 24 hours": (p.AVAILABILITY, q.if_observed(uptime("1d"), on="service")),
-        "Budget gone": (GONE, budget_gone(*matchers)),
+        "Since": (p.MOMENT, f"1000 * {q.highest('cfa_service_state_since_timestamp_seconds', *matchers)}"),
+        "Uptime": (p.AVAILABILITY, account.attainment),
+        "Objective": (p.AVAILABILITY, account.objective),
+        "Downtime": (p.DOWNTIME, f"round({q.highest('cfa_service_downtime_seconds', *matchers)}) or {none_for_store}"),
+        "Allowed": (p.DOWNTIME, f"round({q.lowest('cfa_service_downtime_allowed_seconds', *matchers)}) or {none_for_store}"),
+        "Budget left": (p.BUDGET, q.budget_left(account.left)),
+        "Last 24 hours": (p.AVAILABILITY, q.if_observed(last_day, on="service")),
+        "Budget gone": (GONE, account.forecast),
         # This is 1 if the uptime is estimated, 0 for any other uptime, and NONE for a store.
         "Based on": (
             p.Scale(words={0: "time", 1: "estimated time", q.NONE: "requests"}),
-            f"{worst('cfa_service_uptime_estimated')} or 0 * {in_time} or 0 * {store_budget} + {q.NONE}",
+            f"{q.lowest('cfa_service_uptime_estimated', *matchers)} or 0 * {in_time} or 0 * {store_budget} + {q.NONE}",
         ),
     }  # fmt: skip
 
@@ -106,7 +95,7 @@ BOARD = board(
     ],
     [
         p.value_table(
-            "Services, worst first", "Uptime and downtime of 30 days, and the budget for availability in its own window. A store is measured in requests. Click a name for details.",
+            "Services, worst first", "Availability in each service's window, which the table below names. A store is measured in requests. Click a name for details.",
             ("service",), _COLUMNS, ("-State", "Budget left", "Service"),
         ).height(8),
     ],

@@ -22,7 +22,7 @@ Texts = dict[str, list[str]]
 
 _WORST_PARTS = ["Service", "Part", "Uptime", "Downtime", "Verdict"]
 _MISSED_PARTS = ["Service", "Missed", "As of"]
-_BUDGETS = ["Service", "SLI", "Window", "Objective", "Attained", "Budget left", "Burn rate", "Budget gone"]
+_BUDGETS = ["Service", "SLI", "Window", "Objective", "Reached", "Budget left", "Burn rate", "Budget gone"]
 HEADINGS = {
     "services: Error budgets": _BUDGETS,
     "service: Error budgets": _BUDGETS,

@@ -31,6 +31,8 @@ MAY_BE_ABSENT = {
     "cfa_second_route_notices_total",
     "cfa_service_budget_gone_timestamp_seconds",
     "cfa_service_full_budget_gone_timestamp_seconds",
+    "cfa_service_deployment_timestamp_seconds",
+    "cfa_service_latency_budget_gone_timestamp_seconds",
     "cfa_service_uptime_estimated",
     "cfa_service_pending_seconds",
     "server_request_duration_seconds_bucket",
@@ -39,7 +41,12 @@ MAY_BE_ABSENT = {
 """Metrics that need not have a sample in this run. Their queries have a fallback, which would hide a misspelt name of any other."""
 ACROSS_REGIONS = "canary-fleet: Freshness across regions"
 OF_PARTS = ("Worst tenants and routes", "Tenants and routes that missed")
-OF_REAL_TRAFFIC = {f"service: {title}" for title in ("Checks", "Servers", "Clients", "Uptime by source", *OF_PARTS)}
+OF_REAL_TRAFFIC = {
+    f"service: {title}" for title in ("Checks", "Servers", "Clients", "Uptime by source", "Request latency", *OF_PARTS)
+}
+OF_LATENCY_OBJECTIVE = {"service: Budget burn-down", "service: Burn rate"}
+"""Their second line is empty for a service without one."""
+OF_SERVICES_DEPLOYMENTS = {f"{board}: Deployments" for board in ("services", "service", "three-vantages", "alarms")}
 OF_LOCATIONS = {
     f"canary-fleet: Locations{rest}"
     for rest in (" reporting", " with a problem", " silent", ", worst first", " over time")
@@ -108,11 +115,11 @@ async def test_the_generated_files_fill_every_panel_that_applies_to_three_servic
             assert new["three-vantages: By table or route"]["Servers"] == ["–"]
 
             shop.status = 500
-            of_stores = {ACROSS_REGIONS, "service: Burn rate"}
-            of_parts = {f"services: {title}" for title in OF_PARTS}
+            of_stores = {ACROSS_REGIONS}
+            of_parts = {f"services: {title}" for title in (*OF_PARTS, "Request latency, p99")}
             only_line_of_checks = {"service: Request rate"}
             of_groups = {"services: $group", "alarms: $group"}
-            unused = of_stores | of_parts | of_groups | only_line_of_checks | OF_REAL_TRAFFIC
+            unused = of_stores | of_parts | of_groups | only_line_of_checks | OF_REAL_TRAFFIC | OF_LATENCY_OBJECTIVE
             await until(url, empty_panels, unused, "shop")
 
             healthy.status = 500
@@ -137,8 +144,11 @@ async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_
         assert fault.returncode == 0, fault.stderr
         try:
             await until(url, lambda now: now.shown("service", "State"), [q.FAILING])
-            await until(url, lambda now: set(now.without_data(began)), {ACROSS_REGIONS} | OF_REAL_TRAFFIC)
-            await until(url, lambda now: set(now.without_data(began)) & OF_REAL_TRAFFIC, set(), "demo-shop")
+            of_shop = OF_REAL_TRAFFIC | OF_LATENCY_OBJECTIVE
+            await until(
+                url, lambda now: set(now.without_data(began)), {ACROSS_REGIONS} | of_shop | OF_SERVICES_DEPLOYMENTS
+            )
+            await until(url, lambda now: set(now.without_data(began)) & of_shop, set(), "demo-shop")
             of_the_shop = {"services: OK", "services: Services, worst first", "services: State over time"}
             assert Reader(url, time.time()).green() <= of_the_shop  # it retries, and stays healthy
             await until(url, lambda now: now.shown("store", "Versions running"), [2])

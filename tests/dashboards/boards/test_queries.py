@@ -24,13 +24,15 @@ def samples() -> dict[str, dict[int, float]]:
         for name, (availability, budget) in SERVICES.items():
             labels = f'{engine},service="{name}"'
             gauges[f"cfa_service_state{{{labels}}}"] = q.OK if active else q.UNKNOWN
-            gauges[f'cfa_service_availability_ratio{{{labels},window="30d"}}'] = 0.5
+            gauges[f'cfa_service_attempts_good_ratio{{{labels},window="30d"}}'] = 0.5
             gauges[f"cfa_service_full_budget_remaining_ratio{{{labels}}}"] = -40
-            if name != "store":
+            if name == "store":
+                gauges[f"cfa_service_attainment_ratio{{{labels}}}"] = 0.5
+            else:
                 gauges[f"cfa_service_uptime_verdict{{{labels}}}"] = 1
             if availability:
-                gauges[f'cfa_service_uptime_ratio{{{labels},window="30d"}}'] = availability
-                gauges[f"cfa_service_error_budget_remaining_ratio{{{labels}}}"] = budget
+                gauges[f"cfa_service_attainment_ratio{{{labels}}}"] = availability
+                gauges[f"cfa_service_downtime_budget_remaining_ratio{{{labels}}}"] = budget
                 gauges[f"cfa_service_downtime_seconds{{{labels}}}"] = (1 - availability) * 30 * 86_400
         for source, uptime in (("checks", 1), ("clients", 0.9993)):
             gauges[f'cfa_service_source_uptime_ratio{{{engine},service="a.b",source="{source}",window="30d"}}'] = uptime
