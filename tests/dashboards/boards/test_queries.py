@@ -53,6 +53,9 @@ def samples() -> dict[str, dict[int, float]]:
             buckets[f'canary_probe_duration_seconds_bucket{{{labels},le="{bound}"}}'] = {
                 at: count * i for i, at in enumerate(TIMES)
             }
+    for bound, count in (("0.2", 0), ("0.3", 100), ("+Inf", 100)):
+        labels = f'region="eu",service="a-b",source="servers",le="{bound}"'
+        buckets[f"service_request_duration_seconds_bucket{{{labels}}}"] = {at: count * i for i, at in enumerate(TIMES)}
     series = buckets | {name: dict.fromkeys(TIMES, value) for name, value in gauges.items()}
     for metric, table, operation, bad in (
         ("canary_probe_attempts", "a.b", "check", 10),
@@ -155,6 +158,12 @@ def test_locations_come_from_the_active_engine_and_the_collector(url: str) -> No
     assert reader.shown("service", "Probe latency by location, median") == pytest.approx([0.005, 0.055])
     assert Reader(url, NOW, "a.b").shown("service", "Probe latency by location, median") == []
     assert Reader(url, NOW + 120).shown("canary-fleet", "Locations reporting") == []
+
+
+def test_the_latency_of_real_requests_is_apart_from_that_of_probes(url: str) -> None:
+    assert Reader(url, NOW, "a-b").shown("service", "Request latency") == pytest.approx([0.299])
+    assert Reader(url, NOW, "a.b").shown("service", "Request latency") == []
+    assert Reader(url, NOW).shown("services", "Request latency, p99") == pytest.approx([0.299])
 
 
 def test_zones_are_the_locations_if_no_server_names_one(url: str) -> None:
