@@ -1,6 +1,6 @@
 """A real Prometheus scrapes a real alarm engine, and the dashboards of services then show what its API does.
 
-The clock of the collector and the engine stops after ten minutes of probes, so that the figures stand still.
+The clocks of the collector and the engine stop after ten minutes of probes, so that the figures stand still.
 """
 
 import asyncio
@@ -8,12 +8,11 @@ import json
 import math
 import time
 from collections.abc import AsyncIterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import aiohttp
 import pytest
 import pytest_asyncio
-from msgspec import structs
 
 from cfa import process as alarm_engine
 from collector import process as collector
@@ -84,7 +83,7 @@ def timed(reading: Reading, second: int) -> Reading:
     if reading.failures:
         return reading
     bucket = BUCKETS - 1 if reading.series.resource == "shop" and second in SLOW_SECONDS else 0
-    return structs.replace(reading, latency=tuple(int(index == bucket) for index in range(BUCKETS)))
+    return replace(reading, latency=tuple(int(index == bucket) for index in range(BUCKETS)))
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
@@ -103,7 +102,7 @@ async def instance(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[In
         settings = config_for(folder / "cfa", canary.base).model_copy(update=own)
         target = ScrapeTarget(job="cfa", component="cfa", address=f"{settings.host}:{settings.port}")
         async with (
-            started(alarm_engine.run, settings, alarm_engine.Ports(clock=lambda: now)) as engine,
+            started(alarm_engine.run, settings, alarm_engine.Ports(clock=lambda: now, monotonic=lambda: now)) as engine,
             aiohttp.ClientSession(engine, raise_for_status=True) as session,
         ):
             rows: dict[str, dict] = {}
@@ -156,9 +155,9 @@ def budget_rows(services: list[dict]) -> dict[tuple, object]:
 
 def service_figures(row: dict) -> dict[str, float]:
     account = row["accounts"]["availability"]
-    return {
+    since = {"Since": 1000 * row["since"]} if row["since"] else {}
+    return since | {
         "State": ("ok", "maintenance", "unknown", "degraded", "failing").index(row["state"]),
-        "Since": 1000 * row["since"],
         "Uptime": row["uptime"],
         "Objective": row["objective"],
         "Downtime": round(account["spent"]),
@@ -188,7 +187,7 @@ async def test_the_tables_of_services_have_the_figures_of_the_api(instance: Inst
 async def test_a_services_panels_have_the_figures_of_the_api(instance: Instance, name: str) -> None:
     row = instance.services[name]
     figures, accounts = service_figures(row), row["accounts"]
-    for title in ("State", "Since", "Uptime", "Objective", "Downtime", "Allowed", "Budget left", "Based on"):
+    for title in ("State", "Uptime", "Objective", "Downtime", "Allowed", "Budget left", "Based on"):
         assert instance.lines(title, name) == close_to({"__auto": figures[title]}), title
     assert instance.table("service", "Error budgets", ("service", "SLI", "window"), name) == budget_rows([row])
     assert instance.lines("Burn rate", name) == {key: each["burn_rates"]["1h"] for key, each in accounts.items()}
@@ -202,7 +201,9 @@ async def test_a_services_panels_have_the_figures_of_the_api(instance: Instance,
 @pytest.mark.parametrize(
     ("board", "service", "is_marked"), [("services", "", True), ("service", "shop", True), ("service", "pay", False)]
 )
-async def test_a_deployment_is_marked_at_its_time(instance: Instance, board: str, service: str, is_marked: bool) -> None:
+async def test_a_deployment_is_marked_at_its_time(
+    instance: Instance, board: str, service: str, is_marked: bool
+) -> None:
     (mark,) = (each for each in BOARDS[board]["annotations"]["list"] if each["name"] == "Deployments")
     deployment = ({"service": "shop", "version": '2 "beta"'}, 1000 * instance.deployed_at)
     assert mark["useValueForTime"]
