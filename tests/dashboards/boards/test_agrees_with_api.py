@@ -56,6 +56,7 @@ class Instance:
     prometheus: str
 
     def results(self, expression: str, service: str = "") -> list[tuple[dict[str, str], float]]:
+        """Return the labels and the present value of each series."""
         query = q.substitute_variables(expression, service=service)
         result = Reader(self.prometheus, time.time()).get("query", query=query)["result"]
         return [(series["metric"], float(series["value"][1])) for series in result]
