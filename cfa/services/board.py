@@ -19,6 +19,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.services.figures import ServiceFigures
 from cfa.services.open_incidents import incidents_by_service
 from cfa.services.row import accounts_of, service_row
+from cfa.services.slow_bounds import slow_bounds
 from cfa.services.state_rule import STATES, StateName
 from cfa.services.states import ServiceStates
 from cfa.services.window_counts import LONGEST, SHOWN_WINDOWS, counts_in_window, service_counts
@@ -54,7 +55,9 @@ def build_board(
     evaluator.requests.windows.advance(at)
     catalogue.update(evaluator)
     by_service = incidents_by_service(evaluator, catalogue, incidents)  # may add a service to the catalogue
-    board = ServiceBoard(evaluator, catalogue, by_service, at, calculator, durations=durations or Durations(), only=only)
+    board = ServiceBoard(
+        evaluator, catalogue, by_service, at, calculator, durations=durations or Durations(), only=only
+    )
     if only is None:
         _update_spent_budgets(catalogue, board)
         board.sort_worst_first(catalogue.budget_spent)
@@ -82,6 +85,7 @@ class ServiceBoard:
         self.only = only
         self.calculator = calculator
         self._durations = durations
+        self._slow_bounds = slow_bounds(evaluator, at)
         self._config = evaluator.config
         self._objective = evaluator.statistics.objective
         self._store_name = catalogue.store
@@ -115,6 +119,7 @@ class ServiceBoard:
             has_uptime=self.has_uptime(number),
             calculator=self.calculator,
             durations=self._durations,
+            slow_bounds=self._slow_bounds,
         )
 
     def accounts(self, number: int) -> Accounts:

@@ -8,6 +8,7 @@ from math import ceil, inf
 from cfa.budgets.availability import availability_account, span_of
 from cfa.budgets.durations import Durations
 from cfa.budgets.latency import latency_account, latency_of_period
+from cfa.services.slow_bounds import SlowBounds, with_bound
 from cfa.statistics.objective import burn_rate
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.timeline import Timeline, Uptime
@@ -36,6 +37,7 @@ class ServiceFigures:
     has_uptime: bool
     calculator: UptimeCalculator
     durations: Durations
+    slow_bounds: SlowBounds
 
     @property
     def objective(self) -> float:
@@ -72,7 +74,8 @@ class ServiceFigures:
             "availability": availability_account(self.calculator, self.timeline, self.objective, self.in_window)
         }
         if self._with_latency:
-            accounts["latency"] = latency_account(self.calculator, self.durations, self._with_latency)
+            latency = latency_account(self.calculator, self.durations, self._with_latency)
+            accounts["latency"] = with_bound(latency, self.name, self.slow_bounds)
         return accounts
 
     def least_left(self) -> float:

@@ -4,10 +4,12 @@ None of these doubts stops the counting.
 """
 
 from collections.abc import Mapping
+from copy import replace
 
 from collector.clients.otlp import DURATIONS, DataPoint, OtlpMetric, latency_buckets
 from collector.clients.streams import COUNT, StreamPoint
 from collector.ingest.submission import LastPoint
+from fivenines_core.wire.latency_limit import stand_in_bound
 from fivenines_core.wire.series import PUSHED_DOUBT_SECONDS, PUSHED_ROLE, ScrapeState
 
 FALLS_MIN = 3
@@ -25,6 +27,8 @@ class PushedDoubts:
     def __init__(self, slow_ms: Mapping[str, float]) -> None:
         self._slow_ms = slow_ms
         self._seen_at: dict[str, dict[str, float]] = {}
+        self._slow_bounds: dict[str, tuple[float, float]] = {}
+        """By source, the bound that stands in for its latency limit, and when it was last seen."""
         self._falls: dict[bytes, list[float]] = {}
 
     def check_buckets(self, source: str, metric: OtlpMetric, point: DataPoint, now: float) -> None:
@@ -36,6 +40,8 @@ class PushedDoubts:
         _, unit_ms = DURATIONS[metric.name]
         # A request counts as slow only above the first bucket bound at or beyond the limit, so that bound must be near.
         # With an SDK's default bounds and durations in seconds, it would be 5 s.
+        if bound_ms := stand_in_bound((bound * unit_ms for bound in point.bounds), limit_ms):
+            self._slow_bounds[source] = (bound_ms, now)
         has_bound = any(limit_ms <= round(bound * unit_ms, 6) <= 2 * limit_ms for bound in point.bounds)
         if not has_bound or not latency_buckets(metric, point, point.values):
             cause = (
@@ -71,12 +77,16 @@ class PushedDoubts:
         self._seen_at.setdefault(source, {})[doubt] = now
 
     def states(self, now: float) -> list[ScrapeState]:
-        """Return a state for each source that is in doubt, dated by the latest sign."""
-        states = []
+        """Return a state for each source that is in doubt or lacks a bound at its limit, dated by the latest sign."""
+        states = {}
         for source, seen_at in self._seen_at.items():
             if doubts := tuple(doubt for doubt, at in seen_at.items() if now - at < PUSHED_DOUBT_SECONDS):
-                latest = max(seen_at.values())
-                states.append(
-                    ScrapeState(target=source, zone="", role=PUSHED_ROLE, up=True, at=latest, warnings=doubts)
-                )
-        return states
+                states[source] = replace(_state(source, max(seen_at.values())), warnings=doubts)
+        for source, (bound_ms, at) in self._slow_bounds.items():
+            if now - at < PUSHED_DOUBT_SECONDS:
+                states[source] = replace(states.get(source) or _state(source, at), slow_bound_ms=bound_ms)
+        return list(states.values())
+
+
+def _state(source: str, at: float) -> ScrapeState:
+    return ScrapeState(target=source, zone="", role=PUSHED_ROLE, up=True, at=at)

@@ -8,7 +8,7 @@ from math import inf
 
 from collector.config.scrape import CountedRequests, ServiceCounters
 from fivenines_core.wire.counts import BUCKETS
-from fivenines_core.wire.latency_limit import latency_bounds
+from fivenines_core.wire.latency_limit import latency_bounds, stand_in_bound
 
 _UNITS_MS = {"s": 1000.0, "ms": 1.0, "us": 0.001, "ns": 0.000001}
 _UNIT_BY_NAME = {
@@ -35,6 +35,13 @@ def histogram_problem(counters: ServiceCounters, bounds: Collection[float]) -> s
     if counters.slow_ms and highest_ms < counters.slow_ms:
         return f"no request can count as slow; give {counters.duration} a bound at {counters.slow_ms:g} ms"
     return ""
+
+
+def slow_bound_ms(counters: ServiceCounters, bounds: Collection[float]) -> float | None:
+    """Return the bound that stands in for the service's latency limit, if the histogram has none that is equal."""
+    if not counters.slow_ms or not (unit := unit_ms(counters, bounds)):
+        return None
+    return stand_in_bound((bound * unit for bound in bounds), counters.slow_ms)
 
 
 def is_countable(cumulative: Mapping[float, int]) -> bool:

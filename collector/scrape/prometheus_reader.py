@@ -20,7 +20,7 @@ from collector.scrape import prometheus_query
 from collector.scrape.error_counter import ERRORS_LABEL, Unmatched, with_errors_label
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.falling_processes import FallingProcesses
-from collector.scrape.latency import NATIVE_HINT, histogram_problem
+from collector.scrape.latency import NATIVE_HINT, histogram_problem, slow_bound_ms
 from collector.scrape.lead_fields import VERSION
 from collector.scrape.metrics_page import START, bucket_sample_name, counter_names, parse_number
 from collector.scrape.observers import Observer, Observers
@@ -177,7 +177,8 @@ class PrometheusReader:
             detail = ", ".join(missing)
             return ScrapeResult(problem="no_such_label", detail=detail, commit=partial(commit, self._unmatched))
         increases = list(websockets.taken_off(progress.increases))
-        warning = self._check_histogram(buckets) if self._reads_buckets else ""
+        bounds = _bounds_of(buckets)
+        warning = histogram_problem(self._config, bounds) if self._reads_buckets else ""
         self._falling.update(tracks, counter_tracks(response.named(START)), progress)
         if progress.has_returned_series:
             self._series_returned_at = at
@@ -210,6 +211,7 @@ class PrometheusReader:
             problem=problem,
             detail=detail,
             warning=warning,
+            slow_bound_ms=slow_bound_ms(self._config, bounds),
             commit=partial(commit, unmatched),
             survey=partial(self._survey, countable, errors, websockets, at),
             growth=partial(self._growth, increases, builds, countable, is_undivided=is_undivided),
@@ -261,9 +263,6 @@ class PrometheusReader:
             samples.append((series.metric, failed_resets(value, ended_before=0.0, ended=ended)))
         changes = doubts_about_changes(self._series_returned_at, now, instance_names(self._falling.restarting))
         return survey(self._config, samples).with_doubts(changes)
-
-    def _check_histogram(self, buckets: Iterable[QuerySeries]) -> str:
-        return histogram_problem(self._config, {parse_number(series.metric.get("le", "inf")) for series in buckets})
 
     def _readings(
         self, increases: Iterable[Increase], builds: _Builds, correction: float, *, by_instance: bool
@@ -373,8 +372,10 @@ class SummedDurations:
         def commit() -> None:
             self._period_end = max(self._period_end, oldest_end) + WINDOW_SECONDS
 
-        bounds = {parse_number(series.metric.get("le", "inf")) for series in response.data.result}
-        return ScrapeResult(by_part=readings, warning=histogram_problem(self._config, bounds), commit=commit)
+        bounds = _bounds_of(response.data.result)
+        warning = histogram_problem(self._config, bounds)
+        bound_ms = slow_bound_ms(self._config, bounds)
+        return ScrapeResult(by_part=readings, warning=warning, slow_bound_ms=bound_ms, commit=commit)
 
 
 class PrometheusSurvey(ServiceReader):
@@ -434,6 +435,10 @@ def _clock_correction(newest_sample_at: float, now: float) -> float:
     """Return the seconds to add to Prometheus' times, so that a wrong clock cannot make failures too old to page."""
     age = now - newest_sample_at
     return 0.0 if 0 <= age <= LATE_SECONDS_MAX else age
+
+
+def _bounds_of(buckets: Iterable[QuerySeries]) -> set[float]:
+    return {parse_number(series.metric.get("le", "inf")) for series in buckets}
 
 
 def _native_histogram_problem(response: QueryResponse) -> str:

@@ -62,6 +62,7 @@ class ScrapeResult:
     is_refused: bool = False
     """True if the server has really refused the connection (:class:`~collector.scrape.fetching.ScrapeError`)."""
     warning: str = ""
+    slow_bound_ms: float | None = None
     commit: Callable[[], None] = lambda: None
     confirm: Callable[[Sequence[str]], ScrapeResult] | None = None
     survey: Callable[[], Survey] | None = None

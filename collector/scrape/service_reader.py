@@ -18,7 +18,7 @@ from collector.scrape import deltas
 from collector.scrape.checkpoint import Checkpoint, without_stored
 from collector.scrape.error_counter import Unmatched, has_errors_label
 from collector.scrape.exposition import NotMetricsError, ScrapedPage, labels_of
-from collector.scrape.latency import histogram_problem
+from collector.scrape.latency import histogram_problem, slow_bound_ms
 from collector.scrape.lead_fields import CLIENT, SERVER, VERSION, ZONE
 from collector.scrape.metrics_page import PageReader, bound_of, declared_type, without_bound
 from collector.scrape.observers import Observer
@@ -152,6 +152,7 @@ class ServiceReader:
             by_part=by_part,
             counted=(counted.since, counted.until),
             warning=checked.warning,
+            slow_bound_ms=checked.slow_bound_ms,
             commit=partial(self._commit, scrape, carryover),
             survey=partial(self.survey, scrape),
             growth=None if stored else partial(self._growth, scrape.snapshot, increases),
@@ -168,7 +169,10 @@ class ServiceReader:
         if of_total := self._samples_of_total(scrape.snapshot):
             if missing := self.missing_labels(of_total):
                 return ScrapeResult(problem="no_such_label", detail=", ".join(missing))
-            return ScrapeResult(warning=histogram_problem(self._config, set(map(bound_of, scrape.snapshot.buckets))))
+            bounds = set(map(bound_of, scrape.snapshot.buckets))
+            return ScrapeResult(
+                warning=histogram_problem(self._config, bounds), slow_bound_ms=slow_bound_ms(self._config, bounds)
+            )
         # If total counts only responses, it is absent for as long as every request ends in an error.
         has_only_errors = self._config.bad and any(scrape.snapshot.counters.values())
         if has_only_errors or self._page_reader.is_idle(scrape.text):

@@ -38,6 +38,7 @@ class TargetState:
         self._at = 0.0
         self.instances: Instances | None = None
         self._gauges: dict[str, float] = {}
+        self._slow_bound_ms: float | None = None
 
     @property
     def problems(self) -> list[str]:
@@ -66,6 +67,8 @@ class TargetState:
         self._at = at
         self.instances = result.instances
         self._gauges = dict(result.gauges)
+        if not result.problem:
+            self._slow_bound_ms = result.slow_bound_ms
 
     def survey_if_due(self, server: Server, result: ScrapeResult, now: float) -> Survey | None:
         """Judge the settings by a recorded scrape, and return the result. The time is monotonic."""
@@ -102,4 +105,5 @@ class TargetState:
             instances=self.instances,
             statuses=StatusCounts.summed([survey.statuses for survey in self.surveys]) if self.surveys else None,
             warnings=tuple(dict.fromkeys(warnings))[:DOUBTS_MAX],
+            slow_bound_ms=self._slow_bound_ms,
         )

@@ -1,16 +1,34 @@
-"""Draw how the error budget of a service or a part has burnt down over 30 days (pure)."""
+"""Draw how the error budget of a service or a part has burnt down day by day (pure)."""
 
 import math
 
 from dashboards.console import wording
 from dashboards.console.graphs import Graph, gap_bands
-from fivenines_core.model.formatting import downtime_left
+from fivenines_core.model.budget_window import DEFAULT_WINDOW, in_window
+from fivenines_core.model.formatting import downtime_left, plural
 from fivenines_core.model.step_graph import step_path, y_of
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_parts import PartWithOutages
 from fivenines_core.wire.api_services import ServiceDetail
 
-TICKS = ("30 days ago", "15 days ago", "now")
+
+def title(shown: ServiceDetail | PartWithOutages) -> str:
+    """Name the graph. The budget of a part always covers 30 days."""
+    window = shown.window if isinstance(shown, ServiceDetail) else DEFAULT_WINDOW
+    return f"Budget {in_window(window)}"
+
+
+def ticks(shown: ServiceDetail | PartWithOutages) -> tuple[str, ...]:
+    """Return the labels of the graph's start, middle and end."""
+    days = (shown.at - _start(shown)) / DAY_SECONDS
+    if days < 2:
+        return f"{wording.roughly(shown.at - _start(shown))} ago", "", "now"
+    return f"{days:.0f} days ago", f"{plural(round(days / 2), 'day')} ago", "now"
+
+
+def _start(shown: ServiceDetail | PartWithOutages) -> float:
+    account = shown.accounts.get("availability") if isinstance(shown, ServiceDetail) else None
+    return account.start if account else shown.at - len(shown.budget_spent_seconds) * DAY_SECONDS
 
 
 def build(shown: ServiceDetail | PartWithOutages) -> Graph | None:
@@ -34,9 +52,9 @@ def build(shown: ServiceDetail | PartWithOutages) -> Graph | None:
 
 def readings(shown: ServiceDetail | PartWithOutages, zone: str) -> list[str]:
     """Return a text for each day of the graph."""
-    start = shown.at - len(shown.budget_spent_seconds) * DAY_SECONDS
+    start = _start(shown)
     texts = []
     for day, spent in enumerate(shown.budget_spent_seconds, start=1):
         left = "no data" if spent is None else downtime_left(spent, shown.downtime_allowed_seconds or 0.0)
-        texts.append(f"{wording.minute(start + day * DAY_SECONDS, zone)}: {left}")
+        texts.append(f"{wording.minute(min(shown.at, start + day * DAY_SECONDS), zone)}: {left}")
     return texts

@@ -18,11 +18,14 @@ from dashboards.console.incident_traffic import (
     worst_parts,
 )
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
+from fivenines_core.model.budget_window import DEFAULT_WINDOW, in_window
+from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.deployment_wording import time_in_incident, who_said_so
 from fivenines_core.model.faults import fault_text, start_before_page
 from fivenines_core.model.formatting import budget_percent, plural
 from fivenines_core.model.gap_events import GapEvent
 from fivenines_core.model.grouping import group_by
+from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -242,7 +245,8 @@ def _standing_facts(incident: Incident, own: Sequence[Service]) -> list[Fact]:
     facts = [Fact("Failed", wording.failed_percent(traffic.share), f"{counts} within a day, outside outages")]
     if allowed := own[0].downtime_allowed_seconds:
         spent = budget_percent(traffic.share * DAY_SECONDS / allowed)
-        facts.append(Fact("Error budget used a day", spent, f"of {wording.duration(allowed)} in 30 days, at this rate"))
+        whole = f"of {wording.duration(allowed)} {in_window(own[0].window)}, at this rate"
+        facts.append(Fact("Error budget used a day", spent, whole))
     return facts
 
 
@@ -257,16 +261,18 @@ def _part_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fac
         return []
     service = services.get(worst.service) or Service(name=worst.service)
     of_service = next(each.downtime_seconds or 0.0 for each in incident.affected if each.service == worst.service)
+    of_part = service.downtime_allowed_seconds and allowed_seconds(service.objective, BUDGET_SECONDS)
     return [
-        _cost_fact(f"{worst.label} {worst.part}", worst.downtime_seconds, service),
-        _cost_fact(f"all of {service.label}", of_service, service),
+        # The budget of a tenant or route always covers 30 days.
+        _cost_fact(f"{worst.label} {worst.part}", worst.downtime_seconds, service, of_part, DEFAULT_WINDOW),
+        _cost_fact(f"all of {service.label}", of_service, service, service.downtime_allowed_seconds, service.window),
     ]
 
 
-def _cost_fact(whose: str, seconds: float, service: Service) -> Fact:
+def _cost_fact(whose: str, seconds: float, service: Service, allowed: float | None, window: str) -> Fact:
     details = []
-    if allowed := service.downtime_allowed_seconds:
-        details.append(f"{budget_percent(seconds / allowed)} of its {wording.duration(allowed)} in 30 days")
+    if allowed:
+        details.append(f"{budget_percent(seconds / allowed)} of its {wording.duration(allowed)} {in_window(window)}")
     if caveat := _caveat(service):
         details.append(caveat)
     return Fact(f"Downtime of {whose}", wording.duration(seconds) if seconds >= 1 else "under 1 s", ", ".join(details))
@@ -293,7 +299,7 @@ def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list
     caveat = f", {_caveat(service)}" if _caveat(service) else ""
     facts = [Fact("Downtime", wording.duration(seconds), whose + caveat)]
     if allowed := service.downtime_allowed_seconds:
-        whole = f"of {wording.duration(allowed)} in 30 days{caveat}"
+        whole = f"of {wording.duration(allowed)} {in_window(service.window)}{caveat}"
         facts.append(Fact("Error budget used", budget_percent(seconds / allowed), whole))
     return facts
 

@@ -4,7 +4,10 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, overload, wording
+from fivenines_core.model.account_wording import burn_text, outlook_text
+from fivenines_core.model.budget_window import DEFAULT_WINDOW, window_adjective
 from fivenines_core.model.formatting import budget_left, downtime_left, plural
+from fivenines_core.wire.api_accounts import Account
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, ServiceGroup, Services
@@ -177,10 +180,15 @@ def page_rule(service: Service) -> str:
 def period(service: Service, zone: str = "UTC") -> str:
     """Name the time that the service's figures cover. Of a database, only the first day is known: "since 26 Dec"."""
     if service.watched_seconds:
-        return wording.measured(service.watched_seconds)
+        return wording.measured(service.watched_seconds, service.window)
     if service.watched_since is not None:
         return f"since {wording.day(service.watched_since, zone)}"
     return "in 30 days" if service.source == "canaries" else "so far"
+
+
+def blips_period(service: Service, zone: str) -> str:
+    """Name the time that the count of blips covers, which is at most 30 days whatever the service's window is."""
+    return period(service, zone) if service.window == DEFAULT_WINDOW else "in the last 30 days"
 
 
 def cause(service: Service) -> str:
@@ -200,11 +208,19 @@ def budget(service: Service, now: float) -> str:
     if service.has_uptime:
         allowed = service.downtime_allowed_seconds or 0.0
         rest = downtime_left(service.downtime_seconds or 0.0, allowed)
-        return f"30-day budget of {wording.duration(allowed)}: {rest}"
+        return f"{window_adjective(service.window).capitalize()} budget of {wording.duration(allowed)}: {rest}"
     text = f"Budget: {budget_left(left)}"
     if service.budget_ends_at is None:
         return text
     return f"{text}, gone in {wording.roughly(service.budget_ends_at - now)} at the last hour's rate"
+
+
+def burning(account: Account | None, now: float) -> str:
+    """Return ``Burn rate 14× in the last hour; gone in 2 days``, or "" if neither is worth a line."""
+    if account is None:
+        return ""
+    rate = f"burn rate {burn_text(account)} in the last hour" if account.burn_rate else ""
+    return wording.capital("; ".join(filter(None, (rate, outlook_text(account, now)))))
 
 
 def brief_budget(service: Service) -> str:

@@ -86,9 +86,11 @@ class OperatorPages:
         state = _choice_param(request, "state", overview.STATES)
         offset = offset_param(request)
         team, group = await self._team_and_group(request)
-        is_first_screen = not (search or state or team or group or "offset" in request.query)
+        by_budget = request.query.get("order") == "budget"
+        is_first_screen = not (search or state or team or group or by_budget or "offset" in request.query)
+        order = "budget" if by_budget else "group"
         query = _encode_query(
-            q=search, state=state, team=team, group=group, order="group", offset=offset, limit=SERVICES_PAGE_SIZE
+            q=search, state=state, team=team, group=group, order=order, offset=offset, limit=SERVICES_PAGE_SIZE
         )
         problem = None
         try:
@@ -114,12 +116,17 @@ class OperatorPages:
             asyncio.gather(*(self._by_location(name) for name in detailed_names)),
             self._fleet(is_reachable=not problem),
         )
+        if by_budget:  # headings of groups would break up that order
+            sections = [service_list.Section("", response.services, names_groups=True)]
+        else:
+            sections = service_list.sections(response, with_every_group=not (search or state or offset))
         values = {
             "found": response,
+            "by_budget": by_budget,
             "now": response.at,
             "problem": problem,
             "is_table": is_table,
-            "sections": service_list.sections(response, with_every_group=not (search or state or offset)),
+            "sections": sections,
             "fleet": fleet,
             "figures": dict(zip(detailed_names, by_location, strict=True)),
             "offset": offset,

@@ -46,7 +46,14 @@ from dashboards.console.extension import Extension
 from dashboards.console.local_times import field_text
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
-from fivenines_core.model import customer_wording, gap_wording, unknown_events, unknown_wording, uptime_wording
+from fivenines_core.model import (
+    account_wording,
+    customer_wording,
+    gap_wording,
+    unknown_events,
+    unknown_wording,
+    uptime_wording,
+)
 from fivenines_core.model.formatting import plural, sample_note
 from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.model.unbroken import with_unbroken_values
@@ -117,6 +124,7 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
+        templates.globals |= {"accounts": account_wording}
         templates.globals |= {"uptime_words": uptime_wording, "budget_graph": budget_graph, "plural": plural}
         templates.globals |= {"sources": sources, "part_words": part_wording, "ages": ages, "overload": overload}
         templates.globals |= {"customers": customers, "customer_words": customer_wording}

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from dashboards.console import overview, sources, wording
 from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile, verdict_of
+from fivenines_core.model.budget_window import window_adjective
 from fivenines_core.model.formatting import join_names, plural
 from fivenines_core.model.resources import without_owner
 from fivenines_core.wire.api_history import Series
@@ -225,7 +226,7 @@ def explain_shortfall(
         failures = f"{wording.duration(service.downtime_seconds)} of downtime"
     sentences = [f"Healthy now, but below its objective because of {failures} {overview.period(service, zone)}."]
     if service.has_uptime and (service.budget_left or 0.0) > 0:
-        sentences.append("That is still within the budget for a full 30 days.")
+        sentences.append(f"That is still within the whole {window_adjective(service.window)} budget.")
     # Locations are named only for a service that is measured in probes, because failed probes do not explain a
     # downtime. Nor are they named for the store, which has ``zones``: a failed zone's canaries are off too, so only the
     # healthy zones would have seen failures.

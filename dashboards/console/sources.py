@@ -66,7 +66,11 @@ def pending(service: ServiceDetail) -> str:
 def own_period(service: ServiceDetail, name: str) -> str:
     """Name the time that a source's figures cover; empty if it is about that of the service."""
     seconds = next((source.watched_seconds for source in service.sources if source.name == name), 0.0)
-    return wording.measured(seconds) if uptime_wording.covers_less(seconds, service.watched_seconds) else ""
+    return (
+        wording.measured(seconds, service.window)
+        if uptime_wording.covers_less(seconds, service.watched_seconds)
+        else ""
+    )
 
 
 def _facts(service: ServiceDetail, source: SourceFigures) -> list[str]:

@@ -9,14 +9,13 @@ from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model import formatting, uptime_wording
+from fivenines_core.model.budget_window import DEFAULT_WINDOW, in_window, is_rolling, is_whole_window
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.model.uptime_wording import Figures
 from fivenines_core.wire.api_monitoring import Target
 
 NOTHING = "–"
-FULL_PERIOD_SECONDS = 29.5 * 86400
-"""From this much measured time on, figures are said to cover 30 days."""
 OPERATIONS = {
     "write": "write",
     "read": "read",
@@ -161,9 +160,12 @@ def since(at: float, now: float, zone: str) -> str:
     return f"since {moment(at, zone) if now - at < 86400 else day(at, zone)} ({duration(now - at)})"
 
 
-def measured(watched_seconds: float) -> str:
+def measured(watched_seconds: float, window: str = DEFAULT_WINDOW) -> str:
     """Name the time behind an uptime: ``in 30 days``, or ``in the 4 min 10 s measured`` if it is less."""
-    return "in 30 days" if watched_seconds >= FULL_PERIOD_SECONDS else f"in the {duration(watched_seconds)} measured"
+    if is_whole_window(window, watched_seconds):
+        return in_window(window)
+    text = f"in the {duration(watched_seconds)} measured"
+    return text if is_rolling(window) else f"{text} {in_window(window)}"
 
 
 def downtime(seconds: float, *, is_estimate: bool = False, estimated_seconds: float = 0.0) -> str:

@@ -56,9 +56,11 @@ def basis_text(account: Account, now: float) -> str:
     text = f"{account.spent:,.0f} of {account.successes:,} successful {counted} were slow"
     if account.counted_since is not None:
         text += f" in the last {_roughly(now - account.counted_since)}"
-    if account.bound_ms is not None:
-        text += f"; the histogram shows only those over {account.bound_ms:,g} ms"
-    return text
+    if account.bound_ms is None or account.limit_ms is None:
+        return text
+    if account.bound_ms < account.limit_ms:
+        return f"No request can count as slow, because the histogram ends at {account.bound_ms:,g} ms"
+    return f"{text}; the histogram has no bound at the limit, so only those over {account.bound_ms:,g} ms count"
 
 
 def _roughly(seconds: float) -> str:

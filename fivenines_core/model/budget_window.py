@@ -32,9 +32,19 @@ def window_span(window: str, at: float, time_zone: str) -> Span:
     return start.timestamp(), end.timestamp()
 
 
+def is_whole_window(window: str, watched_seconds: float) -> bool:
+    """Return whether a rolling window was watched for all but half a day, so that figures are said to cover it."""
+    return is_rolling(window) and watched_seconds >= (_days(window) - 0.5) * DAY_SECONDS
+
+
+def window_name(window: str) -> str:
+    """Return ``28 days`` or ``this month``."""
+    return f"{_days(window)} days" if is_rolling(window) else f"this {window}"
+
+
 def in_window(window: str) -> str:
     """Return ``in 28 days`` or ``this month``."""
-    return f"in {_days(window)} days" if is_rolling(window) else f"this {window}"
+    return f"in {window_name(window)}" if is_rolling(window) else window_name(window)
 
 
 def window_adjective(window: str) -> str:
@@ -44,7 +54,7 @@ def window_adjective(window: str) -> str:
 
 def window_allows(window: str) -> str:
     """Return ``28 days allow`` or ``this month allows``."""
-    return f"{_days(window)} days allow" if is_rolling(window) else f"this {window} allows"
+    return f"{window_name(window)} {'allow' if is_rolling(window) else 'allows'}"
 
 
 def _days(window: str) -> int:

@@ -3,7 +3,7 @@
 import msgspec
 
 from fivenines_core.model.budget_window import DEFAULT_WINDOW
-from fivenines_core.wire.api_accounts import Accounts
+from fivenines_core.wire.api_accounts import Account, Accounts
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_status import Cell, WindowCounts
@@ -243,6 +243,11 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     def is_below_objective(self) -> bool:
         """True if its figure is known and lower than the objective."""
         return self.figure is not None and self.figure < self.objective
+
+    @property
+    def latency(self) -> Account | None:
+        """The account of its latency objective, if it has one."""
+        return self.accounts.get("latency")
 
     @property
     def budget_left(self) -> float | None:

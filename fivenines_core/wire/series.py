@@ -295,6 +295,8 @@ class ScrapeState:
     instances: Instances | None = None
     statuses: StatusCounts | None = None
     warnings: tuple[str, ...] = ()
+    slow_bound_ms: float | None = None
+    """The bound of its histogram that stands in for the service's latency limit, if none is equal to it."""
     is_log: bool = False
     """True for a log. It stays ``up`` when its server dies, so only its :class:`TrafficTimes` count as watched time."""
     is_reading_past: bool = False

@@ -11,7 +11,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from dashboards.console import ages, jobs, locations, sources, wording
-from dashboards.console.overview import discovered_from, page_countdown, page_rule, period
+from dashboards.console.overview import blips_period, burning, discovered_from, page_countdown, page_rule
 from fivenines.commands.display.location_table import location_lines
 from fivenines.commands.display.service_table import STATES, service_lines
 from fivenines.commands.display.views import (
@@ -20,6 +20,8 @@ from fivenines.commands.display.views import (
     overload_lines,
     render_matrix,
 )
+from fivenines_core.model.account_wording import basis_text, budget_text, objective_text
+from fivenines_core.model.budget_window import in_window
 from fivenines_core.model.formatting import duration, local_time, objective_percent, plural, sample_note
 from fivenines_core.model.unknown_events import verdict_text
 from fivenines_core.wire.api_incidents import Incident
@@ -100,6 +102,7 @@ def render_service_detail(
         *_table([row], row, width),
         *_age_lines(row),
         *_uptime_lines(row),
+        *_latency_lines(row),
         *below_verdict,
         *_source_lines(row),
         *about_parts,
@@ -137,7 +140,7 @@ def _detail_lines(service: ServiceDetail, time_zone: str) -> Iterator[Text]:
     if rule := page_rule(service):
         yield Text(rule)
         blips = plural(service.blips_total, "blip")
-        yield _line(f"{blips} {period(service, time_zone)} (outages too short to page).")
+        yield _line(f"{blips} {blips_period(service, time_zone)} (outages too short to page).")
     for blip in service.blips[:MAX_BLIPS]:
         began = blip.first_failure_at
         lasted = duration((blip.closed_at or began) - began)
@@ -165,13 +168,25 @@ def _uptime_lines(row: ServiceDetail) -> Iterator[Text]:
         return
     verdict = verdict_text(row, row.time_zone)
     allowed = duration(row.downtime_allowed_seconds or 0.0)
-    yield Text(f"Objective: {objective_percent(row.objective)} allows {allowed} down in 30 days; {verdict}.")
+    yield Text(
+        f"Objective: {objective_percent(row.objective)} allows {allowed} down {in_window(row.window)}; {verdict}."
+    )
+    if text := burning(row.accounts.get("availability"), row.at):
+        yield _line(f"{text}.")
     if row.estimated_downtime_seconds:
         yield _line(f"Estimated: {duration(row.estimated_downtime_seconds)} of the downtime.")
     if row.planned_downtime_seconds:
         yield _line(f"Not counted: {duration(row.planned_downtime_seconds)} down during planned work.")
     if row.excluded_downtime_seconds:
         yield _line(f"Not counted: {duration(row.excluded_downtime_seconds)} of excluded downtime.")
+
+
+def _latency_lines(row: ServiceDetail) -> Iterator[Text]:
+    """Yield the account of the latency objective."""
+    if account := row.latency:
+        yield Text(f"Latency: {objective_text(account)}. {basis_text(account, row.at)}.")
+        sentences = (budget_text(account), burning(account, row.at))
+        yield Text(f"{'':<9}" + " ".join(f"{sentence}." for sentence in sentences if sentence))
 
 
 def _source_lines(service: ServiceDetail) -> Iterator[Text]:

@@ -4,6 +4,8 @@ from collections.abc import Sequence
 
 from dashboards.console import jobs, overview
 from dashboards.console.wording import percent
+from fivenines_core.model.account_wording import left_text
+from fivenines_core.model.budget_window import window_name
 from fivenines_core.model.formatting import budget_left, downtime_left, duration, objective_percent
 from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_services import Service
@@ -30,10 +32,15 @@ def service_lines(services: Sequence[Service], at: float, width: int, time_zone:
         headings = {"ratio": "uptime", "objective": "objective", "down": "downtime", "budget": "budget"}
     else:
         headings = {"ratio": "availability", "objective": "objective", "budget": "budget"}
+    if any(service.latency for service in measured):
+        headings["latency"] = "latency"
     periods = {overview.period(service, time_zone) for service in measured if service.figure is not None}
     if len(periods) > 1:
         headings["period"] = "measured"
-    figures = {service.name: _figures(service, at) | {"period": _period(service, time_zone)} for service in measured}
+    figures = {
+        service.name: _figures(service, at) | {"latency": _latency(service), "period": _period(service, time_zone)}
+        for service in measured
+    }
     widths = {key: max(len(cells[key]) for cells in (headings, *figures.values())) for key in headings}
     states = [_state(service, at) for service in services]
     state_width = max(map(len, ["state", *states]))
@@ -90,6 +97,11 @@ def _figures(service: Service, at: float) -> dict[str, str]:
     }
 
 
+def _latency(service: Service) -> str:
+    """Return what is left of the budget for latency."""
+    return left_text(service.latency) if service.latency else "–"
+
+
 def _runs(service: Service, at: float, room: int) -> str:
     if (job := service.job) is None:
         return ""
@@ -109,7 +121,9 @@ def _caption(services: Sequence[Service], periods: set[str]) -> str:
     if not periods:
         return "No figures yet."
     period = next(iter(periods)) if len(periods) == 1 else "in the time measured"
-    caption = f"Results {period}; a budget covers 30 days."
+    windows = {service.window for service in services}
+    covered = window_name(windows.pop()) if len(windows) == 1 else "the service's window"
+    caption = f"Results {period}; a budget covers {covered}."
     if any(service.uptime_estimated for service in services):
         caption += " ~ means estimated."
     return caption

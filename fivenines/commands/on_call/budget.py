@@ -6,7 +6,6 @@ from typing import Annotated
 import msgspec
 import typer
 
-from fivenines.commands.display.views import escape_for_terminal
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.errors import exit_on_error
@@ -15,6 +14,7 @@ from fivenines.commands.shared.output import FINDING, JsonOption, align_columns,
 from fivenines_core.io.quantities import parse_ratio
 from fivenines_core.model.account_wording import basis_text, burn_text, left_text, objective_text, outlook_text
 from fivenines_core.model.formatting import budget_left, join_first_names, objective_percent, uptime_percent
+from fivenines_core.model.plain_text import without_controls
 from fivenines_core.wire.api_accounts import Account, Budgets
 
 NOT_MEASURED = 3
@@ -58,7 +58,7 @@ def budget(
         print_json(msgspec.to_builtins(budgets) | {"spent": spent, "not_measured": unmeasured})
     else:
         lines = [*_table(budgets), *_notes(budgets), *_conclusion(spent, unmeasured, kept_share)]
-        typer.echo("\n".join(map(escape_for_terminal, lines)))
+        typer.echo(without_controls("\n".join(lines)))
     if spent:
         raise typer.Exit(FINDING)
     if unmeasured:
