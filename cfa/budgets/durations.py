@@ -33,7 +33,7 @@ _DAY_SHAPE = (3, DAY_SECONDS // INTERVAL_SECONDS)
 _EMPTY_DAY = np.zeros(_DAY_SHAPE, np.uint32)
 
 
-class Line(Enum):
+class DurationLine(Enum):
     """Who has counted some responses, and which. The servers' parts that may include our probes are kept apart."""
 
     PROBES = (Source.CANARY, Level.ATTEMPT)
@@ -47,7 +47,7 @@ class Durations:
     """The counts that have been read. They are kept by UTC day, so that a new interval copies no old ones."""
 
     def __init__(self) -> None:
-        self._days: defaultdict[tuple[str, Line], dict[int, NDArray[np.uint32]]] = defaultdict(dict)
+        self._days: defaultdict[tuple[str, DurationLine], dict[int, NDArray[np.uint32]]] = defaultdict(dict)
 
     def put(self, totals: Totals, calculator: UptimeCalculator, start: int, end: int) -> None:
         """Replace the counts of some intervals of one day. ``totals`` are of the kind ``latency`` or ``locations``."""
@@ -64,7 +64,7 @@ class Durations:
         for line, days in self._days.items():
             self._days[line] = {day: counts for day, counts in days.items() if day >= at // DAY_SECONDS}
 
-    def counts(self, service: str, line: Line, start: int, end: int) -> Ints | None:
+    def counts(self, service: str, line: DurationLine, start: int, end: int) -> Ints | None:
         """Return a line's counts of whole intervals, or None if it has no duration in them."""
         days = self._days.get((service, line))
         if not days:
@@ -76,9 +76,11 @@ class Durations:
         return counts if counts[TIMED].any() else None
 
 
-def _sums_by_line(totals: Totals, calculator: UptimeCalculator, start: int, end: int) -> dict[tuple[str, Line], Ints]:
+def _sums_by_line(
+    totals: Totals, calculator: UptimeCalculator, start: int, end: int
+) -> dict[tuple[str, DurationLine], Ints]:
     inventory = calculator.inventory
-    sums: defaultdict[tuple[str, Line], Ints] = defaultdict(
+    sums: defaultdict[tuple[str, DurationLine], Ints] = defaultdict(
         lambda: np.zeros((3, (end - start) // INTERVAL_SECONDS), np.int64)
     )
     for key, rows in zip(totals.keys, totals.rows_by_key(), strict=False):  # without keys, it gives one empty list
@@ -95,16 +97,16 @@ def _sums_by_line(totals: Totals, calculator: UptimeCalculator, start: int, end:
     return sums
 
 
-def _line_of(key: TotalKey, service: MonitoredService) -> Line | None:
+def _line_of(key: TotalKey, service: MonitoredService) -> DurationLine | None:
     """Return None for a host that was unfit to measure, and for the retries that confirm a failure."""
-    if key.untrusted or (key.source, key.level) not in Line:
+    if key.untrusted or (key.source, key.level) not in DurationLine:
         return None
-    line = Line((key.source, key.level))
-    if line is not Line.SERVERS or not service.probed_parts:
+    line = DurationLine((key.source, key.level))
+    if line is not DurationLine.SERVERS or not service.probed_parts:
         return line
     # Servers that count by tenant may have put our probes under any name.
     is_probed_part = key.part is not None and key.part.name in (OTHER, *service.probed_parts.values())
-    return Line.SERVERS_WITH_PROBES if is_probed_part or service.may_count_probes_as_a_tenant else line
+    return DurationLine.SERVERS_WITH_PROBES if is_probed_part or service.may_count_probes_as_a_tenant else line
 
 
 def _are_excused(key: TotalKey, starts: Ints, masks: Sequence[Mask]) -> NDArray[np.bool_]:

@@ -5,7 +5,7 @@ from math import ceil
 import numpy as np
 
 from cfa.budgets.burning import Spent
-from cfa.budgets.durations import SLOW, SUCCESSES, TIMED, Durations, Line
+from cfa.budgets.durations import SLOW, SUCCESSES, TIMED, Durations, DurationLine
 from cfa.uptime.requests.downtime import spans_of
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.model.spans import Span
@@ -48,17 +48,17 @@ def counted_responses(
     durations: Durations, inventory: Inventory, service: MonitoredService, start: int, end: int
 ) -> list[Responses]:
     """Return the sources that have real requests with durations in some intervals, or else the probes."""
-    lines = {line: durations.counts(service.name, line, start, end) for line in Line}
-    probes = lines[Line.PROBES]
-    with_probes = lines[Line.SERVERS_WITH_PROBES]
+    lines = {line: durations.counts(service.name, line, start, end) for line in DurationLine}
+    probes = lines[DurationLine.PROBES]
+    with_probes = lines[DurationLine.SERVERS_WITH_PROBES]
     if with_probes is not None and probes is not None:
         with_probes = _without_probes(with_probes, probes, _share_that_servers_count(inventory, service))
-    of_servers = [counts for counts in (lines[Line.SERVERS], with_probes) if counts is not None]
+    of_servers = [counts for counts in (lines[DurationLine.SERVERS], with_probes) if counts is not None]
 
     candidates: list[tuple[EvidenceSource, Ints | None]] = [
         ("servers", np.sum(of_servers, axis=0) if of_servers else None),
-        ("clients", lines[Line.CLIENTS_ATTEMPTS]),
-        ("clients", lines[Line.CLIENTS_CALLS]),
+        ("clients", lines[DurationLine.CLIENTS_ATTEMPTS]),
+        ("clients", lines[DurationLine.CLIENTS_CALLS]),
     ]
     real = [
         Responses(name, start, counts) for name, counts in candidates if counts is not None and counts[SUCCESSES].any()

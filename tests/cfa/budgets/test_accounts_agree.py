@@ -45,7 +45,12 @@ pytestmark = pytest.mark.slow
 TURN = int(datetime(2025, 12, 1, tzinfo=ZoneInfo("Europe/Berlin")).timestamp())
 STEP = 10
 MIXES = [("checks",), ("checks", "servers"), ("servers", "clients"), ("checks", "servers", "clients"), ("clients",)]
-COUNTERS = {"scrape": "http://shop.example/metrics", "total": "seconds_count", "bad": 'code=~"5.."', "duration": "seconds"}
+COUNTERS = {
+    "scrape": "http://shop.example/metrics",
+    "total": "seconds_count",
+    "bad": 'code=~"5.."',
+    "duration": "seconds",
+}
 SETTINGS = {
     "checks": {"url": "http://shop.example/", "every": f"{STEP}s"},
     "servers": {"counters": COUNTERS},
@@ -190,8 +195,7 @@ async def test_all_views_agree_after_an_exclusion_a_restart_a_turn_and_a_new_lim
     monkeypatch.setattr(duration_reading, "REST_SECONDS", 0.0)
     monkeypatch.setattr(service_routes, "BOARD_CACHE_SECONDS", 0.0)
     shop = Shop(seed, tmp_path, ledger=None)
-    (tmp_path / "token").write_text("0123456789abcdef")
-    ledger = CollectorConfig(port=free_port(), data_dir=tmp_path / "collector", operator_token_file=tmp_path / "token")
+    ledger = CollectorConfig(port=free_port(), data_dir=tmp_path / "collector")
     async with samples.running(ledger, collector.Ports(clock=lambda: shop.now)) as shop.ledger:
         excluded = (TURN - 1500, TURN - 1200)
         async with shop.watched():
@@ -200,9 +204,8 @@ async def test_all_views_agree_after_an_exclusion_a_restart_a_turn_and_a_new_lim
             assert before["allowed"] == 2592  # all of November's, although only 25 minutes were watched
 
             exclusion = {"start": excluded[0], "end": excluded[1], "reason": "a test", "who": "ann"}
-            headers = {"Authorization": "Bearer 0123456789abcdef"}
             url = f"{shop.ledger.base}/v1/exclusions"
-            await shop.ledger.session.post(url, json=exclusion, headers=headers, raise_for_status=True)
+            await shop.ledger.session.post(url, json=exclusion, raise_for_status=True)
             after = await shop.agreed_accounts(shop.counted(0, excluded), "2025-11")
             assert after[0]["spent"] <= before["spent"]
 

@@ -96,14 +96,15 @@ def test_counters_alone_make_a_row_and_the_tables_of_the_store_make_one() -> Non
     assert rows(evaluator, later=400)["store"]["state"] == "unknown"
 
 
-def test_the_budget_runs_out_when_the_row_predicted() -> None:
-    evaluator = Evaluator(CfaConfig(objectives=Objectives(default=0.99)))
+def test_the_budget_of_the_store_runs_out_when_the_row_predicted() -> None:
+    evaluator, read = Evaluator(CfaConfig(objectives=Objectives(default=0.99))), OperationClass.STRONG_READ
     for hour in range(11):
-        count(evaluator, hour * 3600, "shop", *((970, 30) if hour == 10 else (1000, 0)))
-    assert rows(evaluator)["shop"]["budget_gone_at"] == pytest.approx(START + 14 * 3600, abs=1)
+        count(evaluator, hour * 3600, "orders", *((970, 30) if hour == 10 else (1000, 0)), operation=read)
+    assert rows(evaluator)["(store)"]["budget_gone_at"] == pytest.approx(START + 14 * 3600, abs=1)
     for hour in range(11, 15):
-        count(evaluator, hour * 3600, "shop", 970, 30)
-    assert rows(evaluator)["shop"]["budget_remaining"] == 0
+        count(evaluator, hour * 3600, "orders", 970, 30, operation=read)
+    store = rows(evaluator)["(store)"]
+    assert store["budget_remaining"] == store["full_budget_remaining"] == 0
 
 
 async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> None:
@@ -111,8 +112,8 @@ async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> 
     count(evaluator, 0, "s149", 3, 1)
     text = (await render_in_chunks(service_metrics(board_of(evaluator), {}))).decode()
     (states,) = [family for family in text.split("# HELP ") if family.startswith("cfa_service_state ")]
-    assert (states.count("cfa_service_state{"), text.count("cfa_service_availability_ratio{")) == (150, 4)
-    assert 'cfa_service_availability_ratio{service="s149",window="30d"} 0.75' in text
+    assert (states.count("cfa_service_state{"), text.count("cfa_service_attempts_good_ratio{")) == (150, 4)
+    assert 'cfa_service_attempts_good_ratio{service="s149",window="30d"} 0.75' in text
     assert 'cfa_services{state="unknown"} 149' in text
 
 

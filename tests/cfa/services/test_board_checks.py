@@ -94,19 +94,17 @@ def test_the_state_is_the_worse_of_checks_and_counters(probes: int, good: int, b
     assert row["traffic"] == {"servers": {"good": good, "bad": bad, "availability": good / (good + bad)}}
 
 
-def test_the_budget_is_that_of_30_days_and_is_the_one_that_the_page_uses() -> None:
+def test_the_general_names_have_the_values_of_the_account() -> None:
     evaluator = run(12, {"shop": range(2, 99)}, service("shop"), service("search"))
-    row, (incident,) = rows(evaluator)["shop"], evaluator.incidents()
-    assert row["budget_failures"] == pytest.approx(1555.2)
-    assert row["full_budget_remaining"] == pytest.approx(1 - 60 / 1555.2)
-    assert row["budget_remaining"] < -1000
-    assert incident.evidence.budget_burned == pytest.approx(1 - row["full_budget_remaining"], rel=0.1)
-    assert row["full_budget_gone_at"] - evaluator.at == pytest.approx((1555.2 - 60) / 5, rel=0.01)
-
-
-def test_without_planned_probes_both_budgets_are_the_same() -> None:
-    row = rows(run(5, {}, replace(service("shop"), probes_per_second=0.0)))["shop"]
-    assert (row["budget_failures"], row["full_budget_remaining"]) == (None, row["budget_remaining"])
+    row = rows(evaluator)["shop"]
+    account = row["accounts"]["availability"]
+    down, watched = row["downtime_seconds"], row["watched_seconds"]
+    assert (account["allowed"], account["spent"]) == (259.2, down)
+    assert row["availability"] == account["attainment"] == pytest.approx(1 - down / watched)
+    assert row["budget_remaining"] == account["remaining"] == pytest.approx(1 - down / 259.2)
+    assert row["burn_rate"] == account["burn_rates"]["1h"] == pytest.approx(down / watched / 0.0001)
+    assert row["budget_gone_at"] - evaluator.at == pytest.approx((259.2 - down) * watched / down, abs=1)
+    assert (row["budget_failures"], row["full_budget_remaining"], row["full_budget_gone_at"]) == (None, None, None)
 
 
 def test_watched_since_is_set_until_30_days_have_passed() -> None:
