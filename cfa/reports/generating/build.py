@@ -96,6 +96,12 @@ class ReportTerms:
             inventory=replace(self.inventory, services=known),
         )
 
+    @property
+    def slow_without_account(self) -> dict[str, SlowObjective]:
+        """The latency objectives of tables and parts. Those of services have accounts."""
+        with_account = {name for name, service in self.inventory.services.items() if not service.has_tables}
+        return {name: limit for name, limit in self.slow.items() if name not in with_account}
+
     def objective_of(self, kind: str, scope: str) -> float:
         """Return a scope's objective. A part of a service inherits the service's unless it has its own."""
         if kind not in ("table", "service", "part"):
@@ -175,7 +181,7 @@ def _report_of_counts(
         accounting=accounting_notes(terms.sla),
         sla=terms.sla,
         days=tuple(daily_lines(aggregator, period)),
-        latency=tuple(latency_lines(aggregator.latency, terms.slow)),
+        latency=tuple(latency_lines(aggregator.latency, terms.slow_without_account)),
         left_out={kind: count for kind, count in aggregator.left_out.items() if count},
         time_zone=period.zone,
         summaries=tuple(build_summaries(aggregator, bins, terms.objective_of, budgets, terms.slow)),

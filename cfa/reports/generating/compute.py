@@ -21,11 +21,14 @@ from copy import replace
 
 import numpy as np
 
+from cfa.budgets.durations import Durations
+from cfa.budgets.latency import latency_of_period, needed_time
 from cfa.config import CfaConfig
 from cfa.reports.contracts.judging import judged_by_contract
 from cfa.reports.contracts.periods import contract_of_report, customers_in
 from cfa.reports.figures.aggregate import IntervalAggregator
 from cfa.reports.figures.groups import group_uptimes
+from cfa.reports.figures.latency import with_latency_accounts
 from cfa.reports.figures.named_parts import add_named_parts
 from cfa.reports.figures.retention import without_expired
 from cfa.reports.figures.summary import ReportBins
@@ -42,6 +45,7 @@ from cfa.reports.model.period import Period
 from cfa.reports.model.report import NamedCustomer, Report
 from cfa.reports.model.trend_model import DEFAULT_WEEKS
 from cfa.services.chunks import chunk_seconds, split
+from cfa.services.duration_reading import read_durations
 from cfa.services.ledgers import LedgerSource
 from cfa.services.reading import add_totals, read_surroundings
 from cfa.uptime.calculator import UptimeCalculator, UptimeRecord
@@ -49,6 +53,7 @@ from cfa.uptime.terms import TermsHistory
 from fivenines_core.io.tasks import cancel_and_wait
 from fivenines_core.model.part_detail import PartDetail
 from fivenines_core.model.time_units import DAY_SECONDS
+from fivenines_core.wire.api_accounts import Account
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.part import Part, WholeService
 from fivenines_core.wire.totals import TotalKey, Totals
@@ -149,8 +154,21 @@ async def _report_of_services(
         return without_work_on_parts(report, calculator)
     if audience.note:
         report = replace(report, missing=(*report.missing, audience.note))
+    report = with_latency_accounts(report, await _latency_accounts(terms, period, ledger, calculator))
     report = replace(report, groups=tuple(group_uptimes(report, calculator)))
     return await with_parts(report, calculator, ledger)
+
+
+async def _latency_accounts(
+    terms: ReportTerms, period: Period, ledger: LedgerSource, calculator: UptimeCalculator
+) -> dict[str, Account]:
+    """Return the period's latency account of each service that has such an objective."""
+    services = terms.inventory.with_latency()
+    span = (period.start, period.end)
+    durations = Durations()
+    if services:
+        await read_durations(durations, calculator, ledger, *needed_time(span, calculator.at))
+    return {service.name: latency_of_period(calculator, durations, service, span) for service in services}
 
 
 async def _read_period(

@@ -30,8 +30,8 @@ _OF_EACH_OUTAGE = (
 )
 DOWNTIME_FIELDS = (*_OF_EACH_OUTAGE, "kind", "is_ongoing", "updates", "public_reason")
 EXCLUSION_FIELDS = ("service", "began_at", "ended_at", "downtime_seconds", "public_reason", "services")
-PRIVATE_UPTIME_FIELDS = ("uncounted_run", "has_open_run")
-"""They tell the operator to review a statement. The list of customers is made from them, so they stay in memory."""
+PRIVATE_UPTIME_FIELDS = ("uncounted_run", "has_open_run", "latency_attainment", "latency_verdict")
+"""The first two tell the operator to review a statement. The list of customers is made from them, so they stay in memory."""
 PUBLIC_COLUMNS = {"outages": (*_OF_EACH_OUTAGE, "downtime_kind", "public_reason"), "exclusions": EXCLUSION_FIELDS}
 """The fields that have values, for each exported table that also has private ones."""
 

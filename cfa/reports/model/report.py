@@ -311,6 +311,9 @@ class ServiceUptime(Uptime):
     """Under a combined contract, its services and parts. Each has its own figures, but no verdict and no credit."""
     is_unknown_decisive: bool = False
     """Under a contract, true if the ``unknown`` times could change the verdict or the credit."""
+    latency_attainment: float | None = None
+    latency_verdict: Verdict | None = None
+    """The ``ratio`` and the ``verdict`` of the service's :class:`LatencyLine`, if it has one. They are not public."""
 
     @property
     def about(self) -> ServiceOrPart:
@@ -533,6 +536,10 @@ class Report:
     failing_kinds: tuple[FailingKind, ...] = ()
     customers: tuple[NamedCustomer, ...] = ()
     groups: tuple[GroupUptime, ...] = ()
+
+    def latency_of(self, scope: str) -> LatencyLine | None:
+        """Return the first line of a service or table with a latency limit. A table has one for each source."""
+        return next((line for line in self.latency if line.scope == scope), None)
 
     def latency_limit_of(self, scope: str) -> int | None:
         """Return the latency limit of a service or table in ms, if it has one."""

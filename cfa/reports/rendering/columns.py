@@ -247,6 +247,8 @@ TABLES = {
             "most_downtime_seconds",
             "unknown",
             "restart_seconds",
+            "latency_attainment",
+            "latency_verdict",
         ),
     ),
     "runs": ExportedTable(

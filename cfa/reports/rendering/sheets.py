@@ -30,6 +30,7 @@ RATIO_COLUMNS = (
     "failure_ratio",
     "uptime",
     "downtime_budget_remaining",
+    "latency_attainment",
 )
 SHEET_ROWS = 1_048_575
 """The number of rows that fit below a worksheet's header. Further rows continue on another sheet."""

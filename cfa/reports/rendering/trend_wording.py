@@ -176,7 +176,7 @@ def _hour(hour: int) -> str:
 def _blips(blips: BlipCost, trend: ServiceTrend) -> str:
     if not blips.count:
         return _none_lately(trend)
-    return f"{blips.count:,} in the last 30 days: {duration(blips.seconds)} down, {budget_percent(blips.budget_burned)} of the error budget."
+    return f"{blips.count:,} in the last 30 days: {duration(blips.seconds)} down, {budget_percent(blips.budget_burned)} of what 30 days allow."
 
 
 def response_times(times: ResponseTimes) -> Iterator[tuple[str, str]]:

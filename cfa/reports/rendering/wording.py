@@ -49,6 +49,7 @@ ABOUT_SERVICES = (
     "“Allowed” is the most downtime in this report's period that still meets the objective. A request is one use of a "
     "service. If only some fail, only that share of the time counts."
 )
+ABOUT_LATENCY = "“Latency” is the share of the successful requests that were answered within the service's limit."
 ABOUT_GROUPS = "A group is down while any of its services is, so outages at the same time count once."
 ABOUT_CUSTOMERS = (
     "A target is the uptime that a contract promises, and a credit is what the customer gets back if it is missed. "

@@ -8,11 +8,15 @@ from pathlib import Path
 
 import pytest
 
+from cfa.reports.generating.compute import compute_report
 from cfa.reports.generating.files import write_report
+from cfa.reports.model.audience import Audience
+from cfa.reports.model.public_fields import to_document
 from cfa.reports.model.report import Report
+from fivenines.config import parse
 from fivenines_core.wire.categories import Level, OperationClass, Outcome, Source
 from fivenines_core.wire.series import Reading
-from tests.cfa.reports.as_read import render
+from tests.cfa.reports.as_read import render, render_mail_body
 from tests.cfa.reports.service_reports import WEEK, headline, report_of
 from tests.collector.ledger.sealing_world import World
 from tests.collector.samples import make_series
@@ -108,3 +112,47 @@ async def test_a_limit_between_the_standard_bounds_takes_the_place_of_the_next(w
     report = await report_of(world, objectives={"slow": {"shop": {"limit_ms": 300}}})
     assert latency_figures(report) == {("shop", "canary"): (1000, 100, "breach")}
     assert report.latency[0].limit_ms == 300
+
+
+async def report_of_services(world: World, **options: Audience) -> Report:
+    """Both services have a check, and only the shop has a latency objective."""
+    shop = {"url": "http://shop.example/health", "slow": {"limit": "500 ms", "objective": "99 %"}}
+    config = parse(json.dumps({"services": {"shop": shop, "blog": "http://blog.example/"}}), "test.yaml")
+    return await compute_report(config.cfa, WEEK, world.reader, (), WEEK.end + 1000.0, **options)
+
+
+async def test_the_table_of_services_has_the_latency_of_the_account(world: World, tmp_path: Path) -> None:
+    """Real requests count in place of the fast probes, by the worse of servers and clients."""
+    await world.ingest(
+        [
+            answers(500, 0),
+            answers(900, 100, source=Source.SERVER, check=None),
+            answers(610, 390, source=Source.CUSTOMER, check=None),
+            answers(0, 500, resource="blog", check="blog"),
+        ]
+    )
+    report = await report_of_services(world)
+    assert latency_figures(report) == {("shop", "customer"): (1000, 390, "breach")}
+    text, html = render_mail_body(report, "")
+    assert re.search(r"Service +Uptime +Down +Allowed +Latency\nshop .* 61.00 % ", text)
+    for shown in (text, html, render(report)):
+        assert "missed its latency objective of 99 % within 500 ms" in shown
+    write_report(report, ("csv",), tmp_path)
+    with (tmp_path / "fivenines-2025-W48-uptime.csv").open(encoding="utf-8-sig") as file:
+        rows = {row["service"]: (row["latency_attainment"], row["latency_verdict"]) for row in csv.DictReader(file)}
+    assert rows == {"shop": ("0.61", "breach"), "blog": ("", "")}
+
+
+async def test_time_without_durations_gives_no_verdict_on_latency(world: World) -> None:
+    """The only durations are those of five minutes of the week."""
+    await world.ingest([answers(500, 0)])
+    report = await report_of_services(world)
+    assert latency_figures(report) == {("shop", "canary"): (500, 0, "not_enough_evidence")}
+    assert "no verdict on its latency objective" in render(report)
+
+
+async def test_a_public_report_has_no_latency(world: World) -> None:
+    await world.ingest([answers(900, 100)])
+    report = await report_of_services(world, audience=Audience(services=("shop",), public=True))
+    assert report.uptime[0].latency_verdict is None
+    assert "latency" not in json.dumps(to_document(report))
