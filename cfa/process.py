@@ -69,6 +69,7 @@ from fivenines_core.wire.api_monitoring import Delivery
 lazy from cfa.engine.past_volumes import PastVolumeReader
 lazy from cfa.engine.usual_shares import UsualShareReader
 lazy from cfa.feeds.merged_feed import MergedFeed
+lazy from cfa.services.burn_rates import keep_burn_rates
 lazy from cfa.standby.pair import PairMember
 
 if TYPE_CHECKING:  # a dataclass reads the types of its fields, which would carry out a lazy import
@@ -291,6 +292,8 @@ async def build(
         jobs["retention"] = Retention(database, ports.clock).run
         jobs |= await features.load_tasks(lambda url: _connect(config, [url], stack)[url])
         jobs["earlier-downtime"] = partial(keep_earlier_downtime, engine.evaluator, uptime)
+        if config.burn_rates or engine.evaluator.burn_rates.incidents():
+            jobs["burn-rates"] = partial(keep_burn_rates, engine, uptime)
         if divided_services(config.inventory):
             jobs["part-budgets"] = OverBudgetReader(engine.evaluator, api.parts.live_parts).run
         if parts_on(config.status_pages):

@@ -1,6 +1,6 @@
 """Apply the optional burn-rate rules to the burn rates of each service's accounts (pure).
 
-The burn rates come from the ledger, not from the feed: :mod:`cfa.budgets.burn_rate_reader` passes them in.
+The burn rates come from the ledger, not from the feed: :mod:`cfa.services.burn_rates` passes them in.
 
 These rules only add to a service's own alert. An outage stays in a rule's short window for a while after its end, so a
 rule is not due while people have been told of the service within that window.
