@@ -2,19 +2,19 @@
 
 from collections.abc import Collection
 from math import ceil
-from typing import Literal
 
 from cfa.budgets.availability import downtime_spending, span_of
 from cfa.budgets.burning import burn_rate
 from cfa.budgets.durations import Durations
 from cfa.budgets.latency import _account_with_sources
+from cfa.config.burn_rates import AccountName, ByWindow
 from cfa.uptime.calculator import STALE_SECONDS, UptimeCalculator
 from fivenines_core.model.inventory import MonitoredService
 
 
 def burn_rates_of(
     calculator: UptimeCalculator, durations: Durations, service: MonitoredService, windows: Collection[int]
-) -> dict[Literal["availability", "latency"], dict[int, float | None]]:
+) -> dict[AccountName, ByWindow]:
     """Return the burn rates of each of a service's accounts, by the seconds of their window. None is unknown."""
     at = calculator.at
     downtime = [downtime_spending(calculator.timeline(service.name))]

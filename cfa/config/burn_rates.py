@@ -4,6 +4,7 @@ A burn rate is how many times faster than allowed the error budget is being spen
 built-in rules.
 """
 
+from collections.abc import Mapping
 from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
@@ -16,6 +17,12 @@ from fivenines_core.io.yaml_values import values_of
 from fivenines_core.model.settings import Frozen
 
 LONGEST_SECONDS = 30 * 86_400
+
+type AccountName = Literal["availability", "latency"]
+type ByWindow = Mapping[int, float | None]
+"""An account's burn rates, by the seconds of their window. None is unknown."""
+type BurnRates = Mapping[tuple[str, AccountName], ByWindow]
+"""The burn rates of all accounts that exist, by service and account."""
 
 Window = Annotated[int, BeforeValidator(parse_duration)]
 

@@ -26,10 +26,10 @@ from typing import Any, Self
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.config.burn_rates import BurnRates
 from cfa.delivery.committing.commit import Committer
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
-from cfa.detectors.rules.burn_rates import BurnRates
 from cfa.engine.counter_pipeline import CounterPipelinePort
 from cfa.engine.current_incidents import CurrentIncidents
 from cfa.engine.evaluator import Evaluator

@@ -25,10 +25,10 @@ from typing import Self
 from msgspec import structs
 
 from cfa.config import CfaConfig
+from cfa.config.burn_rates import BurnRates
 from cfa.config.policy import BLIND_SECONDS, KEEP_CLOSED_SECONDS
 from cfa.detectors.fleet.status import fleet_status
 from cfa.detectors.rules import no_canaries
-from cfa.detectors.rules.burn_rates import BurnRates
 from cfa.engine import handover, snapshots
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action

@@ -12,7 +12,7 @@ def describe_burn(situation: Situation) -> Description:
         topic=f"{incident.category} burn rate of {name}",
         named=name,
         problem=without_name(incident.scope.service, incident.summary),
-        lead=f"It has spent its error budget faster than a burn-rate rule allows {situation.since}.",
+        lead=f"It spends its error budget too fast, and has met a burn-rate rule {situation.since}.",
         services=incident.services,
         steps=("see what is left with fivenines budget, and look at the service's graphs",),
         recovery="below the rule's limit",

@@ -4,7 +4,7 @@ import asyncio
 import contextlib
 
 from cfa.budgets.any_window import burn_rates_of
-from cfa.detectors.rules.burn_rates import BurnRates
+from cfa.config.burn_rates import AccountName, BurnRates, ByWindow
 from cfa.engine.engine import Engine
 from cfa.feeds.port import FeedUnavailable
 from cfa.services.live import LiveUptime
@@ -27,7 +27,7 @@ async def keep_burn_rates(engine: Engine, uptime: LiveUptime) -> None:
 async def _read(uptime: LiveUptime, windows: set[int]) -> BurnRates:
     await uptime.read_ledger()
     calculator = uptime.calculator()
-    rates = {}
+    rates: dict[tuple[str, AccountName], ByWindow] = {}
     for name in sorted(calculator.inventory.services.keys() & calculator.services()):
         by_account = burn_rates_of(calculator, uptime.latency.durations, calculator.inventory.services[name], windows)
         rates |= {(name, account): by_window for account, by_window in by_account.items()}

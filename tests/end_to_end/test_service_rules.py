@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -11,12 +12,20 @@ import aiohttp
 import pytest
 import yaml
 
+from tests.dashboards.board_reader import Reader
 from tests.dashboards.peers import prometheus
 from tests.end_to_end.tenant_api import Replica
-from tests.end_to_end.test_prometheus import until
 from tests.ports import free_port
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.peer("prometheus")]
+
+
+async def until(url: str, query: str, wanted: list[float]) -> None:
+    """Wait until a query has these values. Prometheus scrapes and evaluates in real time."""
+    deadline = time.monotonic() + 240
+    while (found := Reader(url, time.time()).values(query)) != wanted and time.monotonic() < deadline:
+        await asyncio.sleep(1)
+    assert found == wanted, query
 
 
 @contextlib.asynccontextmanager
@@ -64,8 +73,8 @@ async def test_failing_real_requests_alert_at_their_own_service_only(up: Any, tm
 
         async with prometheus(json.dumps(settings), folder) as url:
             page = 'ALERTS{alertname="FiveninesServiceAvailabilityBurn", long_window="1h", service="pay"}'
-            await until(url, lambda now: now.values(page), [1])
-            await until(url, lambda now: now.values('cfa_service_window_burn_rate{service="shop", window="5m"}'), [0])
-            await until(url, lambda now: now.values('count_over_time(ALERTS{service!="pay"}[1h])'), [])
+            await until(url, page, [1])
+            await until(url, 'cfa_service_window_burn_rate{service="shop", window="5m"}', [0])
+            assert Reader(url, time.time()).values('count_over_time(ALERTS{service!="pay"}[1h])') == []
             probes = 'cfa_service_source_uptime_ratio{service="pay", source="checks", window="30d"}'
-            await until(url, lambda now: now.values(probes), [1])
+            await until(url, probes, [1])

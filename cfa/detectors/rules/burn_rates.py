@@ -6,13 +6,13 @@ These rules only add to a service's own alert. An outage stays in a rule's short
 rule is not due while people have been told of the service within that window.
 """
 
-from collections.abc import Iterator, Mapping
-from typing import Any, Literal
+from collections.abc import Iterator
+from typing import Any
 
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.config.burn_rates import Rule
+from cfa.config.burn_rates import AccountName, BurnRates, ByWindow, Rule
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.incidents.lifecycle import AlarmSignal, AlarmState, Detection, IncidentDetails, apply_detection, close_incident
 from cfa.incidents.recovery_reasons import RECOVERED
@@ -25,12 +25,6 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.title import with_name
-
-type AccountName = Literal["availability", "latency"]
-type ByWindow = Mapping[int, float | None]
-"""An account's burn rates, by the seconds of their window. None is unknown."""
-type BurnRates = Mapping[tuple[str, AccountName], ByWindow]
-"""The burn rates of all accounts that exist, by service and account."""
 
 WAIT_SECONDS = 150.0
 """A rule must be met for this long, or for half its short window. The service's own page, which says more, comes first."""
@@ -104,7 +98,9 @@ class BurnRateDetector:
         if old and all(_is_cleared(rule, rates) for rule in self._rules_of(old.severity)):
             events = [close_incident(old, at, RECOVERED)]
         elif rule := self._due_rule(watch, rates, at):
-            details = _details(service, account, rule, rates, old.first_failure_at if old else at)
+            details = _details(
+                service, account, rule, rates, old.first_failure_at if old else watch.due_since[rule.severity]
+            )
             detection = Detection(AlarmSignal(rule.severity), BUDGET_BURN, at, details, key=f"{account}-burn")
             _, events = apply_detection(old, AlarmState.ALARM if old else AlarmState.OK, detection)
         if events:
