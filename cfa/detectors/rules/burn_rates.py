@@ -20,7 +20,7 @@ from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.incidents.source import DetectorKind
 from cfa.incidents.triage import Triage
 from fivenines_core.model.formatting import duration
-from fivenines_core.wire.incident import BUDGET_BURN, BlastRadius
+from fivenines_core.wire.incident import BUDGET_BURN
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.scope import Scope
@@ -167,6 +167,5 @@ def _details(service: str, account: AccountName, rule: Rule, rates: ByWindow, si
         side="server",
         first_failure_at=since,
         summary=with_name(service, problem),
-        blast_radius=BlastRadius(resources=(service,)),
         services=(service,),
     )

@@ -57,5 +57,6 @@ async def test_a_file_of_rules_pages_at_the_services_own_objective_until_it_is_t
             async with process.build(without_rules, database, process.Ports()) as built:
                 await built.jobs["burn-rates"]()
                 async with running(built.engine.run()):
-                    await eventually(lambda: not built.engine.evaluator.incidents(), 60)
+                    engine = built.engine
+                    await eventually(lambda: not (engine.evaluator.incidents() or engine.saver.has_unsaved_events), 60)
         assert (await database.run(database.incident, incident.id)).closed_reason == "no_longer_watched"
