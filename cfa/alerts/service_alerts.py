@@ -21,6 +21,7 @@ from cfa.alerts.per_service.alert_figures import AlertFigures, figures_of
 from cfa.alerts.per_service.current import CurrentAlerts
 from cfa.alerts.per_service.monitor import MonitorState, ServiceMonitor
 from cfa.alerts.per_service.monitors import Monitors
+from cfa.alerts.per_service.slow_alerts import SlowAlerts
 from cfa.alerts.per_service.traffic_alerts import TrafficAlerts
 from cfa.config import CfaConfig
 from cfa.detectors.checks.attendance import Attendance
@@ -69,6 +70,7 @@ class ServiceAlerts:
         self._recorder = recorder
         self.monitors = Monitors(checks)
         self.traffic = TrafficAlerts(config, self.monitors, triage)
+        self.slow = SlowAlerts(config, self.monitors, triage)
         self.current = CurrentAlerts(self.monitors, triage)
         self._faults = triage.faults
         objective = Objective(config.objectives.default, config.objectives.tables)
@@ -134,6 +136,8 @@ class ServiceAlerts:
         late = []  # alerts of known outages, for which delayed results have shown more downtime
         for name in sorted(self.monitors.active):
             monitor = self.monitors.active[name]
+            if monitor.slow.alert:
+                self._faults.run(f"service {name}", self.slow.share_incident, monitor, at)
             self._ended += monitor.take_ended()
             for outage in self._outages(monitor.take_ended_members()):
                 self._recorder.record_outage(outage)
@@ -154,9 +158,9 @@ class ServiceAlerts:
         """Return the downtime of these alerts."""
         outages = []
         for alert in alerts:
-            # A service that only one location cannot reach is not down. The downtime of traffic is computed from the
-            # ledger instead. A joint alert's checks have alerts of their own, its members, which are recorded.
-            if alert.kind == "location" or alert.traffic:
+            # A service that is slow, or that only one location cannot reach, is not down. The downtime of traffic
+            # comes from the ledger. A joint alert's checks have alerts of their own, its members, which are recorded.
+            if alert.kind in ("location", "slow") or alert.traffic:
                 continue
             try:
                 outages.append(recorded_outage(alert, self.monitors.now()))
@@ -216,7 +220,10 @@ class ServiceAlerts:
         if not alerts:  # no monitor has an alert to close, so only grouping can still hold the incident
             return self.groups.resolve(incident_id, reason, at)
         for alert in alerts:
-            self.monitors.known[alert.service].close(alert, reason, at)
+            monitor = self.monitors.known[alert.service]
+            if alert.was_slow and monitor.slow.alert and monitor.has_slow_page_failed:
+                monitor.close(monitor.slow.alert, reason, at)
+            monitor.close(alert, reason, at)
         return self.regroup(at)
 
     # --- Snapshots ---

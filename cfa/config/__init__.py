@@ -22,6 +22,7 @@ from fivenines_core.model.contracts import Customer
 from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.listening import without_wildcard
+from fivenines_core.model.resources import owner_of
 from fivenines_core.model.setting_rules import refuse_written_inventory, require_both_or_neither
 from fivenines_core.model.settings import (
     CaFile,
@@ -328,6 +329,12 @@ class CfaConfig(Frozen):
         has_traffic = any(service.part_labels for service in self.inventory.services.values())
         optional = (has_checks, has_traffic, self.counters_feed is not None, bool(self.objectives.slow))
         return self.false_pages_per_year / (2 + sum(optional))
+
+    @cached_property
+    def slow_services(self) -> dict[str, SlowObjective]:
+        """The latency objectives of services and their parts, without those of DynamoDB's tables."""
+        is_service = self.inventory.has_traffic_alert
+        return {name: slow for name, slow in self.objectives.slow.items() if is_service(owner_of(name))}
 
     @cached_property
     def burn_rates(self) -> tuple[Rule, ...]:

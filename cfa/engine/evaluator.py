@@ -77,6 +77,7 @@ class Evaluator(EvaluatorState):
         for detector in self.counter_detectors:
             events += run("counters", detector.evaluate, self.at)
         events += run("traffic", handover.tick_traffic, self, self.feed_at)
+        events += run("slow responses", handover.tick_slowness, self, self.feed_at)
 
         self._ingest(entry)
 
@@ -108,6 +109,8 @@ class Evaluator(EvaluatorState):
         # can subtract their probes from the servers' counts.
         if self.traffic or (is_of_counters and self.config.inventory.services):
             run("traffic", handover.ingest_traffic, self, entry, self.feed_at)
+        if self.slowness:
+            run("slow responses", self.slowness.ingest, entry, self.feed_at)
         if entry.traffic_times:
             run(f"service {entry.traffic_times.service}", self.recorder.record_times, entry.traffic_times, self.feed_at)
         if entry.source is Source.CANARY:

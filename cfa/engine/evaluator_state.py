@@ -47,6 +47,7 @@ from cfa.uptime.recorder import UptimeRecorder
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.wire.incident import SEVERITY_ORDER, Severity
 from fivenines_core.wire.marks import NEVER
+lazy from cfa.detectors.slow.detector import SlowDetector
 lazy from cfa.detectors.traffic.detector import TrafficDetector
 lazy from cfa.engine.dynamodb_wiring import (
     RequestFailureDetector,
@@ -95,7 +96,7 @@ class EvaluatorState:
     * ``lead_faults``: catches the exceptions in finding leads. Unlike other faults, they page nobody.
     * ``probed_resources``: the tables and services that canaries probe, whose request counters are therefore ignored.
 
-    ``checks`` and ``traffic`` find the failures of services. :mod:`cfa.engine.handover` passes those on to ``alerts``
+    ``checks``, ``traffic`` and ``slowness`` judge the services. :mod:`cfa.engine.handover` passes those on to ``alerts``
     and to the ``recorder`` of uptime.
 
     :attr:`detectors` open incidents, and ``triage`` applies silences, maintenance windows and acknowledgements to them.
@@ -145,10 +146,11 @@ class EvaluatorState:
         self.tallies = RecentTallies()
         self.lead_faults = FaultBarrier()
         self.traffic: TrafficDetector | None = None
+        self.slowness = SlowDetector(config) if config.slow_services else None
         self.store_probes: TableProbeDetector | None = None
         self.counters: RequestFailureDetector | None = None
         self.slow: SlowResponseDetector | None = None
-        if slow := config.objectives.slow:
+        if slow := {name: each for name, each in config.objectives.slow.items() if name not in config.slow_services}:
             self.slow = SlowResponseDetector(
                 config.region, slow, config.false_pages_each, self.triage, config.inventory
             )
@@ -188,6 +190,12 @@ class EvaluatorState:
         if self.traffic is None:
             self.traffic = TrafficDetector(self.config, self.faults)
         return self.traffic
+
+    def require_slowness(self) -> SlowDetector:
+        """Return ``slowness``, which is created if need be."""
+        if self.slowness is None:
+            self.slowness = SlowDetector(self.config)
+        return self.slowness
 
     def services_without_usual_shares(self) -> list[str]:
         """Return the services with traffic whose usual shares of failed requests have yet to be read from the ledger."""

@@ -1,6 +1,6 @@
-"""Hand the findings about checks and traffic over to the services' alerts and to the uptime record (pure).
+"""Hand the findings about checks, traffic and slowness over to the services' alerts and to the uptime record (pure).
 
-The two detectors know neither the alerts nor each other. What one of them needs of the rest, it gets here as a value.
+The detectors know neither the alerts nor each other. What one of them needs of the rest, it gets here as a value.
 The work for each service runs behind the fault barrier, so that an exception does not reach another service.
 """
 
@@ -17,6 +17,7 @@ from cfa.engine.failing_times import follow_failing_times, record_past_times
 from cfa.incidents.incident import IncidentEvent
 from cfa.uptime.record import StoppedTime
 from fivenines_core.wire.series import FeedEntry
+lazy from cfa.detectors.slow.detector import SlowDetector
 lazy from cfa.detectors.traffic.detector import TrafficDetector
 
 
@@ -144,6 +145,23 @@ def _known_of_service(state: EvaluatorState, traffic: TrafficDetector, service: 
         are_callers_muted=bool(callers) and all(alerts.current.is_muted(caller, at) for caller in callers),
         ticket_resolved_at=alerts.monitors.of(service).silent.resolved_at,
     )
+
+
+def tick_slowness(state: EvaluatorState, at: float) -> list[IncidentEvent]:
+    """Judge every service's response times if a tick is due, and return the resulting incident events."""
+    if state.slowness is None:
+        return []
+    objectives = state.slowness.begin_tick(at)
+    for service, names in objectives.items():
+        state.faults.run(f"service {service}", _judge_slowness, state, state.slowness, service, names, at)
+    return state.alerts.regroup(at) if objectives else []
+
+
+def _judge_slowness(state: EvaluatorState, detector: SlowDetector, service: str, names: list[str], at: float) -> None:
+    monitor = state.alerts.monitors.of(service)
+    is_down = any(outage.is_failing for outage in monitor.outages)
+    report, end_reason = detector.judge(names, at, resolved_at=monitor.slow.resolved_at, is_down=is_down)
+    state.alerts.slow.follow(service, report, end_reason, at)
 
 
 def _record_stops(state: EvaluatorState, traffic: TrafficDetector, service: str, at: float) -> None:

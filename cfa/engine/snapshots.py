@@ -69,6 +69,7 @@ def _sections(evaluator: EvaluatorState) -> dict[str, Any]:
         "deployments": evaluator.deployments,
         **evaluator.detectors,
         **({"traffic": evaluator.traffic} if evaluator.traffic else {}),
+        **({"slowness": evaluator.slowness} if evaluator.slowness else {}),
         "joins": evaluator.request_outcomes,
         "desk": evaluator.triage,
     }
@@ -127,6 +128,8 @@ def _load_for_configuration(evaluator: EvaluatorState, state: dict[str, Any]) ->
     # These detectors are created only on demand, and must exist before their state can be loaded.
     if "scan" in state:
         evaluator.require_store_probes()
+    if state.get("slowness", {}).get("responses"):  # it must end the alerts of limits that have been removed
+        evaluator.require_slowness()
     if "traffic" in state:
         evaluator.require_traffic()
     if "counters" in state:
@@ -180,7 +183,7 @@ def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     for name, section in _sections(evaluator).items():
         # The detector for slow responses exists only once a latency limit is configured. If the first limit was added
         # after the snapshot was taken, there is no state to load.
-        is_new = name == "slow" and not state.get("slow")
+        is_new = name in ("slow", "slowness") and not state.get(name)
         if not is_new:
             section.load(state[name])
     statistics.last_bad_at = state["last_bad_at"]

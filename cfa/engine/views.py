@@ -125,7 +125,8 @@ def _is_alarm(evaluator: Evaluator, counter_incidents: Sequence[Incident]) -> bo
     """
     has_failing_tables = evaluator.store_probes and evaluator.store_probes.alerts.open
     has_failing_services = any(
-        each.state == "open" and not each.is_about_standing_errors for each in evaluator.alerts.groups.last_reported()
+        each.state == "open" and not (each.is_about_standing_errors or each.is_about_slow_service)
+        for each in evaluator.alerts.groups.last_reported()
     )
     if has_failing_tables or has_failing_services or evaluator.jobs.open:
         return True

@@ -66,6 +66,9 @@ def services_of(incident: Incident, alert: AlertStatus, inventory: Inventory) ->
 
 def can_explain(cause: Incident, incident: Incident, affected: AffectedService | None, inventory: Inventory) -> bool:
     """Return whether ``cause``, a needed service's incident, explains the failure of ``affected`` in ``incident``."""
+    # A failure is worse than what a page for slow responses has said.
+    if cause.is_about_slow_service:
+        return incident.is_about_slow_service
     is_of_whole_service = bool(cause.scope.service)
     # Failing checks, a failing job and a whole service's failing requests always explain it. The rest is about tables.
     if cause.source in (DetectorKind.CHECKS, DetectorKind.JOB):

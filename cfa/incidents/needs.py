@@ -68,7 +68,7 @@ class Needs:
     def is_explaining(self, incident: Incident, alert: AlertStatus, at: float) -> bool:
         """Return whether an alert can be a cause: it has paged, is not muted, and recent results show that it fails."""
         return (
-            incident.category == "availability"
+            (incident.category == "availability" or incident.is_about_slow_service)
             and alert.is_firing_unmuted
             and alert.has_paged
             and self._is_failing(incident, alert)

@@ -11,3 +11,5 @@ A *blip* ended too soon to page. An outage that was *learned late* was over by t
 """
 STANDING_ERRORS = "standing_errors"
 """The reason of the ticket for errors that do not page, and for the end of a page that moves there. It is no recovery."""
+SLOWER = "slower"
+"""The reason of the update to a ticket whose share of slow responses has tripled."""

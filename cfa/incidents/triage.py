@@ -22,7 +22,7 @@ from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
 from cfa.incidents.mute_reasons import mute_reason, note_of_mutes, unmute_reason
 from cfa.incidents.needs import Needs
-from cfa.incidents.recovery_reasons import STANDING_ERRORS
+from cfa.incidents.recovery_reasons import SLOWER, STANDING_ERRORS
 from cfa.incidents.review import Review
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute, active_mutes, ids_covering, ids_covering_affected
 from cfa.incidents.source import DetectorKind
@@ -109,8 +109,8 @@ class Triage:
         # An update counts as a change of every alert, so that delivery passes it on. There are two exceptions: an
         # update that only refreshes the statistics (``FIGURES``), and an incident about checks, where delivery finds
         # the changes itself by comparing each service's entry with what it last sent.
-        # The ticket for standing errors also has the source ``CHECKS``, but its news does not show in that comparison.
-        is_compared = event.incident.source is DetectorKind.CHECKS and event.reason != STANDING_ERRORS
+        # The tickets for standing errors and slow responses also have that source, but their news does not show there.
+        is_compared = event.incident.source is DetectorKind.CHECKS and event.reason not in (STANDING_ERRORS, SLOWER)
         has_news = event.event == "updated" and event.reason != FIGURES and not is_compared
         if has_news:
             triaged.alerts = [alert.with_change(event.reason) for alert in triaged.alerts]

@@ -15,6 +15,7 @@ from cfa.incidents.notification import (
     REMINDER,
     Change,
 )
+from cfa.incidents.recovery_reasons import SLOWER
 from cfa.messages.description import Situation
 from fivenines_core.wire.flapping import RETURNED
 from fivenines_core.wire.incident import AffectedService
@@ -30,6 +31,7 @@ class _ChangeWording(NamedTuple):
 _RECOVERED = "recovered"
 _CLOSED = "closed"
 _TRAFFIC_CHANGED = "traffic_changed"
+_STILL_SLOW = "still_slow"
 
 _OF_INCIDENT = {
     REMINDER: _ChangeWording(sentence="Nobody has acknowledged this yet."),
@@ -42,6 +44,7 @@ _OF_INCIDENT = {
         "still failing", "It still fails, and the service that it needs no longer explains that."
     ),
     WORSE: _ChangeWording("worse", "This has got worse since the last page."),
+    SLOWER: _ChangeWording("worse", "The share of slow responses has at least tripled."),
     RESTORED: _ChangeWording("still failing", "fivenines was restored from a backup, and this still fails."),
     "took_over": _ChangeWording("wider", "This is wider than first reported."),
     "scope_wider": _ChangeWording("wider", "This is wider than first reported."),
@@ -64,6 +67,7 @@ _OF_SERVICES = {
     CAUSE_RECOVERED: _ChangeWording("cause recovered", "{names} {has} not recovered yet, although {needed} is back."),
     _RECOVERED: _ChangeWording("partly over", "{names} {is} back."),
     _CLOSED: _ChangeWording("partly closed", "{names} {has} been closed without a confirmed recovery."),
+    _STILL_SLOW: _ChangeWording("still slow", "{names} {is} responding, but still slowly."),
     _TRAFFIC_CHANGED: _ChangeWording("failures changed", "What fails in {names} has changed."),
     CHANGED: _ChangeWording("failures changed", "The failing checks or addresses of {names} have changed."),
 }
@@ -104,6 +108,8 @@ def _services_by_kind(situation: Situation, changes: Sequence[Change]) -> dict[s
 
 def _kind_of(change: Change, affected: AffectedService) -> str:
     if affected.state != "recovered":
+        if change.reason == CHANGED and affected.reason == "slow":
+            return _STILL_SLOW
         return _TRAFFIC_CHANGED if change.reason == CHANGED and affected.traffic else change.reason
     return _RECOVERED if affected.has_recovered else _CLOSED
 

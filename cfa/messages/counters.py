@@ -121,6 +121,8 @@ def _short_name(situation: Situation, name: str) -> str:
     check = service.checks.get(name) if service else None
     if check:
         return shorten(short_request(check.request), MAX_NAME_CHARS) if check.request else without_owner(name)
+    if without_owner(name) == UNSPLIT:
+        return ""
     return _labelled_part(situation, name) or without_owner(name)
 
 

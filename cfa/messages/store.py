@@ -86,6 +86,8 @@ def services_in(incident: Incident) -> tuple[str, ...]:
     """Return the services whose tables an incident is about. Tables of no service belong to the bundled store."""
     if incident.scope.service:
         return (incident.scope.service,)
+    if incident.is_about_slow_service:
+        return incident.services
     resources = incident.blast_radius.resources or (incident.scope.resource,)
     return tuple(sorted({service_of(resource) or STORE for resource in resources}))
 

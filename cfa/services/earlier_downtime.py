@@ -73,4 +73,4 @@ def _starts_of_failures(evaluator: Evaluator) -> Iterator[tuple[str, float]]:
 
 
 def _outages(alerts: Iterable[Alert]) -> list[Alert]:
-    return [alert for alert in alerts if alert.kind not in ("location", "standing", "silent")]
+    return [alert for alert in alerts if alert.kind not in ("location", "standing", "silent", "slow")]

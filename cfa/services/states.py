@@ -197,6 +197,8 @@ class ServiceStates:
 
 def _is_about_checks(incident: Incident) -> bool:
     # The operation alone does not tell, because a service's request counters use the same operation as its checks.
+    if incident.is_about_slow_service:
+        return False
     return incident.source is not DetectorKind.COUNTERS and any(
         is_check(name) for name in incident.blast_radius.operations
     )

@@ -448,6 +448,11 @@ class IncidentRecord:
         return self.reason == BUDGET_BURN
 
     @property
+    def is_about_slow_service(self) -> bool:
+        """True if a service's responses are slow, as opposed to those of DynamoDB's tables. It is no outage."""
+        return self.category == "latency" and bool(self.affected)
+
+    @property
     def is_about_drafts(self) -> bool:
         """True if it only says that customers' reports wait to be sent."""
         return bool(self.scope.drafts)

@@ -53,7 +53,7 @@ class Assigner:
             related = [other for other in others if own_cause.is_related(other)]
             returning = [other for other in related if self._returns_to(other, at) == earlier_id]
             return self._return(earlier_id, [alert, *returning], members, at)
-        # A chronic, standing or silent alert gets an incident to itself.
+        # A chronic, standing, silent or slow alert gets an incident to itself.
         if alert.kind in UNGROUPED_KINDS:
             return self._registry.open([alert], members, at)
         # All services that one location cannot reach share an incident, because that location is their common cause.
@@ -66,6 +66,8 @@ class Assigner:
 
     def _companions(self, alert: Alert, unassigned: Sequence[Alert], at: float) -> list[Alert]:
         """Return the other alerts that have no incident yet, and the same kind, location and mutes."""
+        if alert.kind in UNGROUPED_KINDS:
+            return []
         mutes_of = partial(self._held_back.own_mutes, at=at)
         mutes = mutes_of(alert)
         waiting = (other for other in unassigned if other is not alert and other.incident_id is None)
@@ -129,7 +131,7 @@ class Assigner:
     def _returns_to(self, alert: Alert, at: float) -> str | None:
         """Return the incident that an outage continues, if its service was resolved a short while ago."""
         resolution = self._registry.state.resolved.get(alert.service)
-        if alert.kind != "outage" or resolution is None:
+        if not alert.can_return or resolution is None:
             return None
         if at - resolution.at > RETURN_SECONDS or not self._registry.state.is_known(resolution.incident_id):
             return None

@@ -8,6 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from cfa.alerts.grouping.describe_slowness import slow_details
 from cfa.alerts.model.affected import affected_service
 from cfa.alerts.model.alert import MAX_EXAMPLES, Alert
 from cfa.alerts.model.summary import (
@@ -107,6 +108,9 @@ class IncidentWriter:
 
     def details(self, alerts: Sequence[Alert], ended: Sequence[Alert] = ()) -> IncidentDetails:
         """Return the details of an incident with these open and ``ended`` alerts."""
+        first = (alerts or ended)[0]
+        if first.slowness:  # it shares its incident with no other alert
+            return slow_details(first, first.slowness)
         # The headlined alerts set the scope and the headline. They are the open ones, or else the ended ones.
         headlined, cause = self._cause_first(alerts or ended)
         recovered = ended if alerts else ()
@@ -137,6 +141,8 @@ class IncidentWriter:
         # operations are fixed values.
         details = IncidentDetails(
             source=DetectorKind.CHECKS,
+            category="availability",  # the incident may have begun with slow responses
+            slow_ms=None,
             scope=scope,
             finding=classify_failure(breakdown, NO_SERVERS),
             operations=("read",),

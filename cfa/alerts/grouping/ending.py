@@ -47,7 +47,7 @@ def _update_flapping_rule(registry: GroupRegistry, triage: Triage, alert: Alert,
     """Decide from an alert that has ended whether its service's next outage is a return."""
     # Only an outage that has fired matters here. A ticket does not, and neither does a short failure that was
     # merely named in another service's page.
-    if alert.kind != "outage" or not alert.has_fired:
+    if not alert.can_return or not alert.has_fired:
         return
     status = triage.alert(incident_id, alert.service)
     # Destinations have heard of the outage if it paged, or if it was an unmuted return, which sends an update.

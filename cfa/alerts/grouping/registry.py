@@ -19,7 +19,7 @@ from cfa.incidents.lifecycle import (
 from cfa.incidents.triage import Triage
 from fivenines_core.wire.incident import EventName
 
-UNGROUPED_KINDS = ("chronic", "standing", "silent")
+UNGROUPED_KINDS = ("chronic", "standing", "silent", "slow")
 """The kinds of alert that never share an incident with another alert."""
 
 

@@ -11,8 +11,9 @@ from cfa.alerts.grouping.group import Group
 from cfa.alerts.grouping.registry import GroupRegistry
 from cfa.alerts.model.affected import affected_service
 from cfa.alerts.model.alert import Alert
+from cfa.detectors.slow.rules import TRIPLE
 from cfa.incidents.incident import IncidentEvent
-from cfa.incidents.recovery_reasons import RECOVERED, RECOVERY_REASONS, STANDING_ERRORS
+from cfa.incidents.recovery_reasons import RECOVERED, RECOVERY_REASONS, SLOWER, STANDING_ERRORS
 from fivenines_core.wire.flapping import STAYS_DOWN
 from fivenines_core.wire.incident import AffectedService
 
@@ -29,6 +30,13 @@ def update_or_close(registry: GroupRegistry, group: Group, alerts: list[Alert], 
     if alerts[0].kind == "standing":
         has_new_figures = alerts[0].traffic != group.incident.affected[0].traffic
         return [registry.update(group, alerts, STANDING_ERRORS, at)] if has_new_figures else []
+
+    # A ticket for slow responses is updated when their share has tripled.
+    if alerts[0].severity == "ticket" and (slowness := alerts[0].slowness):
+        share = slowness.finding.first_share
+        if share >= TRIPLE * alerts[0].announced_share:
+            alerts[0].announced_share = share
+            return [registry.update(group, alerts, SLOWER, at)]
 
     before = {each.service: each for each in group.incident.affected if each.state != "recovered"}
     after = {alert.service: affected_service(alert) for alert in alerts}

@@ -2,8 +2,9 @@
 
 An *outage* alert is about a service that is down, or that often fails (a *partial failure*). A *chronic* alert is about
 a low failure rate that lasts. A *location* alert is about a minority of locations that cannot reach the service. A
-*standing* alert is about failed requests that do not page, and a *silent* alert about missing ones. A service has at most
-one alert of each kind, but one location alert for each location.
+*standing* alert is about failed requests that do not page, and a *silent* alert about missing ones. A *slow* alert is
+about responses that succeed too late. A service has at most one alert of each kind, but one location alert for each
+location.
 
 The rules in the modules of those names create the alerts and fill their fields.
 :mod:`cfa.alerts.grouping.groups` turns alerts into incidents.
@@ -21,6 +22,7 @@ from cfa.alerts.model.signs import are_new, failing_signs
 from cfa.detectors.checks.downtime import DowntimeMeter
 from cfa.detectors.checks.failures import FailedProbe
 from cfa.detectors.checks.target import TargetKey
+from cfa.detectors.slow.report import SlowReport
 from fivenines_core.model.page_after import RECOVERY_SECONDS
 from fivenines_core.model.spans import Stretch, added_up, whole_second
 from fivenines_core.wire.flapping import RETURN_RECOVERY_SECONDS, Returns
@@ -30,7 +32,7 @@ from fivenines_core.wire.scope import Scope, StoredScope
 from fivenines_core.wire.series import CutOff
 from fivenines_core.wire.traffic import FailingTraffic
 
-AlertKind = Literal["outage", "chronic", "location", "standing", "silent"]
+AlertKind = Literal["outage", "chronic", "location", "standing", "silent", "slow"]
 
 
 MAX_EXAMPLES = 5
@@ -233,6 +235,13 @@ class Alert(msgspec.Struct, kw_only=True):
     A later failure with other signs is a new outage rather than a return of this one.
     """
 
+    slowness: SlowReport | None = None
+    """For a slow alert, the latest report. Its ``traffic_failed_at`` is then about a slow response."""
+    announced_share: float = 0.0
+    """For a slow alert, the share of slow responses that its latest ticket gives."""
+    was_slow: bool = False
+    """True for an outage in the incident of its service's page for slow responses."""
+
     def __post_init__(self) -> None:
         self.scope = Scope(self.scope)
         self.failing = list(map(Scope, self.failing))
@@ -261,6 +270,11 @@ class Alert(msgspec.Struct, kw_only=True):
     def key(self) -> str:
         """The name of the alert among those of its service."""
         return f"{self.kind}/{self.location}" if self.location else self.kind
+
+    @property
+    def can_return(self) -> bool:
+        """True if the flapping rule applies to it."""
+        return self.kind == "outage" or (self.kind == "slow" and self.severity == "page")
 
     @property
     def was_partial(self) -> bool:

@@ -32,7 +32,7 @@ class AlertFigures(NamedTuple):
 def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRecorder, now: float) -> AlertFigures:
     """Return an alert's figures. A service that has been removed has no ``monitor``."""
     healthy = StillHealthy()
-    if alert.kind in ("standing", "silent"):
+    if alert.kind in ("standing", "silent", "slow"):
         return AlertFigures(
             until=alert.ended_at,
             healthy=healthy,
@@ -84,7 +84,7 @@ def _downtime_seconds(
 ) -> float:
     """Return what the incident has cost the service, or a part. An outage of the checks counts for every part."""
     stretches = recorder.watched.while_checked(alert.service, _open_stretches(alert, monitor, now))
-    since = NEVER if alert.grown_at else alert.first_began_at  # the chronic failure before it counts too
+    since = NEVER if alert.grown_at or alert.was_slow else alert.first_began_at  # all of the incident counts
     part = None if part_or_whole == WHOLE else part_or_whole
     stretches += recorder.downtime_in(alert.incident_id or "", alert.service, part, since)
     recorded = [piece for _, piece in worst_of(stretches)]  # where stretches overlap, only the worst counts

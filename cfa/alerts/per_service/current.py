@@ -94,7 +94,7 @@ class CurrentAlerts:
     def fails_only_in_traffic(self, incident: Incident, service: str) -> bool:
         """Return whether real requests are part of a service's alert in an incident, and no check fails now."""
         alert = self._alert_in(incident, service)
-        if alert is None or alert.traffic is None:
+        if alert is None or not (alert.traffic or alert.slowness):
             return False
         return not any(member.is_failing for member in self._monitors.of(service).members)
 
@@ -107,7 +107,7 @@ class CurrentAlerts:
         checks = [target.check for alert in monitor.alerts for target in alert.targets]
         # ``unknown_seconds`` is the age at which a check's result says nothing about the present.
         max_age = max((monitor.results.timing(check).unknown_seconds for check in checks), default=0.0)
-        if monitor.joint.failures:
+        if monitor.joint.failures or monitor.slow.alert:
             max_age = max(max_age, TRAFFIC_UNKNOWN_SECONDS)
         alert = self._alert_in(incident, service)
         return alert is not None and alert.is_failing and alert.last_failure_at >= at - max_age
@@ -116,7 +116,7 @@ class CurrentAlerts:
         """Return the failures by which a service's alert in an incident may have become worse.
 
         These are its unmuted checks that are down everywhere, the failures of traffic that its page did not cover, and
-        the outage into which a chronic failure has grown.
+        the outage into which a chronic failure, or slow responses, have grown.
         """
         alert = self._alert_in(incident, service)
         if alert is None:
@@ -128,6 +128,9 @@ class CurrentAlerts:
             failures += monitor.joint.coverage.as_failures()
         if alert.has_outgrown_page and alert.is_failing:
             failures.append(TotalFailure(GROWN_OUTAGE, alert.grown_at, worked_at=alert.grown_at, has_lasted=True))
+        if alert.was_slow and alert.is_failing:
+            since = alert.unbroken_since or alert.started_at
+            failures.append(TotalFailure(GROWN_OUTAGE, since, since, has_lasted=True, seconds=alert.down_seconds))
         return failures
 
     def _is_check_muted(self, service: str, check: str) -> bool:

@@ -64,7 +64,9 @@ def latest_worsening(monitor: ServiceMonitor, alert: Alert, now: float) -> Worse
 
 
 def widely_failing_since(monitor: ServiceMonitor, alert: Alert, now: float) -> float | None:
-    """Return since when a check has been down everywhere, or half of the requests have failed. None if neither holds."""
+    """Return since when a check has been down everywhere, or half of the requests have failed or been slow, or None."""
+    if alert.slowness:
+        return None if alert.scope.resource else alert.started_at
     if alert.traffic:
         return _widely_failing_with_traffic(monitor, now)
     if failures := total_failures(monitor, alert, now):

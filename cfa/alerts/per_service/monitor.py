@@ -11,6 +11,7 @@ There are three kinds of alert, each with its own rule:
 While the service's real requests fail, one :mod:`~cfa.alerts.traffic.joint` alert stands for them and its checks. Failed
 requests that do not page have a :mod:`~cfa.alerts.traffic.standing` alert beside that. Requests that have stopped without
 paging have a *silent* alert (:mod:`~cfa.alerts.traffic.stop_ticket`), which has nothing to do with a silence.
+Slow responses have the alert in :mod:`~cfa.alerts.slow.rule`.
 
 A monitor sees no other service, so nothing that happens elsewhere can prevent or delay its alerts. An alert is usually
 ended by its rule. It also ends if an operator resolves it, if its check is removed, if its failures prove to be false,
@@ -28,6 +29,7 @@ from cfa.alerts.checks.location import LocationRule
 from cfa.alerts.checks.outage import OutageRule, mark_as_partial
 from cfa.alerts.model.alert import Alert
 from cfa.alerts.per_service.status import ServiceStatus, status_of
+from cfa.alerts.slow.rule import SlowRule
 from cfa.alerts.traffic.joint import JointRule
 from cfa.alerts.traffic.standing import StandingRule
 from cfa.alerts.traffic.stop_ticket import StopTicketRule
@@ -55,6 +57,7 @@ class MonitorState(msgspec.Struct, array_like=True):
     joint: JointRule = msgspec.field(default_factory=JointRule)
     standing: StandingRule = msgspec.field(default_factory=StandingRule)
     silent: StopTicketRule = msgspec.field(default_factory=StopTicketRule)
+    slow: SlowRule = msgspec.field(default_factory=SlowRule)
 
 
 class ServiceMonitor:
@@ -70,6 +73,7 @@ class ServiceMonitor:
         "joint",
         "results",
         "silent",
+        "slow",
         "standing",
         "votes",
     )
@@ -83,6 +87,7 @@ class ServiceMonitor:
         self.joint = state.joint
         self.standing = state.standing
         self.silent = state.silent
+        self.slow = state.slow
         self._ended: list[Alert] = []
         self._ended_members: list[Alert] = []
         self._late_downtime: list[Alert] = []
@@ -90,14 +95,36 @@ class ServiceMonitor:
     def stored(self) -> MonitorState:
         """Return the state to store in a snapshot."""
         return MonitorState(
-            self.votes.stored(), self._outage, self._location, self._chronic, self.joint, self.standing, self.silent
+            self.votes.stored(),
+            self._outage,
+            self._location,
+            self._chronic,
+            self.joint,
+            self.standing,
+            self.silent,
+            self.slow,
         )
 
     @property
     def alerts(self) -> list[Alert]:
         """The open alerts that go into incidents, pending or firing."""
         by_themselves = [alert for alert in self.check_alerts if not self._is_member(alert)]
-        return [alert for alert in (self.joint.alert, *by_themselves, self.standing.alert, self.silent.alert) if alert]
+        slow = None if self.has_slow_page_failed else self.slow.alert
+        alerts = (self.joint.alert, *by_themselves, self.standing.alert, self.silent.alert, slow)
+        return [alert for alert in alerts if alert]
+
+    @property
+    def outages(self) -> list[Alert]:
+        """Those of its ``alerts`` that are outages, and have fired."""
+        return [alert for alert in self.alerts if alert.kind == "outage" and alert.has_fired]
+
+    @property
+    def has_slow_page_failed(self) -> bool:
+        """True while an outage has the incident of the page for slow responses, and stands for both."""
+        if not (self.slow.alert and self.slow.alert.incident_id):
+            return False
+        outages = (self.joint.alert, self._outage.alert)
+        return any(outage and outage.incident_id == self.slow.alert.incident_id for outage in outages)
 
     @property
     def members(self) -> list[Alert]:
@@ -118,7 +145,9 @@ class ServiceMonitor:
         """True if nothing can change until the next failure."""
         if self.votes.suspects or self._location.alerts or self._chronic.alert or self._chronic.isolated:
             return False
-        return self._outage.is_quiet and not (self.joint.alert or self.standing.alert or self.silent.alert)
+        return self._outage.is_quiet and not (
+            self.joint.alert or self.standing.alert or self.silent.alert or self.slow.alert
+        )
 
     @property
     def has_news(self) -> bool:
@@ -328,6 +357,31 @@ class ServiceMonitor:
         if has_ended:
             self._ended.append(alert)
 
+    # --- Slow responses ---
+
+    def end_slowness(self, reason: str, now: float) -> None:
+        """End the alert for slow responses. That is no news while an outage has its incident."""
+        is_news = not self.has_slow_page_failed
+        ended = self.slow.end(reason, now)
+        if ended and is_news:
+            self._ended.append(ended)
+
+    def take_back_incident(self, *, is_shared: bool) -> None:
+        """Let the page for slow responses go on in its incident, if the outage that had it has just ended.
+
+        It does not if the incident ``is_shared`` with other services, and so is about their outage.
+        """
+        for outage in list(self._ended):
+            if self.slow.alert is None or outage.incident_id != self.slow.alert.incident_id:
+                continue
+            if is_shared:
+                self.slow.leave_incident()
+            else:
+                self._ended.remove(outage)
+                self._ended_members.append(outage)  # its downtime is recorded, but its all-clear must wait
+                self.slow.outage = outage
+                self.slow.alert.is_failing = False  # until a later response is slow
+
     # --- Time ---
 
     def evaluate(self, now: float) -> None:
@@ -403,6 +457,10 @@ class ServiceMonitor:
 
     def close(self, alert: Alert, reason: str, now: float) -> None:
         """End an alert without a good result. If the service goes on failing, a new alert starts from now."""
+        if alert is self.slow.alert:
+            self.slow.resolved_at = now
+            self.end_slowness(reason, now)
+            return
         alert.close(reason, now)
         for rule in (self.standing, self.silent):
             if alert is rule.alert:

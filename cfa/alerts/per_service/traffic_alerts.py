@@ -56,7 +56,9 @@ class TrafficAlerts:
         """
         monitor = self._monitors.of(service)
         is_past = self._is_past(service, at)
-        paging = [alert for alert in monitor.alerts if alert.severity == "page" and alert.has_fired]
+        paging = [
+            alert for alert in monitor.alerts if alert.severity == "page" and alert.has_fired and not alert.slowness
+        ]
         # A failure that lasted into the time of an open page is a part of that page's outage.
         paging_since = min((alert.started_at for alert in paging), default=inf)
         if all(each.is_muted or is_past(each) or each.until > paging_since for each in report.failures):

@@ -14,7 +14,7 @@ from cfa.services.catalogue import ServiceCatalogue
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.ledger.part_counts import PartCounts
 from cfa.uptime.part_calculator import PartCalculator
-from fivenines_core.wire.part import SUM_OF_PARTS, Part
+from fivenines_core.wire.part import Part
 
 
 def may_be_listed(incident: Incident) -> bool:
@@ -66,7 +66,7 @@ class StatusSituation:
         self.board = build_board(evaluator, catalogue, harmful, self.at, calculator)
         self.numbers = {self.board.names[number]: number for number in self.board.order}
         """The number of each service on the board, the worst first."""
-        self._slow_names = evaluator.slow.slow_names() if evaluator.slow else set()
+        self._slowness_of = evaluator.alerts.slow.current
         self._part_calculators: dict[str, PartCalculator] = {}
 
     def configured_services(self) -> list[str]:
@@ -76,8 +76,8 @@ class StatusSituation:
 
     def is_slow(self, part: Part) -> bool:
         """Return whether a part's own responses are slow, or those to its service's checks."""
-        of_checks = Part(part.service, SUM_OF_PARTS)
-        return str(part) in self._slow_names or str(of_checks) in self._slow_names
+        report = self._slowness_of(part.service)
+        return report is not None and ("checks" in report.sources or part.name in report.where.parts)
 
     def parts_of(self, service: str) -> PartCalculator:
         """Return the parts of a configured service, for all days of the calendar."""

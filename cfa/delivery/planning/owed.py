@@ -34,7 +34,8 @@ def what_is_owed(incident: Incident, alert: AlertStatus, routing: Routing | None
         return Owed.CLOSED_TICKET if _was_missed(incident, routing) else Owed.NOTHING
     if incident.severity == "ticket":
         is_each_report_news = incident.internal_problem and incident.internal_problem.notifies_each_report
-        return Owed.TICKET_FOR_EACH_CHANGE if is_each_report_news or incident.is_about_standing_errors else Owed.TICKET
+        has_updates = is_each_report_news or incident.is_about_standing_errors or incident.is_about_slow_service
+        return Owed.TICKET_FOR_EACH_CHANGE if has_updates else Owed.TICKET
     if alert.has_paged:
         return Owed.PAGE
     # The service fails again soon after a recovery (a "return"), and has not yet failed for long enough to page.

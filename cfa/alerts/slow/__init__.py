@@ -1,0 +1,1 @@
+"""Make a service's slow responses part of its alert."""

@@ -1,0 +1,216 @@
+"""Sort the timed responses in the feed into fast and slow ones, and judge each service every ten seconds (pure).
+
+A count is dated by its arrival, so that no writer's clock matters. One that is too old to page is left out.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.detectors.slow.places import Place, locate
+from cfa.detectors.slow.report import Counts, SlowReport, TimingSource
+from cfa.detectors.slow.source import SourceResponses
+from cfa.detectors.traffic.counts.own_probes import OwnProbes
+from cfa.detectors.traffic.model.thresholds import MAX_LATE_SECONDS
+from cfa.incidents.removal import NO_LONGER_WATCHED
+from cfa.statistics.count_policy import TICK_SECONDS
+from fivenines_core.model.resources import owner_of, service_of, without_owner
+from fivenines_core.wire.categories import Level, Source
+from fivenines_core.wire.latency_limit import buckets_within
+from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
+from fivenines_core.wire.series import FeedEntry, Reading, Series
+from fivenines_core.wire.traffic import OTHER, UNSPLIT
+
+SOURCES: Mapping[Source, TimingSource] = {Source.CANARY: "checks", Source.SERVER: "servers", Source.CUSTOMER: "clients"}
+PROBE_WAIT_SECONDS = 5.0
+"""A server's count waits so long for the results of the probes that it includes."""
+ATTEMPTS_SECONDS = 3_600.0
+
+
+class _Waiting(msgspec.Struct, array_like=True):
+    """A server's count that may include our own probes. ``counted_until`` is its end by the server's own time."""
+
+    counts: Counts
+    counted_until: Timestamp
+
+
+class Responses(msgspec.Struct, omit_defaults=True):
+    """The responses that one latency objective is about."""
+
+    limit_ms: float
+    sources: dict[TimingSource, SourceResponses] = {}
+    probes: OwnProbes = msgspec.field(default_factory=OwnProbes)
+    """The probes that the servers count too. The fast ones are its ``good``, and the slow ones its ``bad``."""
+    waiting: list[_Waiting] = []
+    attempts_at: dict[str, Timestamp] = {}
+    """When each client last counted single attempts. Its whole calls would count them again."""
+
+    def source(self, name: TimingSource) -> SourceResponses:
+        """Return the responses of a source, which is added if it is new."""
+        if name not in self.sources:
+            self.sources[name] = SourceResponses(are_probes=name == "checks")
+        return self.sources[name]
+
+
+class _StoredSlowness(msgspec.Struct):
+    responses: dict[ServiceName, Responses] = {}
+    """By the name of the objective: that of a service, or of a part that has its own."""
+    ticked_at: Timestamp = NEVER
+
+
+class SlowDetector:
+    """The detector for the slow responses of all services."""
+
+    stored_type = _StoredSlowness
+
+    def __init__(self, config: CfaConfig) -> None:
+        self._inventory = config.inventory
+        self._objectives = config.slow_services
+        self._state = _StoredSlowness()
+
+    def ingest(self, entry: FeedEntry, at: float) -> None:
+        """Count the responses of a feed entry."""
+        for reading in self._timed_readings(entry):
+            resource = reading.series.resource
+            name = resource if resource in self._objectives else service_of(resource, reading.series.operation)
+            if name in self._objectives and at - reading.at <= MAX_LATE_SECONDS:
+                self._count(name, reading, at)
+
+    def _timed_readings(self, entry: FeedEntry) -> Iterator[Reading]:
+        yield from (reading for reading in entry.readings if reading.latency)
+        for parts in entry.by_part:
+            if parts.latency:
+                yield from (reading for reading in parts.readings() if reading.latency)
+
+    def _count(self, name: str, reading: Reading, at: float) -> None:
+        series = reading.series
+        objective = self._objectives[name]
+        responses = self.responses_of(name)
+        if series.level is Level.ATTEMPT and series.source is Source.CUSTOMER:
+            responses.attempts_at[series.host] = at
+        if series.level is Level.CONFIRM or (series.level is Level.CALL and series.host in responses.attempts_at):
+            return
+
+        slow_buckets = reading.latency[buckets_within(objective.limit_ms) :]
+        counts = Counts(at - reading.covered_seconds, at, total=sum(reading.latency), slow=sum(slow_buckets))
+        source = responses.source(SOURCES[series.source])
+        if source.places or counts.share > 1 - objective.objective:
+            _count_places(source, reading, slow_buckets)
+        if series.source is Source.SERVER and self._may_include_probes(series.resource):
+            responses.waiting.append(_Waiting(counts, counted_until=reading.at + 1))
+            return
+        source.add(counts)
+        if series.source is Source.CANARY and series.check in self._inventory.services[owner_of(name)].probed_parts:
+            responses.probes.add(reading.at, good=counts.total - counts.slow, bad=counts.slow)
+
+    def _may_include_probes(self, resource: str) -> bool:
+        """Return whether the servers may count our probes in a part."""
+        service = self._inventory.services[owner_of(resource)]
+        if not service.probed_parts:
+            return False
+        return service.may_count_probes_as_a_tenant or without_owner(resource) in (
+            *service.probed_parts.values(),
+            OTHER,
+        )
+
+    def responses_of(self, name: str) -> Responses:
+        """Return the responses that the objective of this name is about."""
+        if name not in self._state.responses:
+            self._state.responses[name] = Responses(self._objectives[name].limit_ms)
+        return self._state.responses[name]
+
+    # --- Ticks ---
+
+    def begin_tick(self, at: float) -> dict[str, list[str]]:
+        """If a tick is due, return the services to judge, each with the names of its objectives."""
+        names: dict[str, list[str]] = {}
+        if at // TICK_SECONDS > self._state.ticked_at // TICK_SECONDS:
+            self._state.ticked_at = at
+            for name in sorted(self._state.responses):
+                names.setdefault(owner_of(name), []).append(name)
+        return names
+
+    def judge(
+        self, names: Sequence[str], now: float, *, resolved_at: float, is_down: bool
+    ) -> tuple[SlowReport | None, str]:
+        """Return a service's worst finding, and the reason if a finding has just ended.
+
+        ``resolved_at`` is when an operator last resolved its alert.
+        """
+        reports = []
+        end_reason = ""
+        for name in names:
+            if name not in self._objectives:
+                del self._state.responses[name]
+                end_reason = NO_LONGER_WATCHED
+                continue
+            responses = self._state.responses[name]
+            _take_off_probes(responses, now)
+            responses.attempts_at = {
+                host: at for host, at in responses.attempts_at.items() if now - at < ATTEMPTS_SECONDS
+            }
+            for source in responses.sources.values():
+                if source.ended_at < resolved_at:
+                    source.forget(resolved_at)
+                if is_down:
+                    source.down_at = now
+                end_reason = source.judge(self._objectives[name].objective, now) or end_reason
+            if report := self._report(name):
+                reports.append(report)
+        return max(reports, key=lambda each: (each.finding.pages, each.finding.first_share), default=None), end_reason
+
+    def _report(self, name: str) -> SlowReport | None:
+        objective = self._objectives[name]
+        slow = {kind: source for kind, source in self._state.responses[name].sources.items() if source.finding}
+        findings = [source.finding for source in slow.values() if source.finding]
+        if not findings:
+            return None
+        worst = max(findings, key=lambda finding: (finding.pages, finding.first_share))
+        places = [source.places for source in slow.values()]
+        where = locate(owner_of(name), places, 1 - objective.objective, objective.limit_ms, worst.counts.since)
+        return SlowReport(msgspec.structs.replace(worst), objective.limit_ms, tuple(sorted(slow)), where)
+
+    # --- Snapshots ---
+
+    def state(self) -> _StoredSlowness:
+        """Return the state to store in a snapshot."""
+        return self._state
+
+    def load(self, state: Any) -> None:
+        """Restore a decoded :meth:`state`. What was slow by another limit opens no further finding."""
+        self._state = msgspec.convert(state, _StoredSlowness)
+        for name, responses in self._state.responses.items():
+            if name in self._objectives and responses.limit_ms != self._objectives[name].limit_ms:
+                responses.limit_ms = self._objectives[name].limit_ms
+                for source in responses.sources.values():
+                    source.start_anew(self._state.ticked_at)
+
+
+def _count_places(source: SourceResponses, reading: Reading, slow_buckets: Sequence[int]) -> None:
+    series = reading.series
+    names = {
+        # The ``zone`` of a canary or a client is where it asks from.
+        "zone": series.zone if series.source is Source.SERVER else series.address_zone,
+        "version": series.software_version,
+        "check": series.check if series.source is Source.CANARY else None,
+        "part": None if series.source is Source.CANARY else _part_of(series),
+    }
+    for kind, name in names.items():
+        if name:
+            source.places.setdefault(kind, {}).setdefault(name, Place()).add(sum(reading.latency), slow_buckets)
+
+
+def _part_of(series: Series) -> str:
+    return (series.part.name if series.part else "") or UNSPLIT
+
+
+def _take_off_probes(responses: Responses, now: float) -> None:
+    """Pass on the servers' counts that have waited for long enough, without our own probes."""
+    while responses.waiting and now - responses.waiting[0].counts.until >= PROBE_WAIT_SECONDS:
+        waiting = responses.waiting.pop(0)
+        counts = waiting.counts
+        covered = (waiting.counted_until - counts.seconds, waiting.counted_until)
+        fast, slow = responses.probes.take_off(counts.total - counts.slow, counts.slow, covered)
+        responses.source("servers").add(Counts(counts.since, counts.until, total=fast + slow, slow=slow))
