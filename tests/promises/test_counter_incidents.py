@@ -67,8 +67,10 @@ def test_a_known_failure_sends_nothing_until_it_is_resolved_under_its_old_key(na
     upgrade = Upgrade(name)
     (old_id,) = upgrade.old_ids
     assert upgrade.goes_on_for() == ({part.partition("/")[0] for part in upgrade.story.failing} or {"shop"})
-    assert upgrade.play(200) == []
-    events = upgrade.play(150, Story())
+    # A slow incident learns anew which parts are slow, which no destination is told.
+    unsent = ("changed",) if upgrade.story.is_slow else ()
+    assert [event for event in upgrade.play(200) if event.reason not in unsent] == []
+    events = upgrade.play(200 if upgrade.story.is_slow else 150, Story())
     assert [(event.incident.id, event.event, event.reason) for event in events] == [(old_id, "closed", "recovered")]
     assert not upgrade.goes_on_for()
 

@@ -9,31 +9,22 @@ from typing import Any
 import msgspec
 
 from cfa.config import CfaConfig
+from cfa.detectors.slow.own_probes import CountedProbes, may_include_probes
 from cfa.detectors.slow.places import Place, locate
 from cfa.detectors.slow.report import Counts, SlowReport, TimingSource
 from cfa.detectors.slow.source import SourceResponses
-from cfa.detectors.traffic.counts.own_probes import OwnProbes
 from cfa.detectors.traffic.model.thresholds import MAX_LATE_SECONDS
 from cfa.incidents.removal import NO_LONGER_WATCHED
 from cfa.statistics.count_policy import TICK_SECONDS
-from fivenines_core.model.resources import owner_of, service_of, without_owner
+from fivenines_core.model.resources import owner_of, service_of
 from fivenines_core.wire.categories import Level, Source
 from fivenines_core.wire.latency_limit import buckets_within
 from fivenines_core.wire.marks import NEVER, ServiceName, Timestamp
 from fivenines_core.wire.series import FeedEntry, Reading, Series
-from fivenines_core.wire.traffic import OTHER, UNSPLIT
+from fivenines_core.wire.traffic import UNSPLIT
 
 SOURCES: Mapping[Source, TimingSource] = {Source.CANARY: "checks", Source.SERVER: "servers", Source.CUSTOMER: "clients"}
-PROBE_WAIT_SECONDS = 5.0
-"""A server's count waits so long for the results of the probes that it includes."""
 ATTEMPTS_SECONDS = 3_600.0
-
-
-class _Waiting(msgspec.Struct, array_like=True):
-    """A server's count that may include our own probes. ``counted_until`` is its end by the server's own time."""
-
-    counts: Counts
-    counted_until: Timestamp
 
 
 class Responses(msgspec.Struct, omit_defaults=True):
@@ -41,9 +32,7 @@ class Responses(msgspec.Struct, omit_defaults=True):
 
     limit_ms: float
     sources: dict[TimingSource, SourceResponses] = {}
-    probes: OwnProbes = msgspec.field(default_factory=OwnProbes)
-    """The probes that the servers count too. The fast ones are its ``good``, and the slow ones its ``bad``."""
-    waiting: list[_Waiting] = []
+    probes: CountedProbes = msgspec.field(default_factory=CountedProbes)
     attempts_at: dict[str, Timestamp] = {}
     """When each client last counted single attempts. Its whole calls would count them again."""
 
@@ -98,22 +87,13 @@ class SlowDetector:
         source = responses.source(SOURCES[series.source])
         if source.places or counts.share > 1 - objective.objective:
             _count_places(source, reading, slow_buckets)
-        if series.source is Source.SERVER and self._may_include_probes(series.resource):
-            responses.waiting.append(_Waiting(counts, counted_until=reading.at + 1))
+        service = self._inventory.services[owner_of(name)]
+        if series.source is Source.SERVER and may_include_probes(service, _part_of(series), counts):
+            responses.probes.hold(counts, counted_until=reading.at + 1)
             return
         source.add(counts)
-        if series.source is Source.CANARY and series.check in self._inventory.services[owner_of(name)].probed_parts:
-            responses.probes.add(reading.at, good=counts.total - counts.slow, bad=counts.slow)
-
-    def _may_include_probes(self, resource: str) -> bool:
-        """Return whether the servers may count our probes in a part."""
-        service = self._inventory.services[owner_of(resource)]
-        if not service.probed_parts:
-            return False
-        return service.may_count_probes_as_a_tenant or without_owner(resource) in (
-            *service.probed_parts.values(),
-            OTHER,
-        )
+        if series.source is Source.CANARY and series.check in service.probed_parts:
+            responses.probes.add(reading.at, counts)
 
     def responses_of(self, name: str) -> Responses:
         """Return the responses that the objective of this name is about."""
@@ -147,7 +127,8 @@ class SlowDetector:
                 end_reason = NO_LONGER_WATCHED
                 continue
             responses = self._state.responses[name]
-            _take_off_probes(responses, now)
+            for counts in responses.probes.release(now):
+                responses.source("servers").add(counts)
             responses.attempts_at = {
                 host: at for host, at in responses.attempts_at.items() if now - at < ATTEMPTS_SECONDS
             }
@@ -204,13 +185,3 @@ def _count_places(source: SourceResponses, reading: Reading, slow_buckets: Seque
 
 def _part_of(series: Series) -> str:
     return (series.part.name if series.part else "") or UNSPLIT
-
-
-def _take_off_probes(responses: Responses, now: float) -> None:
-    """Pass on the servers' counts that have waited for long enough, without our own probes."""
-    while responses.waiting and now - responses.waiting[0].counts.until >= PROBE_WAIT_SECONDS:
-        waiting = responses.waiting.pop(0)
-        counts = waiting.counts
-        covered = (waiting.counted_until - counts.seconds, waiting.counted_until)
-        fast, slow = responses.probes.take_off(counts.total - counts.slow, counts.slow, covered)
-        responses.source("servers").add(Counts(counts.since, counts.until, total=fast + slow, slow=slow))

@@ -12,7 +12,6 @@ from operator import add
 
 from cfa.config.policy import BUDGET_PERIOD_SECONDS, PAGE_BUDGET_FRACTION
 from cfa.detectors.slow.report import Counts
-from cfa.statistics.impact import RESPONSE_SECONDS
 
 KEPT_TICKS = 64
 """These cover the ten minutes of a busy source, and hold at least as many responses of a quiet one."""
@@ -26,6 +25,8 @@ DAY_SECONDS = 86_400.0
 SHORTEST_DAY_SECONDS = 6 * HOUR_SECONDS
 """The rule for a day waits for so much history, or a single pause just after the first start would meet it."""
 TRIPLE = 3
+RESPONSE_SECONDS = 300.0
+"""The time from a page until somebody acts."""
 CLEAR_LOG_ODDS = 18.0
 """A miss is *clear* if its own share explains it e^18 times as well as the allowed one, as with four slow at 99 %."""
 WINDOW_TICKS = (3, 4, 7, 13, 25, KEPT_TICKS)
@@ -64,7 +65,7 @@ def clear_miss(ticks: Sequence[Counts], allowed: float, seconds: float, least_sh
     The thirds keep single pauses out, such as that of a garbage collector.
     """
     for length in WINDOW_TICKS:
-        window = list(dropwhile(lambda tick: tick.share <= allowed, ticks[-length:]))
+        window = list(dropwhile(lambda tick: tick.share <= allowed or tick.share < least_share, ticks[-length:]))
         # A window must end with a slow tick. If the slowness goes on, it soon will.
         if len(window) < 3 or window[-1].share <= allowed:
             continue

@@ -36,6 +36,7 @@ from fivenines_core.wire.marks import NEVER
 lazy from cfa.engine.dynamodb_wiring import adopt_counter_incident, move_service_rows
 lazy from cfa.migrations.snapshots.check_incidents import move_check_incidents
 lazy from cfa.migrations.snapshots.part_incidents import move_part_incidents
+lazy from cfa.migrations.snapshots.slow_incidents import move_slow_incidents
 lazy from cfa.migrations.snapshots.traffic_counts import as_version_15, upgrade_service
 
 FIRST_VERSION = 5
@@ -65,10 +66,11 @@ def upgrade_snapshot(data: bytes, config: CfaConfig) -> tuple[bytes, list[Incide
         _gather_losses(state["checks"]["watched"], config.inventory)
         state["requests"] = RequestWindows().state()
         moved = []
-        if version < 14 or has_part_incidents:
+        if version < 14 or has_part_incidents or _has_slow_incident(state):
             evaluator = EvaluatorState(config)
             snapshots.load(evaluator, msgspec.msgpack.encode(state | {"version": snapshots.VERSION}))
             _move_between_detectors(evaluator, state)
+            move_slow_incidents(evaluator)
             moved = [group.incident for group in evaluator.alerts.groups.registry.state.open.values()]
             state = msgspec.msgpack.decode(snapshots.dump(evaluator))
         if state.get("counters"):
@@ -76,6 +78,11 @@ def upgrade_snapshot(data: bytes, config: CfaConfig) -> tuple[bytes, list[Incide
     except (msgspec.DecodeError, LookupError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
     return msgspec.msgpack.encode(state | {"version": snapshots.VERSION}), moved
+
+
+def _has_slow_incident(state: dict[str, Any]) -> bool:
+    incidents = [triaged["incident"] for triaged in state["desk"]["dossiers"]]
+    return any((incident.get("state"), incident.get("category")) == ("open", "latency") for incident in incidents)
 
 
 def _rearrange(state: dict[str, Any], inventory: Inventory) -> dict[str, Any]:

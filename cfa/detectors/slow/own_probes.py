@@ -1,0 +1,57 @@
+"""Take our own probes out of the servers' durations, so that they do not hide a quiet service's slow requests (pure)."""
+
+from collections.abc import Iterator
+
+import msgspec
+
+from cfa.detectors.slow.report import Counts
+from cfa.detectors.traffic.counts.own_probes import OwnProbes
+from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.wire.marks import Timestamp
+from fivenines_core.wire.traffic import MIN_FRACTION_OF_PROBES, OTHER
+
+WAIT_SECONDS = 5.0
+"""A server's count waits so long for the results of the probes that it includes."""
+FADE_FACTOR = 0.99
+
+
+def may_include_probes(service: MonitoredService, part: str, counts: Counts) -> bool:
+    """Return whether a server's count of a part may include our probes."""
+    if not service.probed_parts:
+        return False
+    # Which tenant has them is a guess. A tenant with slow responses keeps its fast ones.
+    is_likely_tenant = service.may_count_probes_as_a_tenant and not counts.slow
+    return is_likely_tenant or part in (*service.probed_parts.values(), OTHER)
+
+
+class CountedProbes(msgspec.Struct, omit_defaults=True):
+    """A service's latest probes, and the servers' counts that wait for them."""
+
+    probes: OwnProbes = msgspec.field(default_factory=OwnProbes)
+    """The fast probes are its ``good``, and the slow ones its ``bad``."""
+    held: list[tuple[Counts, Timestamp]] = []
+    """Each count, and its end by the server's own time."""
+    sent: float = 0.0
+    found: float = 0.0
+    """The recent probes, and how many of them the counts had room for."""
+
+    def add(self, at: float, probes: Counts) -> None:
+        """Note probes that have succeeded."""
+        self.probes.add(at, good=probes.total - probes.slow, bad=probes.slow)
+        self.sent += probes.total
+
+    def hold(self, counts: Counts, counted_until: float) -> None:
+        """Keep a server's count until its probes are known."""
+        self.held.append((counts, counted_until))
+
+    def release(self, now: float) -> Iterator[Counts]:
+        """Apply a tick, and yield the counts that have waited for long enough, without the probes."""
+        self.sent *= FADE_FACTOR
+        self.found *= FADE_FACTOR
+        while self.held and now - self.held[0][0].until >= WAIT_SECONDS:
+            counts, until = self.held.pop(0)
+            fast, slow = self.probes.take_off(counts.total - counts.slow, counts.slow, (until - counts.seconds, until))
+            self.found += counts.total - fast - slow
+            # Servers that count fewer requests than we send do not count ours, and must keep their fast ones.
+            do_servers_count_probes = self.found >= MIN_FRACTION_OF_PROBES * self.sent
+            yield Counts(counts.since, counts.until, fast + slow, slow) if do_servers_count_probes else counts
