@@ -126,7 +126,7 @@ def _update_scope(alert: Alert, report: SlowReport, routed_parts: AbstractSet[st
     else:
         alert.scope = Scope(scope, service=alert.service)
 
-    listed = [*where.parts[:MAX_LISTED_PARTS], *routed_parts.intersection(where.parts)]
+    listed = [*where.parts[:MAX_LISTED_PARTS], *(routed_parts & set(where.parts))]
     alert.failing = [scope_of_part(alert.service, part) for part in sorted(set(listed))]
     if not where.is_limited_to_parts or len(where.parts) > MAX_LISTED_PARTS:
         alert.failing.append(Scope(scope, service=alert.service))

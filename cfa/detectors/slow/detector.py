@@ -27,7 +27,7 @@ SOURCES: Mapping[Source, TimingSource] = {Source.CANARY: "checks", Source.SERVER
 ATTEMPTS_SECONDS = 3_600.0
 
 
-class Responses(msgspec.Struct, omit_defaults=True):
+class ServiceResponses(msgspec.Struct, omit_defaults=True):
     """The responses that one latency objective is about."""
 
     limit_ms: float
@@ -43,8 +43,8 @@ class Responses(msgspec.Struct, omit_defaults=True):
         return self.sources[name]
 
 
-class _StoredSlowness(msgspec.Struct):
-    responses: dict[ServiceName, Responses] = {}
+class _StoredResponses(msgspec.Struct):
+    responses: dict[ServiceName, ServiceResponses] = {}
     """By the name of the objective: that of a service, or of a part that has its own."""
     ticked_at: Timestamp = NEVER
 
@@ -52,12 +52,12 @@ class _StoredSlowness(msgspec.Struct):
 class SlowDetector:
     """The detector for the slow responses of all services."""
 
-    stored_type = _StoredSlowness
+    stored_type = _StoredResponses
 
     def __init__(self, config: CfaConfig) -> None:
         self._inventory = config.inventory
         self._objectives = config.slow_services
-        self._state = _StoredSlowness()
+        self._state = _StoredResponses()
 
     def ingest(self, entry: FeedEntry, at: float) -> None:
         """Count the responses of a feed entry."""
@@ -95,10 +95,10 @@ class SlowDetector:
         if series.source is Source.CANARY and series.check in service.probed_parts:
             responses.probes.add(reading.at, counts)
 
-    def responses_of(self, name: str) -> Responses:
+    def responses_of(self, name: str) -> ServiceResponses:
         """Return the responses that the objective of this name is about."""
         if name not in self._state.responses:
-            self._state.responses[name] = Responses(self._objectives[name].limit_ms)
+            self._state.responses[name] = ServiceResponses(self._objectives[name].limit_ms)
         return self._state.responses[name]
 
     # --- Ticks ---
@@ -155,13 +155,13 @@ class SlowDetector:
 
     # --- Snapshots ---
 
-    def state(self) -> _StoredSlowness:
+    def state(self) -> _StoredResponses:
         """Return the state to store in a snapshot."""
         return self._state
 
     def load(self, state: Any) -> None:
         """Restore a decoded :meth:`state`. What was slow by another limit opens no further finding."""
-        self._state = msgspec.convert(state, _StoredSlowness)
+        self._state = msgspec.convert(state, _StoredResponses)
         for name, responses in self._state.responses.items():
             if name in self._objectives and responses.limit_ms != self._objectives[name].limit_ms:
                 responses.limit_ms = self._objectives[name].limit_ms

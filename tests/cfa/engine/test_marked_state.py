@@ -43,7 +43,9 @@ def is_marked(data_type):
 
 
 def test_each_field_that_is_named_like_a_time_or_a_service_has_a_mark():
-    evaluator = Evaluator(Story({"shop": {"slow": "1s"}}).config.cfa)
+    evaluator = Evaluator(
+        Story({"shop": {"slow": "1s"}}, cfa={"objectives": {"slow": {"orders": {"limit_ms": 20}}}}).config.cfa
+    )
     evaluator.require_store_probes()
     evaluator.require_counters()
     evaluator.require_traffic()
