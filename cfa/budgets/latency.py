@@ -22,7 +22,7 @@ def latency_account(calculator: UptimeCalculator, durations: Durations, service:
     """Return the account of a service's window, with its burn rates. The service must have a latency objective."""
     span = span_of(calculator, service.name)
     account, sources = _account_with_sources(calculator, durations, service, span)
-    return with_outlook(account, [each.between for each in sources], calculator.at)
+    return with_outlook(account, [each.between for each in sources], ceil(calculator.at))
 
 
 def latency_of_period(

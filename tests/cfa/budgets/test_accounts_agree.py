@@ -125,7 +125,7 @@ class Shop:
         self.config = self.folder / "fivenines.yaml"
         self.config.write_text(json.dumps(text | {"cfa": {"host": settings.host, "port": settings.port}}))
         async with (
-            started(alarm_engine.run, settings, alarm_engine.Ports(clock=lambda: self.now)) as self.engine,
+            started(alarm_engine.run, settings, alarm_engine.Ports(clock=lambda: self.now, monotonic=lambda: self.now)) as self.engine,
             started(console.run, ConsoleConfig(port=free_port(), cfa=self.engine)) as self.console,
         ):
             yield
