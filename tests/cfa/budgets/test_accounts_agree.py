@@ -92,7 +92,7 @@ class Shop:
 
     async def _post(self, source, sequence, fast, slow, failed):
         host = f"az1-{source}"
-        where = {"resource": "shop/all"}
+        where = {"resource": "shop/requests"}
         if source == "checks":
             where = {"resource": "shop", "check": "shop", "connection": Connection.FRESH}
         series = Series(source=COUNTED_BY[source], host=host, zone="az1", operation=OperationClass.CHECK, **where)
@@ -125,7 +125,9 @@ class Shop:
         self.config = self.folder / "fivenines.yaml"
         self.config.write_text(json.dumps(text | {"cfa": {"host": settings.host, "port": settings.port}}))
         async with (
-            started(alarm_engine.run, settings, alarm_engine.Ports(clock=lambda: self.now, monotonic=lambda: self.now)) as self.engine,
+            started(
+                alarm_engine.run, settings, alarm_engine.Ports(clock=lambda: self.now, monotonic=lambda: self.now)
+            ) as self.engine,
             started(console.run, ConsoleConfig(port=free_port(), cfa=self.engine)) as self.console,
         ):
             yield
