@@ -6,7 +6,7 @@ from math import ceil
 from cfa.budgets.availability import downtime_spending, span_of
 from cfa.budgets.burning import burn_rate
 from cfa.budgets.durations import Durations
-from cfa.budgets.latency import _account_with_sources
+from cfa.budgets.latency import account_with_sources
 from cfa.config.burn_rates import AccountName, ByWindow
 from cfa.uptime.calculator import STALE_SECONDS, UptimeCalculator
 from fivenines_core.model.inventory import MonitoredService
@@ -23,7 +23,7 @@ def burn_rates_of(
     of_availability = {seconds: burn_rate(downtime, service.objective, ceil(at), seconds) for seconds in windows}
     if service.latency is None:
         return {"availability": of_availability}
-    _, sources = _account_with_sources(calculator, durations, service, span_of(calculator, service.name))
+    _, sources = account_with_sources(calculator, durations, service, span_of(calculator, service.name))
     slow = [source.between for source in sources]
     of_latency = {seconds: burn_rate(slow, service.latency.objective, at, seconds) for seconds in windows}
     return {"availability": of_availability, "latency": of_latency}

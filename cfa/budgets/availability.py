@@ -2,7 +2,7 @@
 
 from math import ceil
 
-from cfa.budgets.burning import Spending, Spent, is_recent, with_outlook
+from cfa.budgets.burning import Spending, Spent, recent_time, with_outlook
 from cfa.uptime.calculator import STALE_SECONDS, UptimeCalculator
 from cfa.uptime.timeline import Timeline, Uptime
 from fivenines_core.model.budget_window import window_span
@@ -53,4 +53,5 @@ def _is_measured(calculator: UptimeCalculator, timeline: Timeline) -> bool:
     _, until = timeline.watched[-1]
     if calculator.counts_traffic(timeline.service):  # passing checks say nothing about requests that nobody has read
         until = min(until, calculator.shares.read_at + STALE_SECONDS)
-    return is_recent(until, calculator.inventory.services.get(timeline.service), calculator.at)
+    since, _ = recent_time(calculator.inventory.services.get(timeline.service), calculator.at)
+    return until >= since

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from fivenines_core.model.budget_window import is_rolling
 from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.model.spans import Span
 from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.api_accounts import Account
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -91,7 +92,7 @@ def _back_at(account: Account, allowed: float, spending: Spending, at: float) ->
     return at + steps * INTERVAL_SECONDS
 
 
-def is_recent(measured_until: float, service: MonitoredService | None, at: float) -> bool:
-    """Return whether a measurement is at most an hour old, or two intervals if the service's checks are rarer."""
+def recent_time(service: MonitoredService | None, at: float) -> Span:
+    """Return the time in which an objective must have been measured: an hour, or two intervals of rarer checks."""
     intervals = [check.interval_seconds for check in service.checks.values()] if service else []
-    return at - measured_until <= max(HOUR_SECONDS, 2 * min(intervals, default=0.0))
+    return at - max(HOUR_SECONDS, 2 * min(intervals, default=0.0)), at

@@ -4,13 +4,13 @@ from copy import replace
 from math import ceil, inf
 
 from cfa.budgets.availability import span_of
-from cfa.budgets.burning import is_recent, with_outlook
+from cfa.budgets.burning import recent_time, with_outlook
 from cfa.budgets.durations import Durations
 from cfa.budgets.responses import Responses, counted_responses
 from cfa.uptime.calculator import UptimeCalculator
 from cfa.uptime.timeline import budget_remaining, verdict_of
-from fivenines_core.model.inventory import LatencyObjective, MonitoredService
-from fivenines_core.model.spans import Span, clip, length, subtract, union
+from fivenines_core.model.inventory import MonitoredService
+from fivenines_core.model.spans import Span, length, subtract, union
 from fivenines_core.wire.api_accounts import Account
 from fivenines_core.wire.interval import interval_of, whole_intervals
 
@@ -21,7 +21,7 @@ LEAST_ALLOWED = 20
 def latency_account(calculator: UptimeCalculator, durations: Durations, service: MonitoredService) -> Account:
     """Return the account of a service's window, with its burn rates. The service must have a latency objective."""
     span = span_of(calculator, service.name)
-    account, sources = _account_with_sources(calculator, durations, service, span)
+    account, sources = account_with_sources(calculator, durations, service, span)
     return with_outlook(account, [each.between for each in sources], ceil(calculator.at))
 
 
@@ -29,7 +29,7 @@ def latency_of_period(
     calculator: UptimeCalculator, durations: Durations, service: MonitoredService, period: Span
 ) -> Account:
     """Return the account of any period, as for a report. ``durations`` must hold all of :func:`needed_time`."""
-    account, _ = _account_with_sources(calculator, durations, service, period)
+    account, _ = account_with_sources(calculator, durations, service, period)
     return account
 
 
@@ -40,7 +40,7 @@ def needed_time(period: Span, at: float) -> tuple[int, int]:
     return whole_intervals(until - (end - start), until)
 
 
-def _account_with_sources(
+def account_with_sources(
     calculator: UptimeCalculator, durations: Durations, service: MonitoredService, period: Span
 ) -> tuple[Account, list[Responses]]:
     """Return the account by the source that leaves least, and all sources that count, with that one first."""
@@ -59,29 +59,17 @@ def _account_with_sources(
     # The interval in which the limit changed has counts by both limits.
     _, valid_from = whole_intervals(latency.since, latency.since)
     sources = counted_responses(durations, calculator.inventory, service, min(max(since, valid_from), until), until)
-    accounts = {each: _filled(empty, each, calculator, service, latency) for each in sources}
+    if not sources:
+        return empty, []
+    accounts = {each: _with_counts(empty, each, calculator.at) for each in sources}
     sources.sort(key=lambda each: accounts[each].remaining or 0.0)
-    return (accounts[sources[0]] if sources else empty), sources
+    return _with_verdict(accounts[sources[0]], sources[0], calculator, service), sources
 
 
-def _filled(
-    empty: Account,
-    responses: Responses,
-    calculator: UptimeCalculator,
-    service: MonitoredService,
-    latency: LatencyObjective,
-) -> Account:
-    period = (empty.start, empty.end)
-    since, until = needed_time(period, calculator.at)
+def _with_counts(empty: Account, responses: Responses, at: float) -> Account:
+    since, until = needed_time((empty.start, empty.end), at)
     slow, successes = responses.between(interval_of(empty.start), until)
-    allowed = max(LEAST_ALLOWED, round((1 - latency.objective) * responses.between(since, until).measured, 6))
-
-    timed = responses.timed()
-    elapsed = (empty.start, min(empty.end, calculator.at))
-    unknown = _unknown_time(calculator, service.name, responses, timed, elapsed)
-    known = subtract([elapsed], unknown)
-    # At worst, the unknown time was as busy as the rest, and all of it was slow.
-    most_slow = slow + successes * length(unknown) / length(known) if known else inf
+    allowed = max(LEAST_ALLOWED, round((1 - empty.objective) * responses.between(since, until).measured, 6))
     return replace(
         empty,
         unit="probes" if responses.source == "checks" else "requests",
@@ -91,18 +79,32 @@ def _filled(
         successes=int(successes),
         remaining=budget_remaining(slow, allowed),
         attainment=1 - slow / successes if successes else None,
-        verdict=verdict_of(slow, most_slow, allowed, is_over=empty.end <= ceil(calculator.at)),
-        counted_since=known[0][0] if known else None,
-        is_measured=bool(known) and is_recent(known[-1][1], service, calculator.at),
     )
 
 
-def _unknown_time(
-    calculator: UptimeCalculator, service: str, responses: Responses, timed: list[Span], elapsed: Span
-) -> list[Span]:
-    """Return the time before the first duration, in which the source was not read, or whose successes had none."""
-    first_timed_at, _ = timed[0]
-    unread = calculator.evidence(service, [responses.source]).unknown_in([elapsed]).spans
-    of_requests = calculator.counts_of_requests(service, [responses.source])
+def _with_verdict(
+    account: Account, responses: Responses, calculator: UptimeCalculator, service: MonitoredService
+) -> Account:
+    """Add what depends on the *known* time, in which the source was read and its successes had durations."""
+    evidence = calculator.evidence(service.name, [responses.source])
+    of_requests = calculator.counts_of_requests(service.name, [responses.source])
     with_successes = union(span for counts in of_requests for span in counts.requests.worked)
-    return clip(union([(-inf, first_timed_at), *unread, *subtract(with_successes, timed)]), *elapsed)
+    timed = responses.timed()
+    first_timed_at, _ = timed[0]
+    untimed = [(-inf, first_timed_at), *subtract(with_successes, timed)]
+
+    def known_seconds(span: Span) -> float:
+        return length(subtract([span], union([*untimed, *evidence.unknown_in([span]).spans])))
+
+    slow = account.spent or 0.0
+    most_slow = inf
+    is_over = account.end <= ceil(calculator.at)
+    if is_over and (known := known_seconds((account.start, account.end))):
+        # At worst, the unknown time was as busy as the rest, and all of it was slow.
+        most_slow = slow + (account.successes or 0) * (account.end - account.start - known) / known
+    return replace(
+        account,
+        verdict=verdict_of(slow, most_slow, account.allowed or 0.0, is_over=is_over),
+        counted_since=max(account.start, first_timed_at),
+        is_measured=known_seconds(recent_time(service, calculator.at)) > 0,
+    )

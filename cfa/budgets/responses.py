@@ -5,7 +5,7 @@ from math import ceil
 import numpy as np
 
 from cfa.budgets.burning import Spent
-from cfa.budgets.durations import SLOW, SUCCESSES, TIMED, Durations, DurationLine
+from cfa.budgets.durations import SLOW, SUCCESSES, TIMED, DurationLine, Durations
 from cfa.uptime.requests.downtime import spans_of
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.model.spans import Span

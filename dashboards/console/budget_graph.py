@@ -4,10 +4,11 @@ import math
 
 from dashboards.console import wording
 from dashboards.console.graphs import Graph, gap_bands
-from fivenines_core.model.budget_window import DEFAULT_WINDOW, in_window
+from fivenines_core.model.budget_window import in_window
 from fivenines_core.model.formatting import downtime_left, plural
 from fivenines_core.model.step_graph import step_path, y_of
 from fivenines_core.model.time_units import DAY_SECONDS
+from fivenines_core.wire.api_accounts import DEFAULT_WINDOW
 from fivenines_core.wire.api_parts import PartWithOutages
 from fivenines_core.wire.api_services import ServiceDetail
 

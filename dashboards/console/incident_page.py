@@ -18,7 +18,7 @@ from dashboards.console.incident_traffic import (
     worst_parts,
 )
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
-from fivenines_core.model.budget_window import DEFAULT_WINDOW, in_window
+from fivenines_core.model.budget_window import in_window
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.deployment_wording import time_in_incident, who_said_so
 from fivenines_core.model.faults import fault_text, start_before_page
@@ -29,6 +29,7 @@ from fivenines_core.model.inventory import BUDGET_SECONDS
 from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.model.time_units import DAY_SECONDS
+from fivenines_core.wire.api_accounts import DEFAULT_WINDOW
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.incident import MAX_FAULTS, UNCONFIRMED_ENDS, AffectedService, FailureExample, TimelineEntry

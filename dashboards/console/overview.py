@@ -5,9 +5,9 @@ from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, overload, wording
 from fivenines_core.model.account_wording import burn_text, outlook_text
-from fivenines_core.model.budget_window import DEFAULT_WINDOW, window_adjective
+from fivenines_core.model.budget_window import window_adjective
 from fivenines_core.model.formatting import budget_left, downtime_left, plural
-from fivenines_core.wire.api_accounts import Account
+from fivenines_core.wire.api_accounts import DEFAULT_WINDOW, Account
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_services import Service, ServiceGroup, Services

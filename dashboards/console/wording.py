@@ -9,10 +9,11 @@ from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
 from fivenines_core.model import formatting, uptime_wording
-from fivenines_core.model.budget_window import DEFAULT_WINDOW, in_window, is_rolling, is_whole_window
+from fivenines_core.model.budget_window import in_window, is_rolling, is_whole_window
 from fivenines_core.model.part_scopes import typed_scope
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.model.uptime_wording import Figures
+from fivenines_core.wire.api_accounts import DEFAULT_WINDOW
 from fivenines_core.wire.api_monitoring import Target
 
 NOTHING = "–"

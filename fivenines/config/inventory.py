@@ -23,7 +23,6 @@ from collector.config.log_wording import counters_rule, failure_rule, left_out_r
 from collector.config.logs import LoggedRequests
 from collector.config.scrape import PushedRequests, ServiceCounters
 from collector.config.selector import parse_alternatives, parse_selector
-from fivenines_core.model.budget_window import DEFAULT_WINDOW
 from fivenines_core.model.inventory import (
     DEFAULT_REMIND_SECONDS,
     Inventory,
@@ -35,6 +34,7 @@ from fivenines_core.model.part_name import cut_out, part_name
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.resources import STORE
 from fivenines_core.model.similar_names import similar_names
+from fivenines_core.wire.api_accounts import DEFAULT_WINDOW
 from fivenines_core.wire.traffic import ALL_SOURCES, UNSPLIT, TrafficSource
 
 DEFAULT_SENDER_SECONDS = 60.0

@@ -9,7 +9,6 @@ from zoneinfo import ZoneInfo
 from fivenines_core.model.spans import Span
 from fivenines_core.model.time_units import DAY_SECONDS
 
-DEFAULT_WINDOW = "30d"
 CALENDAR_MONTHS = frozendict(month=1, quarter=3)
 """The windows that follow the calendar, each with its length in months."""
 

@@ -7,12 +7,13 @@ from traffic what is monitored, or how often.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from fivenines_core.model.budget_window import DEFAULT_WINDOW, window_span
+from fivenines_core.model.budget_window import window_span
 from fivenines_core.model.contracts import allowed_seconds
 from fivenines_core.model.groups import unknown_group
 from fivenines_core.model.job_schedule import JobSchedule
 from fivenines_core.model.renames import Renames
 from fivenines_core.model.resources import STORE
+from fivenines_core.wire.api_accounts import DEFAULT_WINDOW
 from fivenines_core.wire.traffic import ALL_SOURCES, ROUTE_LABELS, EvidenceSource, TrafficSource, WhenTrafficStops
 
 BUDGET_SECONDS = 30 * 86_400.0

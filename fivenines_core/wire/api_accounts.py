@@ -4,7 +4,7 @@ from typing import Literal
 
 import msgspec
 
-from fivenines_core.model.budget_window import DEFAULT_WINDOW
+DEFAULT_WINDOW = "30d"
 
 type Unit = Literal["seconds", "requests", "probes"]
 

@@ -2,8 +2,7 @@
 
 import msgspec
 
-from fivenines_core.model.budget_window import DEFAULT_WINDOW
-from fivenines_core.wire.api_accounts import Account, Accounts
+from fivenines_core.wire.api_accounts import DEFAULT_WINDOW, Account, Accounts
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
 from fivenines_core.wire.api_status import Cell, WindowCounts

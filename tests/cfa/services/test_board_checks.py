@@ -1,7 +1,5 @@
 """The board's rows for services with checks, from the real evaluator in virtual time."""
 
-from dataclasses import replace
-
 import pytest
 
 from cfa.api.metrics import render_in_chunks
