@@ -54,6 +54,7 @@ class Generator:
         self.seen = Counter()
 
     async def run(self, seconds, failing_share=0.0):
+        """Send for so long, and wait for the last response."""
         began = time.monotonic()
         async with asyncio.TaskGroup() as requests:
             for number in range(seconds * PER_SECOND):

@@ -133,6 +133,7 @@ class Shop:
             yield
 
     async def command(self, *words):
+        """Run a command against the alarm engine."""
         result = await asyncio.to_thread(CliRunner().invoke, cli.app, [*words, "--config", str(self.config)])
         assert result.exit_code in (0, 1), result.output
         return result
@@ -174,7 +175,9 @@ class Shop:
         out = self.folder / f"report-{next(self.sequence)}"
         await self.command("report", "--month", month, "--format", "json", "--out", str(out))
         (line,) = json.loads(next(out.glob("*.json")).read_text())["uptime"]
-        assert line["downtime_budget_remaining"] == pytest.approx(uptime["remaining"])
+        # The command has the real clock, and so all of the second that the engine's stands at.
+        assert line["downtime_seconds"] == pytest.approx(uptime["spent"], abs=0.5)
+        assert line["downtime_allowed_seconds"] == uptime["allowed"]
         assert line["latency_attainment"] == pytest.approx(latency["attainment"])
         return uptime, latency
 
