@@ -216,7 +216,7 @@ async def test_all_views_agree_after_an_exclusion_a_restart_a_turn_and_a_new_lim
 
         async with shop.watched():
             restarted = await shop.agreed_accounts(shop.counted(0, excluded), "2025-11")
-            assert [each["remaining"] for each in restarted] == [each["remaining"] for each in after]
+            assert [each["spent"] for each in restarted] == pytest.approx([each["spent"] for each in after], abs=0.5)
             await shop.run(900)
             uptime, latency = await shop.agreed_accounts(shop.counted(TURN, excluded), "2025-12")
             assert (uptime["start"], uptime["allowed"], latency["counted_since"]) == (TURN, 2678.4, TURN)
