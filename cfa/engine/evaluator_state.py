@@ -176,7 +176,7 @@ class EvaluatorState:
             "burn_rates": self.burn_rates,  # the optional burn-rate rules, on the services' accounts
             "scan": self.store_probes,  # failed probes of DynamoDB tables
             "counters": self.counters,  # failed requests to tables, as servers and customers count them
-            "slow": self.slow,  # slow responses, whoever timed them
+            "slow": self.slow,  # slow responses of tables, whoever timed them
         }
         return {name: detector for name, detector in detectors.items() if detector is not None}
 

@@ -13,7 +13,7 @@ The stored keys never change, so some differ from the attribute names:
 * ``recused`` are the canary hosts whose results are not trusted, and ``heard_at`` is each host's last report time.
 * ``cube`` is the index of scopes (zones, services, tables, ...), and each of its ``nodes`` is one scope.
 * ``joins`` are the outcomes that servers recorded for failed probes.
-* ``scan`` is the detector for probes of DynamoDB tables, and ``slow`` the detector for slow responses.
+* ``scan`` is the detector for probes of DynamoDB tables, and ``slow`` the one for their slow responses.
 """
 
 from typing import Any, TypedDict

@@ -10,6 +10,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from tests.architecture import slow_shop
 from tests.architecture.source_tree import PACKAGES, ROOT
 from tests.ports import free_port
 
@@ -105,6 +106,13 @@ def test_a_check_pages_without_the_marked_folders(tmp_path, run_without_marked_f
     settings["services"] = {"shop": {"url": f"http://127.0.0.1:{free_port()}/", "page_after": "1s"}}
     (tmp_path / "fivenines.yaml").write_text(json.dumps(settings))
     assert "PAGE shop: connection refused" in run_without_marked_folders("-c", WATCH_UNTIL_PAGED)
+
+
+@pytest.mark.slow
+def test_a_slow_service_pages_without_the_marked_folders(tmp_path, run_without_marked_folders):
+    slow_shop.write_settings(tmp_path)
+    run_without_marked_folders("-c", slow_shop.PROGRAM)
+    slow_shop.check_page_and_counts(tmp_path)
 
 
 @pytest.mark.slow

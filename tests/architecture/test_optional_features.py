@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from tests.architecture import slow_shop
 from tests.ports import free_port
 
 OPTIONAL = {
@@ -47,3 +48,10 @@ def test_a_web_check_pages_without_importing_optional_features(tmp_path):
     assert "cfa.detectors.checks" in imported
     assert not optional.intersection(imported)
     assert not {"apprise", "google.protobuf", "promql_parser"}.intersection(imported)
+
+
+@pytest.mark.slow
+def test_a_service_with_tenants_pages_as_slow_without_importing_the_code_for_tables(tmp_path):
+    slow_shop.write_settings(tmp_path)
+    subprocess.run([sys.executable, "-c", slow_shop.PROGRAM], cwd=tmp_path, check=True, timeout=180)
+    assert "cfa.dynamodb" not in slow_shop.check_page_and_counts(tmp_path)

@@ -24,18 +24,21 @@ from fivenines_core.model.resources import owner_of, service_of
 
 
 def move_service_rows(state: Stored, config: CfaConfig) -> None:
-    """Sum the parts' requests by service, and leave only tables to the detector, or drop it if it has none."""
+    """Sum the parts' requests by service, and leave only tables to the detectors, or drop those that have none."""
     inventory = config.inventory
-    once_counted = state["checks"]["watched"].get("traffic", {})
+    watched = state["checks"]["watched"]
+    once_watched = {*watched.get("traffic", ()), *watched.get("services", ())}  # includes the removed services
 
     def is_part(resource: str) -> bool:
         name = service_of(resource) or ""
         service = inventory.services.get(inventory.renames.name(name))
-        return not service.has_tables if service else name in once_counted
+        return not service.has_tables if service else name in once_watched
 
     if state.get("counters"):
         state["requests"] = _requests_of_services(state["counters"], is_part)
         _keep_tables(state, "counters", is_part, config.table_groups)
+    if state.get("slow"):
+        _keep_tables(state, "slow", is_part, group_pattern=None)
 
 
 def _requests_of_services(section: Stored, is_part: Callable[[str], bool]) -> Stored:

@@ -150,20 +150,6 @@ class CounterAlert(msgspec.Struct, kw_only=True):
             self.failing_seconds = max(self.failing_seconds, tick.at - self.since)
         return good, bad
 
-    def has_failing_part(self, tick: TickResult, counter_set: CounterSet) -> bool:
-        """Return whether one of the alert's parts has failed in this tick at half the alert's failure ratio, or more.
-
-        In the alert's totals, the recovery of large tenants would hide a small one that still fails.
-        """
-        if tick.bad is None:
-            return False
-        parts = self.rows[counter_set.is_part[self.rows]]
-        bad = tick.bad[parts]
-        requests = bad if tick.good is None else bad + tick.good[parts]
-        # It takes ``MIN_CONFIRMING_FAILURES`` failures. If a part has fewer requests than that, all must have failed.
-        is_more_than_chance = bad >= np.clip(requests, 1, MIN_CONFIRMING_FAILURES)
-        return bool(np.any(is_more_than_chance & (bad >= requests * self.failure_ratio / 2)))
-
     def _record_failure_time(self, at: float) -> None:
         follows_pause = at - self.failed_at > QUIET_SECONDS[0]  # the shortest quiet time that can close an alert
         if follows_pause:

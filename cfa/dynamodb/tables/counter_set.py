@@ -3,15 +3,14 @@
 The counts are held in arrays with a *row* for each table's reads and one for its writes. A *roll-up* sums a group of
 tables, or all of them. Until the next tick, new counts wait in the ten-second slot in which the requests were made.
 
-The roll-ups of all tables are called *service-wide*, where "the service" is the database as a whole. The parts of the
-user's own services, such as ``api/acme``, have rows like tables. Each service's parts form one group, and are left out
-of the service-wide roll-ups. :mod:`cfa.dynamodb.tables.layout` says how rows and roll-ups are numbered.
+The roll-ups of all tables are called *service-wide*, where "the service" is the database as a whole.
+:mod:`cfa.dynamodb.tables.layout` says how rows and roll-ups are numbered.
 
 Time comes only from the feed's entries, so the same entries in the same order give the same results. Right after a tick
 no counts are waiting. A checkpoint made at that moment therefore corresponds to exactly one cursor in the feed.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from math import ceil
 from typing import Any
@@ -28,7 +27,6 @@ from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.windows import BAD, GOOD, KIND_OF, KINDS, Counts
-from fivenines_core.model.resources import service_of
 from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments
 
 
@@ -51,16 +49,14 @@ class TickResult:
         good, bad = (0 if counts is None else int(counts[rows].sum()) for counts in (self.good, self.bad))
         return good, bad
 
-    def significant_among(self, row_mask: NDArray[np.bool_], rollup_mask: NDArray[np.bool_]) -> tuple[Rows, Rows]:
-        """Return the rows and the roll-ups whose failures are more than chance, among those that the masks select.
+    def significant(self) -> tuple[Rows, Rows]:
+        """Return the rows and the roll-ups whose failures are more than chance.
 
-        ``row_mask`` has an element for each of ``tables.rows``, and ``rollup_mask`` one for each of ``rollups.rows``.
-        The two selections are judged as one list, because rows that fail together each need less evidence.
+        They are judged as one list, because rows that fail together each need less evidence.
         """
-        rows = self.tables.rows[row_mask]
-        rollups = self.rollups.rows[rollup_mask]
-        significant = significant_mask(np.concatenate([self.tables.log_e[row_mask], self.rollups.log_e[rollup_mask]]))
-        return rows[significant[: len(rows)]], rollups[significant[len(rows) :]]
+        rows = self.tables.rows
+        significant = significant_mask(np.concatenate([self.tables.log_e, self.rollups.log_e]))
+        return rows[significant[: len(rows)]], self.rollups.rows[significant[len(rows) :]]
 
 
 class CounterSet:
@@ -71,14 +67,7 @@ class CounterSet:
     position and time of the last entry counted.
     """
 
-    def __init__(
-        self,
-        objective: Objective,
-        false_pages_per_year: float,
-        group_pattern: str | None = None,
-        has_parts: Callable[[str | None], bool] = lambda _: False,
-    ) -> None:
-        """Start without tables. ``has_parts`` says whether a service's rows count its parts, rather than tables."""
+    def __init__(self, objective: Objective, false_pages_per_year: float, group_pattern: str | None = None) -> None:
         self.table_index = TableIndex(objective, group_pattern)
         self.tables = RowBlock()
         self.rollups = RowBlock()
@@ -92,11 +81,6 @@ class CounterSet:
         """The counts that wait for the next tick: by the slot's start, an array each for good, bad and excluded."""
         self._rollup_of = np.zeros(0, np.int64)
         """For each row, the roll-up of its group."""
-        self._has_parts = has_parts
-        self.is_part = np.zeros(0, np.bool_)
-        """For each row, whether it is that of a service's part."""
-        self.sums_parts = np.zeros(SERVICE_ROWS, np.bool_)
-        """For each roll-up, whether it sums the parts of a service."""
         self.rollups.reserve([objective.allowed()] * SERVICE_ROWS)
 
     # --- Series and rows ---
@@ -118,37 +102,23 @@ class CounterSet:
             return
         self.tables.reserve([table_index.allowed(subject) for subject in new_subjects for _ in BOTH_SIDES])
 
-        # Note each new row's roll-up, and whether it is a part's. Each subject adds its reads' row, then its writes'.
+        # Note each new row's roll-up. Each subject adds its reads' row, then its writes'.
         groups = np.array(table_index.group[new_subjects.start :], np.int64)
         rollups = np.column_stack([layout.group_rollup(groups, side) for side in BOTH_SIDES])
         self._rollup_of = np.concatenate([self._rollup_of, rollups.ravel()])
-        are_parts = [self._has_parts(service_of(table)) for table in table_index.tables[new_subjects.start :]]
-        self.is_part = np.concatenate([self.is_part, np.repeat(are_parts, ROWS_PER_PAIR)])
 
         # Add a pair of roll-ups for each new group.
         new_groups = table_index.groups[layout.group_of(self.rollups.rows) :]
-        self.rollups.reserve([self._allowed_in_group(group.name) for group in new_groups for _ in BOTH_SIDES])
-        self.sums_parts = np.zeros(self.rollups.rows, np.bool_)
-        self.sums_parts[self._rollup_of[self.is_part]] = True
-
-    def _allowed_in_group(self, name: str) -> float:
-        """Return a group's allowed failure ratio: its service's for a group of parts, or else the default."""
-        return self._objective.allowed(name) if self._has_parts(name) else self._objective.allowed()
+        self.rollups.reserve([self._objective.allowed() for _ in new_groups for _ in BOTH_SIDES])
 
     def names_of(self, rows: Rows) -> list[str]:
-        """Return the name of each row's table or part."""
+        """Return the name of each row's table."""
         return [self.table_index.tables[subject] for subject in layout.subject_of(rows).tolist()]
 
     def reset_evidence(self, rows: Rows) -> None:
-        """Clear the evidence of ``rows``, and of the roll-ups that are judged together with them.
-
-        A part is judged with its own service's roll-up. A table is judged with all roll-ups of tables.
-        """
+        """Clear the evidence of ``rows``, and of all roll-ups, which are judged together with them."""
         self.tables.reset_evidence(rows)
-        is_part = self.is_part[rows]
-        self.rollups.reset_evidence(np.unique(self.rollup_of(rows[is_part])))
-        if not is_part.all():
-            self.rollups.reset_evidence(np.flatnonzero(~self.sums_parts))
+        self.rollups.reset_evidence(np.arange(self.rollups.rows))
 
     def has_all_series(self, increments: Sequence[Increments]) -> bool:
         """Return whether all series of an entry are registered. Their numbers ascend, so the last one decides."""
@@ -314,10 +284,6 @@ class CounterSet:
         for number, group in enumerate(self.table_index.groups):
             for side in BOTH_SIDES:
                 sums[layout.service_wide_rollup(group.vantage, side)] += sums[layout.group_rollup(number, side)]
-        # The service-wide rows are evidence about tables, so the parts of services are taken out again.
-        part_rows = np.flatnonzero(self.is_part)
-        service_wide = layout.service_wide_rollup(self.table_index.vantage_of(part_rows), layout.side_of(part_rows))
-        np.subtract.at(sums, service_wide, counts[part_rows])
         return sums
 
 

@@ -17,7 +17,7 @@ from cfa.dynamodb.statistics.count_evidence import Rows
 from cfa.dynamodb.tables.alert import CounterAlert
 from cfa.dynamodb.tables.block import RowBlock
 from cfa.dynamodb.tables.counter_set import CounterSet
-from cfa.dynamodb.tables.layout import BOTH_SIDES, SERVICE_ROWS, service_wide_rollup, side_of, subject_of
+from cfa.dynamodb.tables.layout import BOTH_SIDES, service_wide_rollup, subject_of
 from cfa.dynamodb.tables.policy import FIVE_MINUTES, MAX_TABLES_NAMED, SEGMENTS
 from cfa.dynamodb.tables.rowsets import sides
 from cfa.dynamodb.tables.table_index import VANTAGES
@@ -35,11 +35,9 @@ from fivenines_core.wire.incident import (
     Finding,
     IncidentEvidence,
     IncidentObservers,
-    RecoveryEvidence,
     ServerAssessment,
     Side,
 )
-from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.scope import Scope
 
 VANTAGE_LABELS = {Source.CUSTOMER: "customers", Source.SERVER: "servers"}
@@ -81,7 +79,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
     side = _who_sees_it(alert, counter_set)
     evidence = _evidence(alert, counter_set, context)
     summary = _summary(alert, counter_set, context, evidence)
-    details = IncidentDetails(
+    return IncidentDetails(
         source=DetectorKind.COUNTERS,
         scope=Scope(alert.scope),
         category="availability" if context.limit_ms is None else "latency",
@@ -98,17 +96,6 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
         slow_ms=context.limit_ms,
         examples=context.examples,
     )
-    is_closed = alert.closed_at != NEVER
-    if is_closed and alert.quiet_since is not None and counter_set.is_part[alert.rows].any():
-        # A service's all-clear says how long it was affected, without the time that it took to be sure of the end.
-        details["recovery"] = RecoveryEvidence(
-            last_failure_at=alert.quiet_since,
-            quiet_seconds=alert.closed_at - alert.quiet_since,
-            hosts=context.hosts,
-            successes=alert.quiet_good,
-            share_at_most=jeffreys_interval(alert.quiet_bad, max(1, alert.quiet_good + alert.quiet_bad))[1],
-        )
-    return details
 
 
 def _who_sees_it(alert: CounterAlert, counter_set: CounterSet) -> Side:
@@ -184,24 +171,13 @@ def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ..
 
 def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet, among: Sequence[int]) -> float:
     """Return the alert's fraction of all requests of the last five minutes. ``among`` selects reads, writes or both."""
-    if counter_set.is_part[alert.rows].any():  # the service-wide rows leave parts out
-        rollups = _rollups_with_parts(alert, counter_set, among)
-    else:
-        rollups = np.array([service_wide_rollup(alert.vantage, side) for side in among], np.int64)
+    rollups = np.array([service_wide_rollup(alert.vantage, side) for side in among], np.int64)
     total = _recent_requests(counter_set.rollups, rollups)
     return round(_recent_requests(counter_set.tables, alert.rows) / total, 4) if total else 0.0
 
 
 def _recent_requests(block: RowBlock, rows: Rows) -> int:
     return int(block.rings.requests(FIVE_MINUTES, rows).sum())
-
-
-def _rollups_with_parts(alert: CounterAlert, counter_set: CounterSet, among: Sequence[int]) -> Rows:
-    """Return the roll-ups that sum all tables and all parts, for the alert's vantages and the sides in ``among``."""
-    rollups = np.concatenate([np.arange(SERVICE_ROWS), np.flatnonzero(counter_set.sums_parts)])
-    has_vantage = np.isin(counter_set.rollup_vantage(rollups), counter_set.table_index.vantage_of(alert.rows))
-    has_side = np.isin(side_of(rollups), among)
-    return np.asarray(rollups[has_vantage & has_side], np.int64)
 
 
 def _summary(alert: CounterAlert, counter_set: CounterSet, context: AlertContext, evidence: IncidentEvidence) -> str:

@@ -55,9 +55,7 @@ class TableIncidents(AlertTracker):
         self._region = region
 
     def _cover_failing_rows(self, tick: TickResult, counter_set: CounterSet) -> list[IncidentEvent]:
-        rows, rollups = tick.significant_among(
-            ~counter_set.is_part[tick.tables.rows], ~counter_set.sums_parts[tick.rollups.rows]
-        )
+        rows, rollups = tick.significant()
         events: list[IncidentEvent] = []
         row_vantages = counter_set.table_index.vantage_of(rows)
         for vantage in range(len(VANTAGES)):
@@ -126,7 +124,7 @@ class TableIncidents(AlertTracker):
             inside = counter_set.table_index.vantage_of(burning) == vantage
         else:
             inside = np.isin(counter_set.rollup_of(burning), rollups)
-        candidates = burning[inside & ~counter_set.is_part[burning]]
+        candidates = burning[inside]
 
         bad = counter_set.tables.rings.window(FIVE_MINUTES, candidates)[BAD]
         worst = np.argsort(-bad, kind="stable")[:MAX_SEPARATE_TABLES]
@@ -195,5 +193,4 @@ def count_active_tables(counter_set: CounterSet, vantage: int) -> int:
     burn = counter_set.tables.assessment.burn[HOUR, : counter_set.tables.rows]
     # A row without requests has a burn rate of NaN. A table is idle if both of its rows, which are adjacent, have none.
     idle = np.isnan(burn).reshape(-1, ROWS_PER_PAIR).all(axis=1)
-    is_table = ~counter_set.is_part[::ROWS_PER_PAIR]
-    return int(np.count_nonzero(is_table & ~idle & (counter_set.table_index.vantages == vantage)))
+    return int(np.count_nonzero(~idle & (counter_set.table_index.vantages == vantage)))

@@ -2,8 +2,7 @@
 
 Canaries (our own probes) cover only one table, but clients and servers count requests to all of
 them. Those counts arrive on the collector's main feed, and the evaluator passes each entry to
-:class:`RequestFailureDetector`. The parts of services are counted too, for the API's rolling windows, but their
-failures open no incident here.
+:class:`RequestFailureDetector`.
 
 Two kinds of counts are ignored. The first is the counts of tables that canaries probe. Servers count those probes too,
 so such tables are left to the canary detector. The second is the counts from storage nodes, because the routers in
@@ -11,7 +10,7 @@ front of them have already counted the same requests.
 
 A *subject* is a table as one vantage counts it. It has a *row* in the count arrays for each side: reads and writes.
 
-The trackers (:mod:`cfa.dynamodb.tables.tracker`) follow the alerts and open their incidents. They call back to ask
+The tracker (:mod:`cfa.dynamodb.tables.tracker`) follows the alerts and opens their incidents. It calls back to ask
 who reports an alert (``_alert_context``), and whether another incident, a *cause*, explains it. For example, a zone
 outage that has paged explains why many tables fail, so they open no incident of their own.
 """
@@ -32,7 +31,7 @@ from cfa.dynamodb.tables.describe import AlertContext, details_of
 from cfa.dynamodb.tables.incidents import TableIncidents
 from cfa.dynamodb.tables.layout import row_of, side_of
 from cfa.dynamodb.tables.table_index import VANTAGES
-from cfa.dynamodb.tables.tracker import AlertTracker, StoredAlerts
+from cfa.dynamodb.tables.tracker import StoredAlerts
 from cfa.dynamodb.tables.views import slow_to_detect_tables
 from cfa.incidents.counter_inputs import PossibleCause
 from cfa.incidents.incident import Incident, IncidentEvent
@@ -50,11 +49,6 @@ from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 MAX_SUBJECTS = 4_000
 """The limit on (table, vantage) pairs. Larger installations use the bulk counter feed (``docs/dynamodb/tables.md``)."""
-MAX_PART_SUBJECTS = 100_000
-"""A separate limit for the parts of all services, so that they cannot crowd out tables.
-
-It does not limit paging, because the traffic detector judges the failures of parts.
-"""
 MASKED_RATIO = 0.05
 """The limit for concluding that retries hide a failure from customers.
 
@@ -123,13 +117,10 @@ class RequestFailureDetector:
         ``triage`` knows which incidents have paged. ``probed_tables`` is the growing set of tables that canaries probe.
         """
         region, objective, false_pages_per_year, groups = settings
-        self.counter_set = CounterSet(objective, false_pages_per_year, groups, inventory.has_traffic_alert)
+        self.counter_set = CounterSet(objective, false_pages_per_year, groups)
         self.alerts = TableIncidents(region, self._alert_context, self._is_already_reported, self._has_ended_with_cause)
-        self._trackers: dict[str, AlertTracker] = {"incidents": self.alerts}
-        """All sets of alerts, by their key in a snapshot."""
         self._triage, self._probed_tables = triage, probed_tables
         self._inventory = inventory
-        self._part_subjects = 0
         self._failure_reports: dict[tuple[str, int], FailureReports] = {}
         """The reports by the table's name and the side's index. Both vantages share one entry."""
         self._attempt_reporters: set[tuple[str, str]] = set()
@@ -193,16 +184,11 @@ class RequestFailureDetector:
         return True
 
     def _admit(self, vantage: Source, table: str) -> int | None:
-        """Return the subject number of a table or part, or None if it is new and there is no room for it."""
+        """Return the subject number of a table, or None if it is new and there is no room for it."""
         table_index = self.counter_set.table_index
         if (subject := table_index.find_subject(vantage, table)) is not None:
             return subject
-        is_part = self._inventory.has_traffic_alert(service_of(table))
-        if is_part:
-            if self._part_subjects >= MAX_PART_SUBJECTS:
-                return None
-            self._part_subjects += 1
-        elif len(table_index.tables) - self._part_subjects >= MAX_SUBJECTS:
+        if len(table_index.tables) >= MAX_SUBJECTS:
             return None
         return table_index.register(VANTAGES.index(vantage), table)
 
@@ -220,11 +206,9 @@ class RequestFailureDetector:
         if not self.counter_set.is_tick_due(at):
             return []
         tick = self.counter_set.tick(at)
-        events = []
+        events = self.alerts.evaluate(tick, self.counter_set)
         watched = set(tick.tables.rows.tolist())
-        for tracker in self._trackers.values():
-            events += tracker.evaluate(tick, self.counter_set)
-            watched.update(row for alert in tracker.open for row in alert.rows.tolist())
+        watched.update(row for alert in self.alerts.open for row in alert.rows.tolist())
         self._refresh_muted_incidents()
         # Failure reports are kept only for the rows that were tested in this tick, or that belong to an open alert.
         keep = set(map(self._report_key, watched))
@@ -297,14 +281,12 @@ class RequestFailureDetector:
 
     def explaining_ids(self, incident: Incident, at: float) -> list[str]:
         """Return the ids of the paged incidents that explain ``incident``, if it belongs to this detector."""
-        for tracker in self._trackers.values():
-            if alert := tracker.alert_of(incident):
-                return self._cause_ids(alert, incident, at)
-        return []
+        alert = self.alerts.alert_of(incident)
+        return self._cause_ids(alert, incident, at) if alert else []
 
     def is_quiet(self, incident: Incident) -> bool:
         """Return whether an incident is this detector's, and its latest tick looked like a recovery."""
-        return any(tracker.is_quiet(incident) for tracker in self._trackers.values())
+        return self.alerts.is_quiet(incident)
 
     def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
         """Return the ids of the alert's causes, and note that its failures so far are explained if it has any."""
@@ -327,22 +309,15 @@ class RequestFailureDetector:
             for triaged in self._triage.incidents.values()
             if triaged.incident.id not in own_ids
         )
-        causes = [cause for cause in causes_of(others, at) if cause.explains(incident)]
-        if self.counter_set.is_part[alert.rows].any():
-            # A failing zone or region of the store may explain any table, but says nothing about a service.
-            causes = [cause for cause in causes if cause.resource is not None]
-        return causes
+        return [cause for cause in causes_of(others, at) if cause.explains(incident)]
 
     def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:  # noqa: ARG002
         """Close an incident on request, as of the last tick."""
-        events = []
-        for tracker in self._trackers.values():
-            events += tracker.resolve(incident_id, self.counter_set, reason)
-        return events
+        return self.alerts.resolve(incident_id, self.counter_set, reason)
 
     def incidents(self) -> list[Incident]:
         """Return the open and the recently closed incidents."""
-        return [incident for tracker in self._trackers.values() for incident in tracker.all_incidents]
+        return self.alerts.all_incidents
 
     def slow_to_detect(self) -> list[dict[str, object]]:
         """List the tables whose outage would take long to detect."""
@@ -356,7 +331,7 @@ class RequestFailureDetector:
         """Return the state to store in a snapshot."""
         return {
             "fleet": self.counter_set.state(),
-            **{key: tracker.state() for key, tracker in self._trackers.items()},
+            "incidents": self.alerts.state(),
             "failing": [[*key, reports] for key, reports in self._failure_reports.items()],
             "tell_attempts": sorted(self._attempt_reporters),
         }
@@ -364,9 +339,7 @@ class RequestFailureDetector:
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         self.counter_set.load(state["fleet"])
-        self._part_subjects = int(self.counter_set.is_part.sum()) // len(SIDES)
-        for key, tracker in self._trackers.items():
-            tracker.load(state[key])
+        self.alerts.load(state["incidents"])
         failing = msgspec.convert(state["failing"], list[tuple[str, int, FailureReports]])
         self._failure_reports = {(table, side): reports for table, side, reports in failing}
         self._attempt_reporters = {(host, table) for host, table in state["tell_attempts"]}

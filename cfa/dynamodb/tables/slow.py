@@ -1,10 +1,9 @@
-"""Detect responses that are slower than their latency objective allows (pure).
+"""Detect tables whose responses are slower than their latency objective allows (pure).
 
 Slowness has its own objective and incidents, and does not affect availability. The latencies come from canaries, and
 from clients and servers that report request durations.
 
-A service gets one incident (:mod:`cfa.dynamodb.tables.slow_services`). Slow tables are grouped, and page, like failing
-ones.
+Slow tables are grouped, and page, like failing ones. Other services are judged by :mod:`cfa.detectors.slow`.
 """
 
 from bisect import bisect_left
@@ -13,22 +12,17 @@ from itertools import accumulate, zip_longest
 from typing import Any
 
 import msgspec
-import numpy as np
 
 from cfa.config.policy import EPISODE_GAP_SECONDS
 from cfa.config.slow import SlowObjective
 from cfa.dynamodb.tables.alert import CounterAlert
 from cfa.dynamodb.tables.describe import AlertContext
-from cfa.dynamodb.tables.policy import FIVE_MINUTES
 from cfa.dynamodb.tables.request_failures import (
     MAX_SUBJECTS,
     ONE_CUSTOMER_ALONE,
     RequestFailureDetector,
     StoredCounters,
 )
-from cfa.dynamodb.tables.slow_places import PlaceCounts, SlowPlaces
-from cfa.dynamodb.tables.slow_services import SlowServices
-from cfa.dynamodb.tables.tracker import AlertTracker, StoredAlerts
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.lifecycle import warning_example
 from cfa.incidents.triage import Triage
@@ -48,7 +42,7 @@ FORGET_SECONDS = 86_400.0
 
 
 class SlowSpell(msgspec.Struct):
-    """The latest run of slow responses of one check, route or table, with their histogram.
+    """The latest run of slow responses of one check or table, with their histogram.
 
     ``fast`` counts the fast responses since the last slow one, at ``last_at``. The spell is over after a pause with
     enough of them. Spells only supply the examples in an incident, and do not decide whether it opens.
@@ -81,8 +75,6 @@ def _latency_text(ms: float) -> str:
 
 class _StoredSlowness(StoredCounters):
     spells: list[SlowSpell]
-    slow_services: StoredAlerts
-    places: list[PlaceCounts]
 
 
 class SlowResponseDetector(RequestFailureDetector):
@@ -109,32 +101,20 @@ class SlowResponseDetector(RequestFailureDetector):
         self._slow = slow
         self._spells: dict[tuple[str, str], SlowSpell] = {}
         """The latest spell by its ``table`` and ``endpoint``."""
-        self._places = SlowPlaces()
-        """The recent responses by zone and by version, which show where a service is slow."""
-        self._trackers["slow_services"] = SlowServices(self._places, self._alert_context, self._is_already_reported)
-
-    @property
-    def services(self) -> AlertTracker:
-        """The alerts about slow services, as opposed to slow tables."""
-        return self._trackers["slow_services"]
 
     def _limit(self, table: str) -> float | None:
-        """Return a table's latency limit in ms, or None; a service's routes inherit the service's limit."""
+        """Return a table's latency limit in ms, or None; a service's tables inherit the service's limit."""
         objective = self._slow.get(table) or self._slow.get(owner_of(table))
         return None if objective is None else objective.limit_ms
 
     def ingest(self, entry: FeedEntry) -> None:
         """Count the fast and slow responses in a feed entry's latency histograms."""
-        # Turn the compact counts by part into ordinary readings, so that the loop below sees them.
-        if any(parts.latency for parts in entry.by_part):
-            entry = entry.expanded()
         for reading in entry.readings:
             limit = self._limit(reading.series.resource)
             if limit is not None and reading.latency and self._should_count(reading.series):
                 within = sum(reading.latency[: buckets_within(limit)])
                 slow = sum(reading.latency) - within
                 self._count(reading, entry.received_at, (within, slow, 0))
-                self._places.count(reading.series, within, slow)
                 self._follow_spell(reading, buckets_within(limit))
 
     def _follow_spell(self, reading: Reading, fast_buckets: int) -> None:
@@ -160,19 +140,7 @@ class SlowResponseDetector(RequestFailureDetector):
         """Forget old spells, and evaluate the counts."""
         if self.counter_set.is_tick_due(at):
             self._spells = {key: spell for key, spell in self._spells.items() if at - spell.last_at < FORGET_SECONDS}
-            self._places.fade()
         return super().evaluate(at)
-
-    def slow_names(self) -> set[str]:
-        """Return the parts, such as ``api/acme``, that are slow in a ticket or page. ``api/`` stands for the checks."""
-        # A burn rate of at most 1 meets the objective. After a restart, ``burn`` has no rows until the first tick.
-        fast_rows = np.flatnonzero(self.counter_set.tables.assessment.burn[FIVE_MINUTES] <= 1)
-        names: set[str] = set()
-        for alert in self.services.open:
-            if alert.incident and alert.incident.severity != "watch":
-                # An alert keeps every part until all have recovered, so those that are fast again are left out here.
-                names.update(self.counter_set.names_of(np.setdiff1d(alert.rows, fast_rows)))
-        return names
 
     def _examples(self, alert: CounterAlert) -> tuple[FailureExample, ...]:
         """Describe the alert's main spell, and those that had not ended before it.
@@ -199,11 +167,10 @@ class SlowResponseDetector(RequestFailureDetector):
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
-        return super().state() | {"spells": list(self._spells.values()), "places": self._places.state()}
+        return super().state() | {"spells": list(self._spells.values())}
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         super().load(state)
-        self._places.load(state["places"])
         spells = msgspec.convert(state["spells"], list[SlowSpell])
         self._spells = {(spell.table, spell.endpoint): spell for spell in spells}

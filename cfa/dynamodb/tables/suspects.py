@@ -37,10 +37,10 @@ def newly_failing_tables(counter_set: CounterSet, alerts: Iterable[CounterAlert]
 
 
 def _rows_with_most_failures(counter_set: CounterSet) -> Rows:
-    rows = np.flatnonzero(~counter_set.is_part)
-    failures = counter_set.tables.rings.window(FIVE_MINUTES, rows)[BAD] + counter_set.pending_totals(BAD)[rows]
+    all_rows = slice(counter_set.tables.rows)
+    failures = counter_set.tables.rings.window(FIVE_MINUTES, all_rows)[BAD] + counter_set.pending_totals(BAD)
     worst = np.argsort(-failures, kind="stable")[:MAX_ROWS_SAMPLED]
-    return rows[worst[failures[worst] > 0]]
+    return worst[failures[worst] > 0]
 
 
 def _is_failing(counter_set: CounterSet, rows: Rows, at: float) -> bool:

@@ -27,7 +27,7 @@ UNGROUPED = ""
 
 
 class TableGroup(NamedTuple):
-    """The tables of one name pattern, or the parts of one service, as one vantage counts them."""
+    """The tables of one name pattern, or those of one ``dynamodb:`` service, as one vantage counts them."""
 
     vantage: int
     name: str
@@ -66,7 +66,7 @@ class TableIndex:
         return self.vantages[subject_of(rows)]
 
     def name_of(self, row: int) -> str:
-        """Return the name of a row's table or part."""
+        """Return the name of a row's table."""
         return self.tables[subject_of(row)]
 
     @property

@@ -192,7 +192,7 @@ class AlertTracker(ABC):
         present_pause = at - alert.requested_at
         if present_pause >= max(VANISHED_SECONDS, PAUSES_VANISHED * usual_pause):
             return "attempts_vanished"
-        if not is_quiet_tick(bad, good + bad, alert.failure_ratio) or alert.has_failing_part(tick, counter_set):
+        if not is_quiet_tick(bad, good + bad, alert.failure_ratio):
             alert.quiet_good = alert.quiet_bad = 0
             alert.quiet_since = None
             return None

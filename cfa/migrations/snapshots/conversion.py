@@ -73,7 +73,7 @@ def upgrade_snapshot(data: bytes, config: CfaConfig) -> tuple[bytes, list[Incide
             move_slow_incidents(evaluator)
             moved = [group.incident for group in evaluator.alerts.groups.registry.state.open.values()]
             state = msgspec.msgpack.decode(snapshots.dump(evaluator))
-        if state.get("counters"):
+        if state.get("counters") or state.get("slow"):
             move_service_rows(state, config)
     except (msgspec.DecodeError, LookupError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error

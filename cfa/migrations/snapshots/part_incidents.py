@@ -20,6 +20,7 @@ from cfa.incidents.incident import Incident
 from cfa.migrations.snapshots.regrouping import regroup
 from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.paging_limits import SHORTEST, WINDOWS, serious_share
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import STORE, service_of, without_owner
 from fivenines_core.wire.arrays import Ints
 from fivenines_core.wire.categories import Source
@@ -38,11 +39,11 @@ lazy from cfa.engine.dynamodb_wiring import (
 def move_part_incidents(evaluator: EvaluatorState) -> None:
     """Take the alerts about parts out of the trackers for tables."""
     if evaluator.slow:
-        evaluator.slow.services.open += _take_alerts_of_parts(evaluator.slow)
+        _take_alerts_of_parts(evaluator.slow, evaluator.config.inventory)  # ``slow_incidents`` finds theirs in triage
     if evaluator.counters is None:
         return
     counter_set = evaluator.counters.counter_set
-    for old in _take_alerts_of_parts(evaluator.counters):
+    for old in _take_alerts_of_parts(evaluator.counters, evaluator.config.inventory):
         assert old.incident is not None
         known = _services_known_to_reader(old, evaluator.triage.view(old.incident), counter_set)
         services = filter(evaluator.config.inventory.has_traffic_alert, known)
@@ -50,14 +51,18 @@ def move_part_incidents(evaluator: EvaluatorState) -> None:
             regroup(evaluator, old.incident, alerts)
 
 
-def _take_alerts_of_parts(detector: RequestFailureDetector) -> list[CounterAlert]:
+def _take_alerts_of_parts(detector: RequestFailureDetector, inventory: Inventory) -> list[CounterAlert]:
     """Remove the alerts about parts, and return those with an incident. Nobody knows of the others."""
     counter_set = detector.counter_set
-    of_parts = [alert for alert in detector.alerts.open if counter_set.is_part[alert.rows].any()]
-    detector.alerts.open = [alert for alert in detector.alerts.open if not counter_set.is_part[alert.rows].any()]
+
+    def has_part(alert: CounterAlert) -> bool:
+        return any(inventory.has_traffic_alert(service_of(name)) for name in counter_set.names_of(alert.rows))
+
+    of_parts = [alert for alert in detector.alerts.open if has_part(alert)]
+    detector.alerts.open = [alert for alert in detector.alerts.open if not has_part(alert)]
     if of_parts:
         # The roll-ups of tables have gathered evidence from these failures.
-        counter_set.rollups.reset_evidence(np.flatnonzero(~counter_set.sums_parts))
+        counter_set.rollups.reset_evidence(np.arange(counter_set.rollups.rows))
     return [alert for alert in of_parts if alert.incident]
 
 

@@ -38,7 +38,7 @@ def upgrade_sections(state: Stored) -> None:
         counts["incidents"]["open"] += inherited.get("open", [])
         counts["incidents"]["closed"] += inherited.get("closed", [])
     if state.get("slow"):
-        state["slow"] = {"places": [], "spells": [], "slow_services": {"open": [], "closed": []}} | state["slow"]
+        state["slow"] = {"spells": []} | state["slow"]
 
 
 def upgrade_matrix(matrix: Stored) -> None:

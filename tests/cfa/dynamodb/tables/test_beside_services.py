@@ -141,6 +141,7 @@ def test_an_upgrade_leaves_the_same_counts_as_a_run_of_this_release(upgraded: Re
 def test_the_tables_incidents_go_on_after_an_upgrade_and_end_once(upgraded: Region) -> None:
     paged = {each.id for each in upgraded.evaluator.incidents() if each.source is DetectorKind.COUNTERS}
     assert len(paged) == 2
+    assert set(upgraded.evaluator.slow.counter_set.table_index.tables) == {"db/orders"}
     assert upgraded.play(60, failing=is_failing_at_upgrade, slow=is_slow_at_upgrade) == []
     assert sorted((event.event, event.incident.id) for event in upgraded.play(120)) == [
         ("closed", name) for name in sorted(paged)
