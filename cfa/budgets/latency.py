@@ -91,6 +91,7 @@ def _with_verdict(
     with_successes = union(span for counts in of_requests for span in counts.requests.worked)
     timed = responses.timed()
     first_timed_at, _ = timed[0]
+    first_watched_at, _ = next(iter(evidence.watched_time), timed[0])
     untimed = [(-inf, first_timed_at), *subtract(with_successes, timed)]
 
     def known_seconds(span: Span) -> float:
@@ -105,6 +106,6 @@ def _with_verdict(
     return replace(
         account,
         verdict=verdict_of(slow, most_slow, account.allowed or 0.0, is_over=is_over),
-        counted_since=max(account.start, first_timed_at),
+        counted_since=max(account.start, first_timed_at, first_watched_at),
         is_measured=known_seconds(recent_time(service, calculator.at)) > 0,
     )

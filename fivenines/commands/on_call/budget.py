@@ -12,8 +12,8 @@ from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.options_operators import CfaOption
 from fivenines.commands.shared.output import FINDING, JsonOption, align_columns, exit_on, fail, print_json
 from fivenines_core.io.quantities import parse_ratio
-from fivenines_core.model.account_wording import basis_text, burn_text, left_text, objective_text, outlook_text
-from fivenines_core.model.formatting import budget_left, join_first_names, objective_percent, uptime_percent
+from fivenines_core.model.account_wording import basis_text, burn_text, objective_text, outlook_text
+from fivenines_core.model.formatting import budget_left, duration, join_first_names, objective_percent, uptime_percent
 from fivenines_core.model.plain_text import without_controls
 from fivenines_core.wire.api_accounts import Account, Budgets
 
@@ -57,7 +57,9 @@ def budget(
     if as_json:
         print_json(msgspec.to_builtins(budgets) | {"spent": spent, "not_measured": unmeasured})
     else:
-        lines = [*_table(budgets), *_notes(budgets), *_conclusion(spent, unmeasured, kept_share)]
+        lines = [*_table(budgets), *_notes(budgets)]
+        if accounts:
+            lines += _conclusion(spent, unmeasured, kept_share)
         typer.echo(without_controls("\n".join(lines)))
     if spent:
         raise typer.Exit(FINDING)
@@ -87,9 +89,9 @@ def _table(budgets: Budgets) -> list[str]:
 
 def _row(name: str, account: Account, now: float) -> tuple[str, ...]:
     reached = "–" if account.attainment is None else uptime_percent(account.attainment)
-    left = left_text(account)
-    if account.unit == "seconds" and account.remaining is not None:
-        left = f"{budget_left(account.remaining)} ({left})"
+    left = "unknown" if account.remaining is None else budget_left(account.remaining)
+    if account.unit == "seconds" and account.allowed is not None and account.spent is not None:
+        left += f" ({duration(abs(account.allowed - account.spent))})"
     remark = outlook_text(account, now) if account.is_measured else "not measured"
     return name, objective_text(account), account.window, reached, left, burn_text(account), remark
 
