@@ -184,9 +184,10 @@ def window_headings(service: ServiceDetail) -> dict[str, str]:
     headings = {"5m": "5 minutes", "1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
     if service.watched_since is not None:
         headings["30d"] = "So far"
-        for key, seconds in (("1h", 3_600), ("1d", 86_400)):
-            if service.at - service.watched_since < seconds:
-                del headings[key]
+        if service.at - service.watched_since < 86_400:  # the day then holds all, and tenants have no longer window
+            headings["1d"] = headings.pop("30d")
+        if service.at - service.watched_since < 3_600:
+            del headings["1h"]
     return {key: heading for key, heading in headings.items() if key in service.windows}
 
 
