@@ -22,7 +22,7 @@ from benchmarks.bulk_frames import RemoteWrite, Ticks, table
 from benchmarks.figures import Result
 from benchmarks.target_files import free_port
 from collector.config import CollectorConfig
-from fivenines_core.wire.column_batch import decode_counter_feed
+from fivenines_core.dynamodb.column_batch import decode_counter_feed
 from tests.processes import memory_bytes, running
 
 SERIES = int(os.environ.get("BENCH_SERIES", "1000000"))

@@ -8,7 +8,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from fivenines_core.wire.column_batch import Counts, Increments, encode, encode_names, sections_of
+from fivenines_core.dynamodb.column_batch import Counts, Increments, encode, encode_names, sections_of
 
 HOST, ZONE, BOOT = "counters-az1-1", "az1", "2026-11-24T17:00:00Z"
 OPERATIONS = ("write", "strong_read")

@@ -21,7 +21,7 @@ from cfa.statistics.objective import Objective
 from collector.dynamodb.bulk.admission import AdmissionLimits
 from collector.dynamodb.bulk.queries import encode_series_page
 from collector.dynamodb.bulk.storage import CounterStorage
-from fivenines_core.wire.column_batch import (
+from fivenines_core.dynamodb.column_batch import (
     Counts,
     Increments,
     decode,

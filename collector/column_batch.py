@@ -1,3 +1,3 @@
-"""Public import path for the bulk counters' format: re-exports :mod:`fivenines_core.wire.column_batch` (pure)."""
+"""Public import path for the bulk counters' format: re-exports :mod:`fivenines_core.dynamodb.column_batch` (pure)."""
 
-from fivenines_core.wire.column_batch import *  # noqa: F403
+from fivenines_core.dynamodb.column_batch import *  # noqa: F403

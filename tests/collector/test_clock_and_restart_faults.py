@@ -21,9 +21,9 @@ from canary.reporting.spool_files import DiskStorage
 from collector.config import CollectorConfig, HistoryConfig
 from collector.dynamodb.bulk.outgoing import Outgoing
 from collector.process import Ports
+from fivenines_core.dynamodb.column_batch import Counts, decode
 from fivenines_core.wire.categories import OperationClass, Outcome, Source
 from fivenines_core.wire.codec import decode_intervals
-from fivenines_core.wire.column_batch import Counts, decode
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.series import Reading, Series
 from tests.collector.clients.otlp_samples import a_request

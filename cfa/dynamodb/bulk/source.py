@@ -5,7 +5,7 @@ belong to each number.
 """
 
 from cfa.feeds.collector_client import CollectorClient
-from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments, decode, decode_counter_feed
+from fivenines_core.dynamodb.column_batch import FeedHeader, Frame, Increments, decode, decode_counter_feed
 
 RESPONSE_TIMEOUT_SECONDS = 30.0
 SERIES_PAGE_SIZE = 65_536

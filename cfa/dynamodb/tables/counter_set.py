@@ -27,7 +27,7 @@ from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.objective import Objective
 from cfa.statistics.packing import pack, unpack
 from cfa.statistics.windows import BAD, GOOD, KIND_OF, KINDS, Counts
-from fivenines_core.wire.column_batch import FeedHeader, Frame, Increments
+from fivenines_core.dynamodb.column_batch import FeedHeader, Frame, Increments
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +88,7 @@ class CounterSet:
     def add_series(self, frame: Frame) -> None:
         """Register a page of the collector's series list, which says what table each numbered series counts.
 
-        May raise :class:`fivenines_core.wire.column_batch.FrameError`.
+        May raise :class:`fivenines_core.dynamodb.column_batch.FrameError`.
         """
         self.table_index.add_series(frame)
         self.reserve()

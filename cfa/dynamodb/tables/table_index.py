@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 from cfa.dynamodb.tables.layout import row_of, subject_of
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import Objective
+from fivenines_core.dynamodb.column_batch import Frame, FrameError, Names, Texts
 from fivenines_core.model.resources import service_of
 from fivenines_core.wire.categories import Level, OperationClass, Source
-from fivenines_core.wire.column_batch import Frame, FrameError, Names, Texts
 
 VANTAGES: tuple[Source, ...] = (Source.CUSTOMER, Source.SERVER)
 NO_ROW = -1

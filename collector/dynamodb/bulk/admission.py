@@ -22,7 +22,7 @@ from collector.dynamodb.bulk.senders import UNKNOWN, SenderRegistry, TrackedSend
 from collector.ingest import sequence
 from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
 from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
-from fivenines_core.wire.column_batch import (
+from fivenines_core.dynamodb.column_batch import (
     Counts,
     FeedHeader,
     Frame,

@@ -22,7 +22,7 @@ from collector.dynamodb.bulk import checkpoint
 from collector.dynamodb.bulk.admission import Admission, AdmissionLimits
 from collector.dynamodb.bulk.log import RECORD, is_damage, read_record_length
 from collector.dynamodb.bulk.sealed import COLUMN_OF, SEALED_NAME
-from fivenines_core.wire.column_batch import FrameError, decode
+from fivenines_core.dynamodb.column_batch import FrameError, decode
 
 TRIES = 3
 """The number of attempts to read the checkpoint, which a running collector may replace at any moment."""

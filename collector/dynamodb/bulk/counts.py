@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from fivenines_core.wire.column_batch import PLACES, Increments
+from fivenines_core.dynamodb.column_batch import PLACES, Increments
 
 Column = NDArray[np.int64]
 _ORDER = {column_name: n for n, column_name in enumerate(PLACES)}

@@ -22,8 +22,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from collector.ledger.file import LedgerError
+from fivenines_core.dynamodb.column_batch import MAX_HEADER_BYTES, PREFIX, FeedHeader, decode_header
 from fivenines_core.io.durable_files import make_folder, sync_data, sync_folder
-from fivenines_core.wire.column_batch import MAX_HEADER_BYTES, PREFIX, FeedHeader, decode_header
 
 MAGIC = b"5NL1"
 RECORD = struct.Struct("<4sIQQ")

@@ -18,8 +18,8 @@ from numpy.typing import NDArray
 from collector.dynamodb.bulk.dictionary import DIMENSIONS, SeriesDictionary, Shape, find_invalid_dimension, make_keys
 from collector.dynamodb.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.ingest.shape import TEXT_LENGTH_MAX
+from fivenines_core.dynamodb.column_batch import NUMBER_MAX, Frame, Names, Texts
 from fivenines_core.wire.categories import Level, Source
-from fivenines_core.wire.column_batch import NUMBER_MAX, Frame, Names, Texts
 
 
 @dataclass(frozen=True, slots=True)

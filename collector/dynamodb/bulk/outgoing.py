@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from collector.dynamodb.bulk.counts import IntervalCounts
 from collector.dynamodb.bulk.dictionary import DIMENSIONS
-from fivenines_core.wire.column_batch import MAX_NAMES, Counts, Increments, encode, encode_names, sections_of
+from fivenines_core.dynamodb.column_batch import MAX_NAMES, Counts, Increments, encode, encode_names, sections_of
 from fivenines_core.wire.series import Series
 from fivenines_core.wire.stored_names import stored_value
 

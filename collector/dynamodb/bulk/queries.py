@@ -14,8 +14,8 @@ from collector.dynamodb.bulk.counts import IntervalCounts
 from collector.dynamodb.bulk.dictionary import DIMENSIONS, SeriesDictionary, build_series, make_keys, split_keys
 from collector.dynamodb.bulk.senders import count_missing, newest_of
 from collector.dynamodb.bulk.storage import CounterStorage
+from fivenines_core.dynamodb.column_batch import PLACES, encode_names
 from fivenines_core.wire.codec import IntervalRow
-from fivenines_core.wire.column_batch import PLACES, encode_names
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.totals import TotalKey, Totals, key_of

@@ -2,7 +2,7 @@
 
 The counters' writer is opened on first use.
 
-* ``POST /v1/counters``: one frame of :mod:`fivenines_core.wire.column_batch` → 200 ``{"status": "accepted" |
+* ``POST /v1/counters``: one frame of :mod:`fivenines_core.dynamodb.column_batch` → 200 ``{"status": "accepted" |
   "duplicate" | "registered"}`` once it is durable; 409 ``unknown_series`` with ``ranges`` of numbers to register first;
   other rejections as in :mod:`collector.dynamodb.bulk.rejections`.
 * ``GET /v1/counters/feed?after=CURSOR&wait=SECONDS`` → the accepted frames, concatenated, oldest first; 204 if there

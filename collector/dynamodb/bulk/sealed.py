@@ -23,9 +23,9 @@ from collector.dynamodb.bulk.counts import IntervalCounts
 from collector.dynamodb.bulk.dictionary import DIMENSIONS, SeriesDictionary, split_keys
 from collector.ledger.arrow_arrays import from_numpy, from_strings, to_numpy
 from collector.ledger.grouping import renumbered
+from fivenines_core.dynamodb.column_batch import PLACES
 from fivenines_core.io.durable_files import make_folder, replacing
 from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
-from fivenines_core.wire.column_batch import PLACES
 from fivenines_core.wire.counts import OUTCOMES
 
 ROW_GROUP = 32_768

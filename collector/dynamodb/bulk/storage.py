@@ -20,8 +20,8 @@ from collector.dynamodb.bulk.log import CounterLog
 from collector.dynamodb.bulk.rejections import BulkRejectedError
 from collector.dynamodb.bulk.sealed import SealedFile, SealedIntervals
 from collector.ledger.file import LedgerError
+from fivenines_core.dynamodb.column_batch import decode
 from fivenines_core.io.durable_files import replace_durably
-from fivenines_core.wire.column_batch import decode
 
 logger = logging.getLogger("collector")
 

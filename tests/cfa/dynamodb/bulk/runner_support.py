@@ -20,7 +20,7 @@ from cfa.feeds.port import FeedGap
 from cfa.migrations.database.steps import migrate
 from cfa.state.database import EngineDatabase
 from cfa.statistics.objective import Objective
-from fivenines_core.wire.column_batch import Frame, Increments
+from fivenines_core.dynamodb.column_batch import Frame, Increments
 from tests.cfa.dynamodb.tables.feeding import BEGIN, FeedBuilder
 
 TABLES = 60

@@ -9,7 +9,7 @@ from cfa.dynamodb.bulk import checkpoint
 from cfa.dynamodb.bulk.checkpoint import MANIFEST, CheckpointFolder
 from cfa.dynamodb.tables.counter_set import CounterSet
 from cfa.statistics.objective import Objective
-from fivenines_core.wire.column_batch import FeedHeader, Increments
+from fivenines_core.dynamodb.column_batch import FeedHeader, Increments
 from tests.cfa.dynamodb.tables.feeding import BEGIN, FeedBuilder
 
 Entry = tuple[FeedHeader, tuple[Increments, ...]]

@@ -7,7 +7,7 @@ import numpy as np
 
 from collector.dynamodb.bulk.admission import AcceptedFrame, Admission, read
 from collector.dynamodb.bulk.dictionary import DIMENSIONS, split_keys
-from fivenines_core.wire.column_batch import (
+from fivenines_core.dynamodb.column_batch import (
     Counts,
     FeedHeader,
     Frame,

@@ -7,7 +7,7 @@ from cfa.dynamodb.tables.counter_set import CounterSet
 from cfa.dynamodb.tables.incidents import TableIncidents
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.statistics.objective import Objective
-from fivenines_core.wire.column_batch import Increments
+from fivenines_core.dynamodb.column_batch import Increments
 from tests.cfa.dynamodb.tables.feeding import BEGIN, FeedBuilder
 from tests.cfa.on_call import messages
 

@@ -10,7 +10,7 @@ import pyarrow.parquet as pq
 from collector.dynamodb.bulk.admission import AdmissionLimits
 from collector.dynamodb.bulk.sealed import COLUMN_OF
 from collector.dynamodb.bulk.storage import CounterStorage
-from fivenines_core.wire.column_batch import PLACES, Counts, Increments, encode, encode_names, sections_of
+from fivenines_core.dynamodb.column_batch import PLACES, Counts, Increments, encode, encode_names, sections_of
 from fivenines_core.wire.interval import interval_of
 
 NOW = 1_795_000_200

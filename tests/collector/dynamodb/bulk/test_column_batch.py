@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from collector.dynamodb.bulk import admission
 from collector.dynamodb.bulk.admission import Admission
 from collector.dynamodb.bulk.rejections import BulkRejectedError
-from fivenines_core.wire.column_batch import FeedHeader, FrameError, decode, decode_counter_feed, encode_names
+from fivenines_core.dynamodb.column_batch import FeedHeader, FrameError, decode, decode_counter_feed, encode_names
 from tests.collector.dynamodb.bulk.frames import NOW, counts, names
 
 

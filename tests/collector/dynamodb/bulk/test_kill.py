@@ -12,7 +12,7 @@ import aiohttp
 import pytest
 
 from collector.config import CollectorConfig
-from fivenines_core.wire.column_batch import decode_counter_feed
+from fivenines_core.dynamodb.column_batch import decode_counter_feed
 from fivenines_core.wire.interval import interval_of
 from tests.collector.child_process import process
 from tests.collector.dynamodb.bulk.frames import counts, expected, names, open_storage, totals

@@ -15,7 +15,7 @@ from collector.dynamodb.bulk import writer
 from collector.dynamodb.bulk.admission import OPEN_INTERVALS_MAX
 from collector.dynamodb.bulk.rejections import MAX_BODY_BYTES, BulkRejectedError, BulkRejectionReason
 from collector.ledger.file import LedgerError
-from fivenines_core.wire.column_batch import (
+from fivenines_core.dynamodb.column_batch import (
     Counts,
     Increments,
     Names,

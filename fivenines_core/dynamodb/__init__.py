@@ -1,0 +1,1 @@
+"""What the collector and the alarm engine share only for DynamoDB: the format of bulk counters."""
