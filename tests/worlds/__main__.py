@@ -74,6 +74,7 @@ def _parse_arguments() -> argparse.Namespace:
         "writers": "play logs and pushed metrics from several writers, and compare with one punctual writer",
         "missing": "play refusals, stops, crashes and silent writers, and the harmless events that resemble them",
         "ordinary": "play a dead host, a growing overload, locked-out tenants and a caller over its quota",
+        "slow": "play slow requests, alone and around outages",
         "scripts": "play the manual's sentences about traffic, each with the messages that it promises",
         "long-scripts": "play those that take between half an hour and a day",
     }

@@ -112,6 +112,8 @@ class Record:
     """By service and part, the seconds that the engine shows."""
     counts: dict[tuple[str, str, str], list[Count]] = field(default_factory=dict)
     """By service, source and part, the real requests of each second. The part ``WHOLE`` has the service's."""
+    slow: dict[tuple[str, str], list[int]] = field(default_factory=dict)
+    """By service and source, the slow successes of each second."""
 
     def current_name(self, service: str) -> str:
         """Return what fivenines calls a service after the reloads so far."""

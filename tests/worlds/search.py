@@ -18,6 +18,8 @@ from tests.worlds.rules.oracle import judge
 from tests.worlds.rules.truth import Violation
 from tests.worlds.scripts.generate import long_scripted_world, scripted_world
 from tests.worlds.scripts.oracle import judge_script
+from tests.worlds.slow.generate import slow_world
+from tests.worlds.slow.oracle import judge_slow
 from tests.worlds.stories import Judge, shrink, tell
 from tests.worlds.traffic.generate import world_with_traffic
 from tests.worlds.traffic.oracle import judge_traffic
@@ -50,6 +52,7 @@ LONG_SCRIPTS = Trial("long-scripts", long_scripted_world, judge_script)
 WRITERS = Trial("writers", world_with_writers, judge_writers)
 MISSING = Trial("missing", world_with_missing_successes, judge_missing)
 ORDINARY = Trial("ordinary", ordinary_world, judge_ordinary)
+SLOW = Trial("slow", slow_world, judge_slow)
 TRIALS = {
     trial.name: trial
     for trial in (
@@ -65,6 +68,7 @@ TRIALS = {
         WRITERS,
         MISSING,
         ORDINARY,
+        SLOW,
     )
 }
 

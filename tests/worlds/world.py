@@ -251,6 +251,7 @@ STORY = {
     "scan": "a scanner tries {} for {}",
     "servers_stop": "servers of {} do not run for {}",
     "network_fails": "fivenines is cut off from the writers of {} for {}",
+    "requests_slow": "requests to {} are slow for {}",
     "background": "{} has background errors for {}",
     "idle": "{} gets no real requests for {}",
     "unreadable": "the counters of {} cannot be read for {}",
@@ -294,7 +295,7 @@ API_FAILURES = ("api_hang", "api_500", "api_429")
 API_TROUBLES = (*API_FAILURES, "api_slow")
 CONDITIONS = (*OUTAGES, *ABSENCES, *API_TROUBLES, "cut", "stuck", "overload")
 """The states of services and destinations. Each subject is in one at a time."""
-TRAFFIC_CONDITIONS = ("requests_fail", "background", "idle", "unreadable", "reset")
+TRAFFIC_CONDITIONS = ("requests_fail", "requests_slow", "background", "idle", "unreadable", "reset")
 """The states of real requests and of their counters. They may overlap."""
 WRITER_CONDITIONS = ("failure_goes_on", "writer_stalls", "file_is_lost", "scale_in", "scale_out", "network_fails")
 LOSSES = ("requests_refused", "requests_vanish", "servers_stop")

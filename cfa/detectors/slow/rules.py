@@ -59,7 +59,9 @@ def nothing_fast(ticks: Sequence[Counts], fast_at: float, now: float) -> Counts 
     return summed(run)
 
 
-def clear_miss(ticks: Sequence[Counts], allowed: float, seconds: float, least_share: float = 0.0) -> Counts | None:
+def clear_miss(
+    ticks: Sequence[Counts], allowed: float, seconds: float, *, least_share: float = 0.0, least_slow: int = 0
+) -> Counts | None:
     """Look for the shortest time of at least ``seconds`` with clearly more slow ones than ``allowed``, in each third.
 
     The thirds keep single pauses out, such as that of a garbage collector.
@@ -73,7 +75,8 @@ def clear_miss(ticks: Sequence[Counts], allowed: float, seconds: float, least_sh
         thirds = (window[:third], window[third:-third], window[-third:])
         whole = summed(window)
         has_lasted = whole.seconds >= seconds and all(summed(each).share > allowed for each in thirds)
-        if has_lasted and whole.share >= least_share and _log_odds(whole, allowed) >= CLEAR_LOG_ODDS:
+        is_enough = whole.share >= least_share and whole.slow >= least_slow
+        if has_lasted and is_enough and _log_odds(whole, allowed) >= CLEAR_LOG_ODDS:
             return whole
     return None
 

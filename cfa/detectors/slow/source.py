@@ -10,6 +10,9 @@ from cfa.incidents.removal import NO_RECENT_RESULTS
 from fivenines_core.wire.marks import NEVER, Timestamp
 
 TICKET_SECONDS = 60.0
+REPEAT_SECONDS = 2 * rules.DAY_SECONDS
+REPEATED_TICKET_SECONDS = 600.0
+"""Within ``REPEAT_SECONDS`` of a recovery, a miss must be worse and last so long. Each day's peak is then no ticket."""
 PROBES_PAGE_SECONDS = 30.0
 LOOSEST_OBJECTIVE = 0.9
 """Below this objective, half of the requests may be slow by chance."""
@@ -35,6 +38,8 @@ class SourceResponses(msgspec.Struct, omit_defaults=True):
     fast_at: Timestamp = NEVER
     ended_at: Timestamp = NEVER
     """When its latest finding ended."""
+    recovered_at: Timestamp = NEVER
+    """When one last ended with a recovery."""
     down_at: Timestamp = NEVER
     """When the service was last down, which explains a lack of successes."""
     finding: Finding | None = None
@@ -71,6 +76,7 @@ class SourceResponses(msgspec.Struct, omit_defaults=True):
             return ""
         if page is None and self._has_recovered(self.finding, allowed):
             self._end(now)
+            self.recovered_at = now
             return RECOVERED
         return ""
 
@@ -105,7 +111,9 @@ class SourceResponses(msgspec.Struct, omit_defaults=True):
         if finding := self.finding:
             share, responses = self._calm_needed(finding, allowed)
             finding.counts += tick
-            finding.calm = finding.calm + tick if finding.calm else tick
+            # It is measured between arrivals, because one server's count of a minute says nothing of the others.
+            arrival = Counts(tick.until, tick.until, tick.total, tick.slow)
+            finding.calm = finding.calm + arrival if finding.calm else arrival
             if tick.share > share:
                 finding.latest = tick
             if finding.calm.slow > share * max(responses, finding.calm.total):
@@ -125,7 +133,7 @@ class SourceResponses(msgspec.Struct, omit_defaults=True):
 
     def _page_for_probes(self, allowed: float) -> tuple[str, Counts] | None:
         ticks = self._ticks_after(self.ended_at)
-        if counts := rules.clear_miss(ticks, allowed, PROBES_PAGE_SECONDS, rules.PAGE_SHARE):
+        if counts := rules.clear_miss(ticks, allowed, PROBES_PAGE_SECONDS, least_share=rules.PAGE_SHARE):
             return MOSTLY_SLOW, counts
         finding = self.finding
         is_slow_now = finding is not None and finding.reason == SLOW and finding.calm is None
@@ -137,7 +145,7 @@ class SourceResponses(msgspec.Struct, omit_defaults=True):
         """Return the reason and the responses for a new ticket, or for one whose share has tripled."""
         finding = self.finding
         if finding is None:
-            if counts := rules.clear_miss(self._ticks_after(self.ended_at), allowed, TICKET_SECONDS):
+            if counts := self._clear_miss(allowed, now):
                 return SLOW, counts
             counts = rules.slow_day(self.hours, allowed, now)
             return (SLOW_DAY, counts) if counts else None
@@ -145,10 +153,19 @@ class SourceResponses(msgspec.Struct, omit_defaults=True):
             return None
         tripled = rules.TRIPLE * finding.first_share
         # Each third must be well above the known share, so that one pause amid steady slowness is no news.
-        counts = rules.clear_miss(self.ticks, 2 * finding.first_share, TICKET_SECONDS, tripled)
+        counts = rules.clear_miss(self.ticks, 2 * finding.first_share, TICKET_SECONDS, least_share=tripled)
         if counts is None and self.hours and rules.summed(self.hours).share >= tripled:
             counts = rules.slow_day(self.hours, allowed, now)
         return (finding.reason, counts) if counts else None
+
+    def _clear_miss(self, allowed: float, now: float) -> Counts | None:
+        """Apply the quick rule. Real requests come in bursts, so slow ones prove less than slow probes do."""
+        if self.are_probes:
+            return rules.clear_miss(self._ticks_after(self.ended_at), allowed, TICKET_SECONDS)
+        ticks = self._ticks_after(max(self.ended_at, now - rules.HOUR_SECONDS))
+        if now - self.recovered_at < REPEAT_SECONDS:
+            return rules.clear_miss(ticks, rules.TRIPLE * allowed, REPEATED_TICKET_SECONDS, least_slow=rules.LEAST_SLOW)
+        return rules.clear_miss(ticks, allowed, TICKET_SECONDS, least_slow=rules.LEAST_SLOW)
 
     def _open(self, found: tuple[str, Counts] | None, now: float) -> None:
         if found:

@@ -3,7 +3,7 @@
 import asyncio
 import json
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from itertools import product
@@ -14,7 +14,7 @@ from collector.scrape import fetching
 from collector.scrape.prometheus_query import LOOKBACK_SECONDS
 from tests.worlds.record import Record
 from tests.worlds.traffic.load import Load
-from tests.worlds.traffic.model import COUNTER, PROMETHEUS, SERVERS, WHOLE
+from tests.worlds.traffic.model import COUNTER, HISTOGRAM, PROMETHEUS, SERVERS, WHOLE
 from tests.worlds.world import Service
 
 RESPONSE_SECONDS = 0.02
@@ -37,6 +37,8 @@ class Exporters:
             traffic = self._world.service(name).traffic
             for source, part in product(traffic.sources, (WHOLE, *traffic.parts)):
                 record.counts[name, source, part] = load.log(source, part)
+            for source in traffic.sources:
+                record.slow[name, source] = load.slow_log(source)
 
     @contextmanager
     def listening(self):
@@ -58,10 +60,23 @@ class Exporters:
     def _page(self, service: Service, source: str, host: str) -> str:
         started_at = self._world.epoch + self._started_at(service, source, host, self._now())
         lines = [f"process_start_time_seconds {started_at}", f"# TYPE {COUNTER} counter"]
-        for labels, value in self._counters(service, source, host, self._now()).items():
-            pairs = ",".join(f'{name}="{text}"' for name, text in labels)
-            lines.append(f"{COUNTER}{{{pairs}}} {value}")
+        counters = self._counters(service, source, host, self._now())
+        lines += [f"{COUNTER}{{{_pairs(labels)}}} {value}" for labels, value in counters.items()]
+        if service.traffic.slow_objective:
+            lines += self._histogram(service, source, host, counters)
         return "\n".join(lines) + "\n"
+
+    def _histogram(self, service: Service, source: str, host: str, counters: Counter[Labels]) -> Iterator[str]:
+        """Yield the durations of the requests in ``counters``. Failures and probes are fast."""
+        since = max(0.0, self._started_at(service, source, host, self._now()))
+        slow: Counter[Labels] = Counter()
+        for part, count in self._loads[service.name].counted_slow(source, host, since, self._now()).items():
+            slow[_labels(service, service.traffic.part_name(service.name, part), "200")] += count
+        yield f"# TYPE {HISTOGRAM} histogram"
+        for labels, total in counters.items():
+            for bound, count in (("0.5", total - slow[labels]), ("2", total), ("+Inf", total)):
+                yield f'{HISTOGRAM}_bucket{{{_pairs(labels)},le="{bound}"}} {count}'
+            yield f"{HISTOGRAM}_count{{{_pairs(labels)}}} {total}"
 
     def _query_result(self, service: Service, source: str) -> str:
         """Return the recent samples. Prometheus spreads its scrapes over its interval, and its clock never steps."""
@@ -106,6 +121,10 @@ class Exporters:
     def _is_readable(self, service: Service, source: str, host: str, at: float) -> bool:
         gaps = self._world.happenings(("reset", "unreadable"), service.name)
         return not any(each.concerns(source, host) and each.at <= at < each.end for each in gaps)
+
+
+def _pairs(labels: Labels) -> str:
+    return ",".join(f'{name}="{text}"' for name, text in labels)
 
 
 def _labels(service: Service, part: str, code: str) -> Labels:

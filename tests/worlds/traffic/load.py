@@ -28,6 +28,8 @@ class Load:
         hidden = self._failures(arrived - failed, seen_by={SERVERS})
         self._requests = {SERVERS: arrived.sum(CLIENT), CLIENTS: sent.sum(SERVER)}
         self._failed = {SERVERS: (failed + hidden).sum(CLIENT), CLIENTS: (failed + dropped).sum(SERVER)}
+        slow = self._slow_among(arrived - failed - hidden)
+        self._slow = {SERVERS: slow.sum(CLIENT), CLIENTS: slow.sum(SERVER)}
 
     def counted(self, source: str, host: str, since: float, until: float) -> dict[str, Count]:
         """Return what a host has counted in that time, by part."""
@@ -35,6 +37,16 @@ class Load:
         requests = self._requests[source][cells].sum(SECOND).tolist()
         failed = self._failed[source][cells].sum(SECOND).tolist()
         return dict(zip(self._parts, map(Count, requests, failed, strict=True), strict=True))
+
+    def counted_slow(self, source: str, host: str, since: float, until: float) -> dict[str, int]:
+        """Return the slow ones among the successes that a host has counted in that time, by part."""
+        cells = slice(int(since), int(until)), self._hosts[source].index(host)
+        return dict(zip(self._parts, self._slow[source][cells].sum(SECOND).tolist(), strict=True))
+
+    def slow_log(self, source: str) -> list[int]:
+        """Return the slow successes of each second."""
+        hosts_and_parts = (1, 2)
+        return self._slow[source].sum(hosts_and_parts).tolist()
 
     def log(self, source: str, part: str) -> list[Count]:
         """Return what all hosts of a source have counted in each second, of a part or of the whole service."""
@@ -69,6 +81,12 @@ class Load:
             if set(fault.sources) == seen_by:
                 working[self._cells(fault)] *= 1 - fault.share
         return self._random(" ".join(sorted(seen_by))).binomial(requests, 1 - working)
+
+    def _slow_among(self, successes: np.ndarray) -> np.ndarray:
+        fast = np.ones(successes.shape)
+        for slowdown in self._world.happenings(("requests_slow",), self._service.name):
+            fast[self._cells(slowdown)] *= 1 - slowdown.share
+        return self._random("slow").binomial(successes, 1 - fast)
 
     def _cells(self, event: Event) -> tuple:
         """Return the index of the requests that an event concerns."""

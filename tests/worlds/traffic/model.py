@@ -14,6 +14,7 @@ PROBED_PART = "hooli"
 SMALL_CLIENT, SMALL_CLIENT_SHARE = "client3", 0.05
 PROMETHEUS = "prometheus"
 COUNTER = "requests_total"
+HISTOGRAM = "request_seconds"
 
 
 @dataclass(frozen=True)
@@ -25,6 +26,7 @@ class Traffic:
     With ``has_balancer``, the clients' counters are those of a load balancer, which lack the label.
     With ``rare_every``, the ``RARE_PART`` makes one request in so many seconds.
     With ``has_mixed_statuses``, three failures in four have the status 503, and a balancer only counts ``5xx``.
+    With ``slow_objective``, the sources time their requests, and that share must take at most half a second.
     """
 
     rate: float = 100.0
@@ -38,6 +40,7 @@ class Traffic:
     has_balancer: bool = False
     rare_every: int = 0
     has_mixed_statuses: bool = False
+    slow_objective: float = 0.0
 
     @property
     def parts(self) -> dict[str, float]:
@@ -83,12 +86,16 @@ class Traffic:
         settings = {keys[source]: self._source_settings(service, source) for source in self.sources}
         if self.uptime_from:
             settings["uptime_from"] = self.uptime_from
+        if self.slow_objective:
+            settings["slow"] = {"limit": "500 ms", "objective": self.slow_objective}
         return settings
 
     def _source_settings(self, service: str, source: str) -> dict:
         settings = {"total": COUNTER, "bad": 'code=~"5..|0"'}
         if self.knows_parts(source):
             settings["part"] = self.label
+        if self.slow_objective:
+            settings["duration"] = HISTOGRAM
         domain = f"{source}.{service}.example:9090"
         if self.prometheus_every:
             settings["prometheus"] = f"{PROMETHEUS}.{domain}"

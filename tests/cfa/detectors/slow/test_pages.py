@@ -176,3 +176,14 @@ def test_without_a_limit_nothing_is_kept():
     story.crawl(330)
     assert story.sent == []
     assert story.evaluator.slowness is None
+
+
+def test_a_page_goes_on_under_a_new_name_and_after_the_clock_is_set_back():
+    story = story_of()
+    story.crawl(330)
+    story.restart({"pay": API | {"was": "api"}})
+    story.second -= 120
+    story.crawl(100)
+    assert story.kinds() == ["ticket", "trigger"]
+    story.recover(250)
+    assert story.lines()[-1].startswith("RESOLVED pay: fast again")

@@ -84,3 +84,13 @@ def test_a_part_may_have_a_limit_of_its_own():
     )
     story.crawl(90)
     assert story.lines() == ["TICKET api: slow responses for tenant elm"]
+
+
+def test_soon_after_a_recovery_another_ticket_takes_ten_minutes():
+    story = fast_story()
+    story.crawl(90, 0.2)
+    story.recover(100)
+    story.crawl(500, 0.2)
+    assert [line.split()[0] for line in story.lines()] == ["TICKET", "RESOLVED"]
+    story.crawl(130, 0.2)
+    assert story.lines()[2:] == ["TICKET api: slow responses"]

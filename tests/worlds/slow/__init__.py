@@ -1,0 +1,1 @@
+"""Worlds in which real requests are slow, alone and around outages."""
