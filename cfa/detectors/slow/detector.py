@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.detectors.slow.own_probes import CountedProbes, may_include_probes
+from cfa.detectors.slow.own_probes import CountedProbes, HeldCounts, may_include_probes
 from cfa.detectors.slow.places import Place, locate
 from cfa.detectors.slow.report import Counts, SlowReport, TimingSource
 from cfa.detectors.slow.source import SourceResponses
@@ -88,8 +88,9 @@ class SlowDetector:
         if source.places or counts.share > 1 - objective.objective:
             _count_places(source, reading, slow_buckets)
         service = self._inventory.services[owner_of(name)]
-        if series.source is Source.SERVER and may_include_probes(service, _part_of(series), counts):
-            responses.probes.hold(counts, counted_until=reading.at + 1)
+        if series.source is Source.SERVER and service.probed_parts:
+            has_probes = may_include_probes(service, _part_of(series), counts)
+            responses.probes.held.append(HeldCounts(counts, reading.at + 1, has_probes))
             return
         source.add(counts)
         if series.source is Source.CANARY and series.check in service.probed_parts:

@@ -17,11 +17,18 @@ FADE_FACTOR = 0.99
 
 def may_include_probes(service: MonitoredService, part: str, counts: Counts) -> bool:
     """Return whether a server's count of a part may include our probes."""
-    if not service.probed_parts:
-        return False
     # Which tenant has them is a guess. A tenant with slow responses keeps its fast ones.
     is_likely_tenant = service.may_count_probes_as_a_tenant and not counts.slow
     return is_likely_tenant or part in (*service.probed_parts.values(), OTHER)
+
+
+class HeldCounts(msgspec.Struct, array_like=True):
+    """A server's count. Those without probes wait too, so that one sample stays in one tick."""
+
+    counts: Counts
+    counted_until: Timestamp
+    """Its end by the server's own time."""
+    may_include_probes: bool
 
 
 class CountedProbes(msgspec.Struct, omit_defaults=True):
@@ -29,8 +36,7 @@ class CountedProbes(msgspec.Struct, omit_defaults=True):
 
     probes: OwnProbes = msgspec.field(default_factory=OwnProbes)
     """The fast probes are its ``good``, and the slow ones its ``bad``."""
-    held: list[tuple[Counts, Timestamp]] = []
-    """Each count, and its end by the server's own time."""
+    held: list[HeldCounts] = []
     sent: float = 0.0
     found: float = 0.0
     """The recent probes, and how many of them the counts had room for."""
@@ -40,17 +46,17 @@ class CountedProbes(msgspec.Struct, omit_defaults=True):
         self.probes.add(at, good=probes.total - probes.slow, bad=probes.slow)
         self.sent += probes.total
 
-    def hold(self, counts: Counts, counted_until: float) -> None:
-        """Keep a server's count until its probes are known."""
-        self.held.append((counts, counted_until))
-
     def release(self, now: float) -> Iterator[Counts]:
         """Apply a tick, and yield the counts that have waited for long enough, without the probes."""
         self.sent *= FADE_FACTOR
         self.found *= FADE_FACTOR
-        while self.held and now - self.held[0][0].until >= WAIT_SECONDS:
-            counts, until = self.held.pop(0)
-            fast, slow = self.probes.take_off(counts.total - counts.slow, counts.slow, (until - counts.seconds, until))
+        due = [held for held in self.held if now - held.counts.until >= WAIT_SECONDS]
+        self.held = [held for held in self.held if now - held.counts.until < WAIT_SECONDS]
+        yield from (held.counts for held in due if not held.may_include_probes)
+        for held in filter(lambda held: held.may_include_probes, due):
+            counts = held.counts
+            covered = (held.counted_until - counts.seconds, held.counted_until)
+            fast, slow = self.probes.take_off(counts.total - counts.slow, counts.slow, covered)
             self.found += counts.total - fast - slow
             # Servers that count fewer requests than we send do not count ours, and must keep their fast ones.
             do_servers_count_probes = self.found >= MIN_FRACTION_OF_PROBES * self.sent
