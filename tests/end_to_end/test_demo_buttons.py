@@ -29,5 +29,5 @@ def test_each_button_gives_one_page_that_names_the_source(up, tmp_path):
     assert "99.999" in demo_visitor.read("/")
     assert "elm" in demo_visitor.read("/reports/this-week")
     assert "A migration locked" in demo_visitor.read("/reports/last-week")
-    assert "2.14 was deployed" in demo_visitor.read("/reports/last-week")
+    assert "Deployed: demo-shop 2.14" in demo_visitor.read("/reports/last-week")
     assert len(demo_visitor.sent(tmp_path, "PAGE")) == len(WORDS_OF_PAGES)

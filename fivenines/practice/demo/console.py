@@ -77,7 +77,7 @@ class DrillPanel(Extension):
             drills=self._drills,
             latest=self._latest,
             is_busy=self._is_busy(incidents),
-            is_flapping=any(map(_is_flapping, incidents)),
+            is_flapping=any(map(_is_flapping, incidents or ())),
             seconds_left=self._seconds_left(),
             messages=messages,
             # This message is shown expanded.
@@ -93,19 +93,20 @@ class DrillPanel(Extension):
     def _seconds_left(self) -> int:
         return max(0, math.ceil(self._ends_at - time.monotonic()))
 
-    def _is_busy(self, incidents: list[Incident]) -> bool:
-        """Return whether an outage is under way, so that no drill may start.
+    def _is_busy(self, incidents: list[Incident] | None) -> bool:
+        """Return whether an outage may be under way, so that no drill may start.
 
         A flapping incident does not count once its service works again, because it stays open long after that.
         """
-        if self._seconds_left() > 0:
+        if self._seconds_left() > 0 or incidents is None:
             return True
         # ``works_since`` is set if the service works again, although its incident is still open.
         return not all(_is_flapping(incident) and incident.works_since for incident in incidents)
 
-    async def _open_pages(self) -> list[Incident]:
+    async def _open_pages(self) -> list[Incident] | None:
+        """Return None if the alarm engine does not respond in time, as happens on a busy machine."""
         found = await self._engine.read_optional("/v1/incidents?state=open&severity=page", Incidents)
-        return found.incidents if found else []
+        return found.incidents if found else None
 
     async def _start(self, drill: Drill) -> None:
         async with self._changing:

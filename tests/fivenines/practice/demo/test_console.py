@@ -64,6 +64,14 @@ async def test_a_browser_starts_a_drill_reads_its_page_and_acknowledges_it(tmp_p
 
 
 @pytest.mark.slow
+async def test_no_drill_starts_while_the_open_incidents_are_unknown(tmp_path):
+    async with demo_in(tmp_path) as (demo, control, _):
+        with patch.object(console.AlarmEngineClient, "read_optional", AsyncMock(return_value=None)):
+            assert (await demo.console("POST", ZONE, OWN)).status == 409
+        control.add.assert_not_awaited()
+
+
+@pytest.mark.slow
 async def test_one_drill_runs_at_a_time(tmp_path):
     async with demo_in(tmp_path) as (demo, control, clock):
         control.faults.side_effect = [NotRunning("no stack"), [{"id": "f1"}], [], []]
