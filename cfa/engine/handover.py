@@ -161,6 +161,10 @@ def _judge_slowness(state: EvaluatorState, detector: SlowDetector, service: str,
     monitor = state.alerts.monitors.of(service)
     is_down = any(outage.is_failing for outage in monitor.outages)
     report, end_reason = detector.judge(names, at, resolved_at=monitor.slow.resolved_at, is_down=is_down)
+    # The all-clear of a return comes ten minutes after its recovery, when the service may be slow once more.
+    pages = report is not None and report.finding.pages
+    if monitor.slow.is_watched_return and not pages and detector.is_slow_now(names, at):
+        return
     state.alerts.slow.follow(service, report, end_reason, at)
 
 

@@ -37,8 +37,7 @@ class SlowAlerts:
         # A page does not wait for what deserves only a ticket.
         is_page = rule.alert is not None and rule.alert.severity == "page"
         if report is None or (is_page and not report.finding.pages):
-            is_watched_return = rule.alert is not None and rule.alert.recovered_at is not None
-            monitor.end_slowness(end_reason or (RECOVERED if is_watched_return else NO_RECENT_RESULTS), at)
+            monitor.end_slowness(end_reason or (RECOVERED if rule.is_watched_return else NO_RECENT_RESULTS), at)
         elif is_page or not self._awaits_needed(service, report, at):
             rule.follow(service, report, self._routed_parts[service], at)
             if rule.alert:

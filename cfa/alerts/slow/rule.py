@@ -47,6 +47,11 @@ class SlowRule(msgspec.Struct, omit_defaults=True):
             return False
         return alert.returns is None or alert.returns.lasting > 0
 
+    @property
+    def is_watched_return(self) -> bool:
+        """True if the service is fast again, and the alert stays open only to see whether that lasts."""
+        return self.alert is not None and self.alert.recovered_at is not None
+
     def follow(self, service: str, report: SlowReport, routed_parts: AbstractSet[str], now: float) -> None:
         """Open the alert, raise it to a page, or bring it up to date."""
         finding = report.finding

@@ -12,6 +12,7 @@ from cfa.config import CfaConfig
 from cfa.detectors.slow.own_probes import CountedProbes, HeldCounts, may_include_probes
 from cfa.detectors.slow.places import Place, locate
 from cfa.detectors.slow.report import Counts, SlowReport, TimingSource
+from cfa.detectors.slow.rules import STILL_SLOW_SHARE, summed
 from cfa.detectors.slow.source import SourceResponses
 from cfa.detectors.traffic.model.thresholds import MAX_LATE_SECONDS
 from cfa.incidents.removal import NO_LONGER_WATCHED
@@ -25,6 +26,7 @@ from fivenines_core.wire.traffic import UNSPLIT
 
 SOURCES: Mapping[Source, TimingSource] = {Source.CANARY: "checks", Source.SERVER: "servers", Source.CUSTOMER: "clients"}
 ATTEMPTS_SECONDS = 3_600.0
+LATEST_SECONDS = 90.0
 
 
 class ServiceResponses(msgspec.Struct, omit_defaults=True):
@@ -142,6 +144,16 @@ class SlowDetector:
             if report := self._report(name):
                 reports.append(report)
         return max(reports, key=lambda each: (each.finding.pages, each.finding.first_share), default=None), end_reason
+
+    def is_slow_now(self, names: Sequence[str], now: float) -> bool:
+        """Return whether a service's latest responses are too slow for an all-clear, even if no rule holds yet."""
+        for name in self._objectives.keys() & names:
+            limit = max(STILL_SLOW_SHARE, 1 - self._objectives[name].objective)
+            for source in self._state.responses[name].sources.values():
+                latest = [tick for tick in source.ticks if now - tick.until <= LATEST_SECONDS]
+                if latest and summed(latest).share > limit:
+                    return True
+        return False
 
     def _report(self, name: str) -> SlowReport | None:
         objective = self._objectives[name]

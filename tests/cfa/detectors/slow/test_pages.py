@@ -118,6 +118,17 @@ def test_a_return_is_an_update_and_pages_if_it_lasts():
     assert len(story.incident_ids()) == 1
 
 
+def test_a_return_gets_no_all_clear_while_it_is_slow_once_more():
+    story = story_of()
+    story.crawl(330)
+    story.recover(700)
+    story.crawl(330)
+    story.recover(500)
+    story.crawl(480)
+    assert story.kinds().count("resolve") == 1
+    assert story.kinds()[-1] == "trigger"
+
+
 def test_a_page_that_was_resolved_by_hand_comes_again_only_for_new_slow_responses():
     story = story_of()
     story.crawl(400)
