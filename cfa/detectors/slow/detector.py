@@ -81,22 +81,25 @@ class SlowDetector:
         responses = self.responses_of(name)
         if series.level is Level.ATTEMPT and series.source is Source.CUSTOMER:
             responses.attempts_at[series.host] = at
-        if series.level is Level.CONFIRM or (series.level is Level.CALL and series.host in responses.attempts_at):
+        if series.level is Level.CALL and series.host in responses.attempts_at:
             return
 
         slow_buckets = reading.latency[buckets_within(objective.limit_ms) :]
         counts = Counts(at - reading.covered_seconds, at, total=sum(reading.latency), slow=sum(slow_buckets))
+        service = self._inventory.services[owner_of(name)]
+        if series.source is Source.CANARY and series.check in service.probed_parts:
+            responses.probes.add(reading.at, counts)
+        if series.level is Level.CONFIRM:  # the servers count a retry too, but it is no sample of the probes
+            return
+
         source = responses.source(SOURCES[series.source])
         if source.places or counts.share > 1 - objective.objective:
             _count_places(source, reading, slow_buckets)
-        service = self._inventory.services[owner_of(name)]
         if series.source is Source.SERVER and service.probed_parts:
             has_probes = may_include_probes(service, _part_of(series), counts)
             responses.probes.held.append(HeldCounts(counts, reading.at + 1, has_probes))
             return
         source.add(counts)
-        if series.source is Source.CANARY and series.check in service.probed_parts:
-            responses.probes.add(reading.at, counts)
 
     def responses_of(self, name: str) -> ServiceResponses:
         """Return the responses that the objective of this name is about."""

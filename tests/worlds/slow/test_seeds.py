@@ -12,7 +12,8 @@ from tests.worlds.writers.checking import assert_promises_hold
 
 @pytest.mark.proof(part="worlds", ci=True)
 def test_one_round_of_slow_worlds_keeps_the_promises():
-    assert_promises_hold(range(len(PLOTS)), SLOW)
+    """In seed 5046, the probe that confirms a recovery is the only fast request that the server counts."""
+    assert_promises_hold([*range(len(PLOTS)), 5046], SLOW)
 
 
 @pytest.mark.proof(part="worlds", ci=True)
