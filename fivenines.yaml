@@ -39,6 +39,7 @@ defaults:
   remind: null                      # time between repeats of an unacknowledged page, or off; null: 1h
   runbook: null                     # URL of the instructions that pages link to
   owner: null                       # the team or person responsible
+  window: null                      # the time that error budgets cover: 7d to 90d, month or quarter; null is 30d
   team: null                        # the key under `teams` of the team that is notified
 # The services to monitor: name → URLs, or checks with an objective (docs/guide/services.md).
 services: {}
@@ -476,7 +477,7 @@ cfa:
   matrix_cells: 0
   # When services page. The top-level defaults and services fill this in; set it here for a service of canary.checks.
   alerts:
-    default: {page_after_seconds: null, quorum: null, remind_seconds: null, runbook: null, owner: null}
+    default: {page_after_seconds: null, quorum: null, remind_seconds: null, runbook: null, owner: null, window: null}
     services: {}                    # service → the same keys, title, team, and needs: [SERVICE, …]
     teams: {}                       # team → its title; the top-level teams fills this in
   services: {}                      # probe interval of each service in seconds; fivenines fills this in

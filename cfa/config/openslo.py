@@ -25,7 +25,7 @@ TABLE_KEY = "fivenines/table"
 MEASURES_KEY = "fivenines/measures"
 _KEYS = (TABLE_KEY, MEASURES_KEY)
 PERIODS = ("30d", "4w2d", "720h", "43200m", "1M", "30 Day", "1 Month")
-"""Accepted budget periods. Budgets are for 30 days, and a calendar month is treated as the same."""
+"""Accepted budget periods. These files set no ``window``, and a calendar month is treated as 30 days."""
 _BUCKET = re.compile(r"""\ble\s*=~?\s*["']([^"']+)""")
 """Matches the ``le`` label of a Prometheus histogram bucket, which holds a latency limit."""
 _UNITS = {"_seconds": 1000, "_ms": 1, "milliseconds": 1}
@@ -196,7 +196,7 @@ def _check_budget(spec: Node) -> None:
     for window in windows.as_list() if windows else ():
         period = _leaf_text(window.get("duration"), window.get("count"), window.get("unit"))
         if period and period not in PERIODS:
-            raise window.error(f"a budget for {period}", "write 30d: budgets are for 30 days here")
+            raise window.error(f"a budget for {period}", "write 30d; for another window, use fivenines import instead")
 
 
 def _resolve_indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | None:
