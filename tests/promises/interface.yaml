@@ -923,9 +923,6 @@ metrics:
   cfa_service_downtime_allowed_seconds: service
   cfa_service_downtime_budget_remaining_ratio: service
   cfa_service_error_budget_remaining_ratio: service
-  cfa_service_full_budget_failures: service
-  cfa_service_full_budget_remaining_ratio: service
-  cfa_service_full_budget_gone_timestamp_seconds: service
   cfa_service_pending_seconds: ''
   cfa_service_burn_rate: service
   cfa_service_budget_gone_timestamp_seconds: ''
@@ -980,6 +977,7 @@ paths:
 names:
   further metrics: canary_probe_calls_total cfa_fire_drill_began_at_seconds cfa_fire_drill_in_time cfa_fire_drill_seconds
     cfa_follower_lag_seconds cfa_heartbeat_age_seconds cfa_heartbeats_total cfa_service_parts_missed cfa_service_parts_timestamp_seconds
+    cfa_service_full_budget_failures cfa_service_full_budget_gone_timestamp_seconds cfa_service_full_budget_remaining_ratio
     cfa_tables_checkpoint_failures_total cfa_tables_checkpoint_seconds cfa_tables_counters_total cfa_tables_entries_total
     cfa_tables_feed_lag_seconds cfa_tables_feed_up cfa_tables_gaps_total cfa_tables_hot_rows cfa_tables_judged cfa_tables_last_tick_cpu_seconds
     cfa_tables_memory_bytes cfa_tables_tick_cpu_seconds_total cfa_tables_ticks_total cfa_tables_verdict cfa_takeovers_total

@@ -100,10 +100,10 @@ def test_the_budget_of_the_store_runs_out_when_the_row_predicted() -> None:
     evaluator, read = Evaluator(CfaConfig(objectives=Objectives(default=0.99))), OperationClass.STRONG_READ
     for hour in range(11):
         count(evaluator, hour * 3600, "orders", *((970, 30) if hour == 10 else (1000, 0)), operation=read)
-    assert rows(evaluator)["(store)"]["budget_gone_at"] == pytest.approx(START + 14 * 3600, abs=1)
+    assert rows(evaluator)["store"]["budget_gone_at"] == pytest.approx(START + 14 * 3600, abs=1)
     for hour in range(11, 15):
         count(evaluator, hour * 3600, "orders", 970, 30, operation=read)
-    store = rows(evaluator)["(store)"]
+    store = rows(evaluator)["store"]
     assert store["budget_remaining"] == store["full_budget_remaining"] == 0
 
 
