@@ -81,6 +81,8 @@ def _lost_page(truth: Truth) -> Iterator[Violation]:
             continue
         wait = truth.lag
         if ends := [each.at for each in truth.all_clears if at - RETURN_SECONDS < each.at <= at]:
+            if any("(acknowledged)" in each.text and ends[-1] < each.at <= at for each in truth.messages):
+                continue  # whoever acknowledges a return knows that it may last
             # After an outage, the service may warm up. A return must last.
             due_since = max(due_since, ends[-1])
             wait += WARM_UP_SECONDS if truth.outages else RETURN_PAGE_SECONDS
