@@ -232,7 +232,7 @@ class CountHistory(msgspec.Struct):
         table = self.table()
         sums = [table.between(start, inf) for start in starts]
         by_start = [np.column_stack([each.requests - each.failed, each.failed]) for each in sums]
-        return np.rint(by_start).astype(np.int64)
+        return np.array(np.rint(by_start), np.int64)
 
     def totals(self, part: str = WHOLE) -> CountTable:
         """Return the counts of one part, or of all as one series. That is much quicker than :meth:`table`."""
