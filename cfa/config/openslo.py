@@ -196,7 +196,9 @@ def _check_budget(spec: Node) -> None:
     for window in windows.as_list() if windows else ():
         period = _leaf_text(window.get("duration"), window.get("count"), window.get("unit"))
         if period and period not in PERIODS:
-            raise window.error(f"a budget for {period}", "write 30d; for another window, use fivenines import instead")
+            raise window.error(
+                f"a budget for {period}", "these files are for 30 days; fivenines import keeps any window"
+            )
 
 
 def _resolve_indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | None:

@@ -9,6 +9,7 @@ import typer
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, reading_client
 from fivenines.commands.shared.errors import exit_on_error
+from fivenines.commands.shared.flag_kinds import names_argument
 from fivenines.commands.shared.options_operators import CfaOption
 from fivenines.commands.shared.output import FINDING, JsonOption, align_columns, exit_on, fail, print_json
 from fivenines_core.io.quantities import parse_ratio
@@ -24,9 +25,7 @@ _HEADINGS = ("service", "objective", "window", "reached", "budget", "burn rate",
 
 
 def budget(
-    services: Annotated[
-        list[str] | None, typer.Argument(metavar="[SERVICE...]", help="Show only these services.")
-    ] = None,
+    services: Annotated[list[str] | None, names_argument("SERVICE", "Show only these services.")] = None,
     team: Annotated[str, typer.Option("--team", help="Show only the services of this team.")] = "",
     group: Annotated[str, typer.Option("--group", metavar="TITLE", help="Show only the services of this group.")] = "",
     keep: Annotated[

@@ -35,8 +35,16 @@ def test_slow_needs_a_bucket_that_ends_near_its_limit(values, bounds, is_doubted
     point = DataPoint(attributes={}, start_ns=1, at_ns=2, values=values, bounds=bounds)
     for source in ("api/clients", "without-slow/clients"):
         doubts.check_buckets(source, metric_of(point), point, now=0)
-    assert [state.target for state in doubts.states(0)] == (["api/clients"] if is_doubted else [])
+    assert [state.target for state in doubts.states(0) if state.warnings] == (["api/clients"] if is_doubted else [])
     assert not doubts.states(PUSHED_DOUBT_SECONDS)
+
+
+@pytest.mark.parametrize(("bounds", "reported"), [((0.1, 0.2), []), ((0.1, 0.25), [250]), ((0.05, 0.1), [100])])
+def test_the_bound_that_stands_in_for_the_limit_is_reported(bounds, reported):
+    doubts = PushedDoubts({"api": 200})
+    point = DataPoint(attributes={}, start_ns=1, at_ns=2, values=(3, 1, 1, 1), bounds=bounds)
+    doubts.check_buckets("api/clients", metric_of(point), point, now=0)
+    assert [state.slow_bound_ms for state in doubts.states(0)] == reported
 
 
 @pytest.mark.parametrize(

@@ -20,11 +20,11 @@ from fivenines.commands.shared.times import read_past_range
 BERLIN = ZoneInfo("Europe/Berlin")
 MONDAY = datetime(2027, 1, 4, 0, 30, tzinfo=BERLIN)
 OF_NO_KIND = {
-    "one name": "name service kind --name --service --team --region --zone --endpoint --host --table --operation "
+    "one name": "name service version kind --name --service --team --region --zone --endpoint --host --table --operation "
     "--vantage --by --page --report --profile --as --group --version --version-header --time-zone --order --sla",
     "an address": "url file --cfa --listen --health-port --mail-server --endpoint-url --history --archive --prometheus",
     "free text": "text --comment --reason --search --public-message --public-reason --token --total --part --part-pattern --log-format --skip",
-    "a number": "--objective --tolerance --pid --limit --update --undo --seed --repeat --weeks",
+    "a number": "--objective --tolerance --keep --pid --limit --update --undo --seed --repeat --weeks",
     "a period of the calendar": "--week --month --quarter --year --until",
     "values that may hold commas": "urls... what... settings... --scope... --history... --allow-command... --group...",
     "addresses, read like the setting scrape": "--counters... --clients...",
