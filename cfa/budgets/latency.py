@@ -60,7 +60,7 @@ def account_with_sources(
     _, valid_from = whole_intervals(latency.since, latency.since)
     sources = counted_responses(durations, calculator.inventory, service, min(max(since, valid_from), until), until)
     if not sources:
-        return empty, []
+        return replace(empty, counted_since=valid_from if valid_from > calculator.at else None), []
     accounts = {each: _with_counts(empty, each, calculator.at) for each in sources}
     sources.sort(key=lambda each: accounts[each].remaining or 0.0)
     return _with_verdict(accounts[sources[0]], sources[0], calculator, service), sources
@@ -100,9 +100,9 @@ def _with_verdict(
     slow = account.spent or 0.0
     most_slow = inf
     is_over = account.end <= ceil(calculator.at)
-    if is_over and (known := known_seconds((account.start, account.end))):
+    if is_over and account.successes and (known := known_seconds((account.start, account.end))):
         # At worst, the unknown time was as busy as the rest, and all of it was slow.
-        most_slow = slow + (account.successes or 0) * (account.end - account.start - known) / known
+        most_slow = slow + account.successes * (account.end - account.start - known) / known
     return replace(
         account,
         verdict=verdict_of(slow, most_slow, account.allowed or 0.0, is_over=is_over),

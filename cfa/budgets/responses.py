@@ -16,6 +16,9 @@ from fivenines_core.wire.traffic import MIN_FRACTION_OF_PROBES, EvidenceSource
 LEFT_OVER_PROBES = 10
 LEFT_OVER_SHARE = 0.001
 """So many probes, and this share of them, may stay among the servers' requests. Alone, they are no real requests."""
+RESTART_INTERVALS = 3
+RESTARTS_SHARE = 0.03
+"""So many intervals, and this share of them, may lack probes because a server has restarted or was not read."""
 
 
 class Responses:
@@ -78,17 +81,26 @@ def _share_that_servers_count(inventory: Inventory, service: MonitoredService) -
 
 
 def _without_probes(of_servers: Ints, all_probes: Ints, share: float) -> Ints:
-    """Take the probes that were slow for the canary off the slow requests, and the others off the fast ones."""
+    """Take the probes off the fast requests. One that was slow for its canary may still have been fast at the server."""
     probes = np.rint(all_probes * share).astype(np.int64) * (of_servers[TIMED] > 0)
-    # Many servers leave their health checks out of their histogram. They then often have fewer requests than probes.
-    included = np.minimum(probes[TIMED], of_servers[TIMED])
-    if included.sum() < MIN_FRACTION_OF_PROBES * probes[TIMED].sum():
+    if not _has_room_for(probes[TIMED], of_servers[TIMED]):
         return of_servers
-    successes = _less(of_servers[SUCCESSES], probes[SUCCESSES])
+    fast = of_servers[SUCCESSES] - of_servers[SLOW]
+    beyond_the_fast = (probes[SUCCESSES] - fast).clip(min=0)
+    slow_probes = np.minimum(beyond_the_fast, np.minimum(probes[SLOW], of_servers[SLOW]))
+    slow = of_servers[SLOW] - slow_probes
+    successes = _less(fast, probes[SUCCESSES] - slow_probes) + slow
     if successes.sum() <= LEFT_OVER_PROBES + LEFT_OVER_SHARE * probes[SUCCESSES].sum():
-        successes[:] = 0
-    slow = np.minimum(_less(of_servers[SLOW], probes[SLOW]), successes)
+        successes = slow = np.zeros_like(successes)
     return np.array([of_servers[TIMED], successes, slow])
+
+
+def _has_room_for(probes: Ints, requests: Ints) -> bool:
+    """Return whether servers may count our probes. Those that do not have fewer requests than that in quiet times."""
+    if np.minimum(probes, requests).sum() < MIN_FRACTION_OF_PROBES * probes.sum():
+        return False
+    lacking_intervals = np.count_nonzero(requests < MIN_FRACTION_OF_PROBES * probes)
+    return bool(lacking_intervals <= RESTART_INTERVALS + RESTARTS_SHARE * np.count_nonzero(probes))
 
 
 def _less(requests: Ints, probes: Ints) -> Ints:

@@ -14,6 +14,7 @@ set if an incident is excluded, which gives a mask for each part that failed in 
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
+from math import ceil
 from typing import NamedTuple
 
 from cfa.incidents.silence import lies_inside
@@ -27,7 +28,7 @@ from cfa.uptime.requests.runs import failed_slots, open_run
 from fivenines_core.model.grouping import group_by
 from fivenines_core.model.spans import Span, length, subtract, union
 from fivenines_core.wire.categories import OperationClass
-from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.scope import Scope
 from fivenines_core.wire.slots import has_bad_minute, whole_slots
@@ -51,6 +52,10 @@ class Charged(NamedTuple):
         uncounted_times = subtract(own.worked, spans_of(own.intervals))
         if uncounted_times:
             return None
+        if with_slots := spans_of(own.slots.starts):
+            # An interval without slots at either end would add all of its five minutes' successes.
+            start = max(start, min(with_slots[0][0], ceil(start / INTERVAL_SECONDS) * INTERVAL_SECONDS))
+            end = min(end, max(with_slots[-1][1], interval_of(end)))
         counts = [self.requests.counted_in(*span) for span in subtract([(start, end)], self.masked)]
         failures = sum(failed for _, failed in counts)
         return failures / sum(good + failed for good, failed in counts) if failures else 0.0

@@ -50,6 +50,8 @@ def outlook_text(account: Account, now: float) -> str:
 
 def basis_text(account: Account, now: float) -> str:
     """Say what a latency account has counted, since when, and by which bound if that is not the limit."""
+    if account.counted_since is not None and account.counted_since > now:
+        return f"The limit is new, and is counted from the next five-minute interval, in {_roughly(account.counted_since - now)}"
     if account.spent is None:
         return "No response with a duration has been counted yet"
     counted = "probes" if account.unit == "probes" else f"requests at the {account.source}"

@@ -20,5 +20,7 @@ def relative_time(deployment: Deployment, began_at: float, problem: str) -> str:
 
 def time_in_incident(deployment: Deployment, incident: IncidentRecord) -> str:
     """Say how a deployment's time relates to the start of its own service's problem in an incident."""
-    own_starts = (each.since for each in incident.affected if each.service == deployment.service and each.since)
-    return relative_time(deployment, next(own_starts, incident.first_failure_at), "problem")
+    own_starts = [each.since for each in incident.affected if each.service == deployment.service and each.since]
+    # A lone service's problem is the whole incident, which may have begun with slow responses before it failed.
+    began_at = own_starts[0] if own_starts and len(incident.affected) > 1 else incident.first_failure_at
+    return relative_time(deployment, began_at, "problem")

@@ -19,7 +19,7 @@ class Account(msgspec.Struct, frozen=True, kw_only=True):
     * ``burn_rates``: by the time that they look back, from ``5m`` to ``3d``. Unknown ones are left out.
     * ``gone_at``: when nothing will be left at the last hour's rate, if that is within one window.
     * ``back_at``: for a spent budget, when some will be left again if no more is spent.
-    * ``counted_since``: when counting began within the window.
+    * ``counted_since``: when counting began within the window, or will begin for a new limit.
     * ``is_measured``: false if nothing has been measured for an hour, or for two intervals of rarer checks.
     * ``limit_ms``, ``source``, ``successes``: for latency, the limit, whose counts these are, and how many they are.
     * ``bound_ms``: the bound of a histogram that stands in for the limit, if the two differ.

@@ -8,7 +8,7 @@ from cfa.detectors.slow.report import SlowReport
 from cfa.incidents.lifecycle import IncidentDetails
 from cfa.incidents.source import DetectorKind
 from cfa.statistics.objective import jeffreys_interval
-from fivenines_core.model.formatting import join_names, percent, time_of_day
+from fivenines_core.model.formatting import failed_percent, join_names, time_of_day
 from fivenines_core.wire.incident import BlastRadius, IncidentEvidence, Side
 from fivenines_core.wire.marks import NEVER
 
@@ -17,7 +17,7 @@ def slow_details(alert: Alert, report: SlowReport) -> IncidentDetails:
     """Return the details. Their ``failures`` are the slow responses, and their ``attempts`` all successful ones."""
     counts = report.finding.counts
     low, high = jeffreys_interval(counts.slow, counts.total)
-    summary = f"{percent(counts.share)} of responses take over {report.limit_ms:,g} ms"
+    summary = f"{failed_percent(counts.share)} of responses take over {report.limit_ms:,g} ms"
     affected = replace(
         affected_service(alert),
         summary=summary,

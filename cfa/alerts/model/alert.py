@@ -241,6 +241,8 @@ class Alert(msgspec.Struct, kw_only=True):
     """For a slow alert, the share of slow responses that its latest ticket gives."""
     was_slow: bool = False
     """True for an outage in the incident of its service's page for slow responses."""
+    slow_until: Timestamp | None = None
+    """For such an outage, when the service was fast again, if that was after its end."""
 
     def __post_init__(self) -> None:
         self.scope = Scope(self.scope)

@@ -57,7 +57,7 @@ def figures_of(alert: Alert, monitor: ServiceMonitor | None, recorder: UptimeRec
             for part in traffic.worst_parts
         ]
         traffic = replace(traffic, worst_parts=tuple(parts))
-    until = outage_end(alert, recorder)
+    until = alert.slow_until or outage_end(alert, recorder)
     return AlertFigures(
         until=until,
         healthy=healthy,

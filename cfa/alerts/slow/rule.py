@@ -116,6 +116,8 @@ class SlowRule(msgspec.Struct, omit_defaults=True):
             return ended
         if ended.end_reason != RECOVERED:
             outage.end_reason = ended.end_reason
+        if ended.ended_at and outage.ended_at and ended.ended_at > outage.ended_at:
+            outage.slow_until = ended.ended_at
         return outage
 
 

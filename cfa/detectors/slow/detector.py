@@ -63,19 +63,21 @@ class SlowDetector:
 
     def ingest(self, entry: FeedEntry, at: float) -> None:
         """Count the responses of a feed entry."""
-        for reading in self._timed_readings(entry):
+        for reading, refused in self._timed_readings(entry):
             resource = reading.series.resource
             name = resource if resource in self._objectives else service_of(resource, reading.series.operation)
             if name in self._objectives and at - reading.at <= MAX_LATE_SECONDS:
-                self._count(name, reading, at)
+                self._count(name, reading, refused, at)
 
-    def _timed_readings(self, entry: FeedEntry) -> Iterator[Reading]:
-        yield from (reading for reading in entry.readings if reading.latency)
-        for parts in entry.by_part:
-            if parts.latency:
-                yield from (reading for reading in parts.readings() if reading.latency)
+    def _timed_readings(self, entry: FeedEntry) -> Iterator[tuple[Reading, int]]:
+        """Yield each reading that has durations, with the number of its successes that got a 4xx."""
+        yield from ((reading, 0) for reading in entry.readings if reading.latency)
+        for parts in (each for each in entry.by_part if each.latency):
+            for reading in parts.readings():
+                if reading.latency:
+                    yield reading, parts.refused_successes.get(_part_of(reading.series), 0)
 
-    def _count(self, name: str, reading: Reading, at: float) -> None:
+    def _count(self, name: str, reading: Reading, refused: int, at: float) -> None:
         series = reading.series
         objective = self._objectives[name]
         responses = self.responses_of(name)
@@ -93,6 +95,8 @@ class SlowDetector:
             return
 
         source = responses.source(SOURCES[series.source])
+        if refused and source.finding and source.finding.pages:  # a service that answers 404 at once has not recovered
+            counts = msgspec.structs.replace(counts, total=max(counts.slow, counts.total - refused))
         if source.places or counts.share > 1 - objective.objective:
             _count_places(source, reading, slow_buckets)
         if series.source is Source.SERVER and service.probed_parts:

@@ -55,9 +55,19 @@ class CountedProbes(msgspec.Struct, omit_defaults=True):
         yield from (held.counts for held in due if not held.may_include_probes)
         for held in filter(lambda held: held.may_include_probes, due):
             counts = held.counts
-            covered = (held.counted_until - counts.seconds, held.counted_until)
-            fast, slow = self.probes.take_off(counts.total - counts.slow, counts.slow, covered)
+            fast, slow = self._without_probes(held)
             self.found += counts.total - fast - slow
             # Servers that count fewer requests than we send do not count ours, and must keep their fast ones.
             do_servers_count_probes = self.found >= MIN_FRACTION_OF_PROBES * self.sent
             yield Counts(counts.since, counts.until, fast + slow, slow) if do_servers_count_probes else counts
+
+    def _without_probes(self, held: HeldCounts) -> tuple[int, int]:
+        """Return the fast and the slow requests of a count that were no probes."""
+        counts = held.counts
+        since = held.counted_until - counts.seconds
+        fast, _ = self.probes.take_off(counts.total - counts.slow, 0, (since, held.counted_until))
+        # A probe that was slow for a distant canary was fast at the server. Left in, it would hold back every page.
+        _, fast = self.probes.take_off(0, fast, (since, held.counted_until))
+        # Only one that has had time to show up among the fast requests was slow at the server too.
+        _, slow = self.probes.take_off(0, counts.slow, (since, held.counted_until - WAIT_SECONDS))
+        return fast, slow

@@ -124,15 +124,15 @@ class SourceResponses(msgspec.Struct, omit_defaults=True):
     def _page(self, objective: float, now: float) -> tuple[str, Counts] | None:
         """Return the reason and the responses of the first rule for a page that holds."""
         allowed = 1 - objective
+        ticks = self._ticks_after(self.ended_at)  # what has had its all-clear is no reason for another page
         if self.are_probes:
-            return self._page_for_probes(allowed)
-        counts = rules.nothing_fast(self.ticks, self.fast_at, now)
+            return self._page_for_probes(ticks, allowed)
+        counts = rules.nothing_fast(ticks, self.fast_at, now)
         if counts is None and objective >= LOOSEST_OBJECTIVE:
-            counts = rules.mostly_slow(self.ticks, now)
+            counts = rules.mostly_slow(ticks, now)
         return (MOSTLY_SLOW, counts) if counts else None
 
-    def _page_for_probes(self, allowed: float) -> tuple[str, Counts] | None:
-        ticks = self._ticks_after(self.ended_at)
+    def _page_for_probes(self, ticks: list[Counts], allowed: float) -> tuple[str, Counts] | None:
         if counts := rules.clear_miss(ticks, allowed, PROBES_PAGE_SECONDS, least_share=rules.PAGE_SHARE):
             return MOSTLY_SLOW, counts
         finding = self.finding

@@ -44,7 +44,10 @@ def test_the_all_clear_waits_while_the_service_responds_again_but_slowly():
     assert story.lines()[-1] == "UPDATE api: slow responses (still slow)"
     story.play(200, *OUTAGES["checks"])
     assert story.kinds()[-1] == "trigger"
+    story.crawl(300)
+    fast_again_at = story.evaluator.at
     story.recover(400)
+    assert story.to()[-1].incident.ended_at == pytest.approx(fast_again_at, abs=15)
     assert headings(story).count("RESOLVED") == 1
     assert story.downtime() == pytest.approx(400, abs=5)
 

@@ -85,8 +85,10 @@ class Shop:
                 if source != "checks":
                     fast, slow = self.random.randint(50, 100), self.random.randint(0, 5)
                 self.truth[source][self.now] = Counter(successes=fast + slow, slow=slow)
-                if source == "servers" and "checks" in self.sources:  # their histogram has the probe too
-                    fast, slow = fast + (not is_probe_slow), slow + is_probe_slow
+                if (
+                    source == "servers" and "checks" in self.sources
+                ):  # their histogram has the probe too, without its way
+                    fast += 1
                 await self._post(source, sequence, int(fast), int(slow), 0 if source == "checks" else failed)
             self.now += STEP
 

@@ -145,3 +145,27 @@ def test_a_new_limit_starts_anew_and_leaves_the_past_its_own():
 def test_without_any_duration_everything_is_unknown():
     account = account_of(rows(Source.SERVER, WEEK, 100, is_timed=False))
     assert account == replace(account, spent=None, remaining=None, attainment=None, burn_rates={}, is_measured=False)
+
+
+def test_probes_that_are_slow_only_for_a_distant_canary_erase_no_slow_request():
+    account = account_of(rows(Source.CANARY, WEEK, 100, 50) + rows(Source.SERVER, WEEK, 150 + 98, 2))
+    assert account.attainment == 0.98
+
+
+def test_probes_that_are_slow_at_the_server_too_are_no_slow_requests():
+    servers = rows(Source.SERVER, WEEK[:-12], 150 + 10) + rows(Source.SERVER, LAST_HOUR, 0, 150 + 10)
+    probes = rows(Source.CANARY, WEEK[:-12], 150) + rows(Source.CANARY, LAST_HOUR, 0, 150)
+    account = account_of(servers + probes)
+    assert (account.spent, account.successes) == (120, 10 * len(WEEK))
+
+
+def test_quiet_nights_show_that_a_histogram_leaves_out_the_probes():
+    nights = [start for start in WEEK if start % DAY < 3 * 3600]
+    days = sorted(set(WEEK) - set(nights))
+    servers = rows(Source.SERVER, nights, 98, 2) + rows(Source.SERVER, days, 196, 4)
+    assert account_of(rows(Source.CANARY, WEEK, 150) + servers).attainment == 0.98
+
+
+def test_a_week_of_planned_work_has_no_verdict():
+    account = account_of(rows(Source.CANARY, WEEK, 100), windows=[Excuse(WEEK.start, NOW, {})])
+    assert (account.attainment, account.verdict) == (None, "not_enough_watched")

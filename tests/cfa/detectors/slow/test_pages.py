@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from fivenines_core.wire.categories import Outcome
+from fivenines_core.wire.categories import OperationClass, Outcome, Source
+from fivenines_core.wire.series import FeedEntry, PartReadings, Series
 from tests.cfa.detectors.slow.story import API, UNSPLIT, SlowStory, histogram
 from tests.cfa.detectors.traffic.story import ALL_THREE
 
@@ -174,6 +175,42 @@ def test_our_fast_probes_do_not_hide_a_quiet_services_slow_requests(every):
     story.recover(600)
     story.crawl(1_150)
     assert story.lines()[-1] == "PAGE api: slow responses"
+
+
+def test_probes_that_are_slow_only_on_their_way_hold_back_no_page():
+    story = ProbedStory({"api": {"counters": UNSPLIT, "slow": "500 ms"}}, every=2)
+    story.hosts = {"az1": 1.0}
+    story.per_second = {"acme": 10}
+    story.recover(600)
+    story.slow = lambda stream: 0.02 if stream.source == "checks" else 1.0
+    story.play(340)
+    assert story.lines()[-1].startswith("PAGE api: slow responses")
+
+
+def test_the_minutes_before_an_all_clear_do_not_page_again():
+    story = story_of()
+    story.crawl(360)
+    story.crawl(900, 0.005)
+    assert story.kinds() == ["ticket", "trigger", "resolve"]
+
+
+def test_fast_refusals_are_no_recovery():
+    story = story_of()
+    story.crawl(360)
+    detector = story.evaluator.slowness
+    for at in range(int(story.evaluator.at), int(story.evaluator.at) + 300, 10):
+        parts = PartReadings(
+            series=Series(source=Source.SERVER, host="a", zone="az1", operation=OperationClass.CHECK, resource="api"),
+            at=at,
+            counts={Outcome.SUCCESS: {"acme": 100}},
+            latency={"acme": histogram(100, 0)},
+            refused_successes={"acme": 100},
+        )
+        detector.ingest(
+            FeedEntry(cursor=0, received_at=at, host="a", zone="", source=Source.SERVER, by_part=(parts,)), at
+        )
+        report, _ = detector.judge(["api"], at, resolved_at=0, is_down=False)
+        assert report.finding.pages
 
 
 def test_probes_that_the_servers_do_not_count_erase_no_fast_requests():
