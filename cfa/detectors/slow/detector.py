@@ -90,7 +90,7 @@ class SlowDetector:
         counts = Counts(at - reading.covered_seconds, at, total=sum(reading.latency), slow=sum(slow_buckets))
         service = self._inventory.services[owner_of(name)]
         if series.source is Source.CANARY and series.check in service.probed_parts:
-            responses.probes.add(reading.at, counts)
+            responses.probes.add(counts)
         if series.level is Level.CONFIRM:  # the servers count a retry too, but it is no sample of the probes
             return
 
@@ -101,7 +101,7 @@ class SlowDetector:
             _count_places(source, reading, slow_buckets)
         if series.source is Source.SERVER and service.probed_parts:
             has_probes = may_include_probes(service, _part_of(series), counts)
-            responses.probes.held.append(HeldCounts(counts, reading.at + 1, has_probes))
+            responses.probes.held.append(HeldCounts(counts, has_probes))
             return
         source.add(counts)
 

@@ -210,3 +210,9 @@ async def test_a_short_outage_of_checks_does_not_lower_a_long_one_of_requests():
 )
 def test_the_intervals_that_some_times_touch_come_once_and_in_order(spans, starts):
     assert intervals_of(spans).tolist() == starts
+
+
+async def test_an_outage_that_begins_just_before_an_interval_states_its_own_share():
+    lines = steady("acme", range(900), [298, 299, *range(300, 390)]) + good("birch", range(900))
+    (outage_row,) = [each for each in (await timelines(lines))["shop"].rows(START, START + 900) if each.summary]
+    assert outage_row.summary == "50 % of requests failed"
