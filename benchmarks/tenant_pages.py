@@ -2,7 +2,7 @@
 
 Every tenant has new successes on every page. One tenant in ten has a new 404, and each page has one new 500. Besides,
 0.1 % of every tenant's requests fail, or the share that ``BENCH_ERRORS`` gives. With ``BENCH_REFUSALS=0.03``, the 404s
-are 3 % of every tenant's requests instead.
+are 3 % of every tenant's requests instead. With ``BENCH_HISTOGRAMS=1``, the successes have durations, and one in 200 is slow.
 
 Pages are compressed on request, as Prometheus' client libraries do.
 """
@@ -23,6 +23,8 @@ COUNTER = "api_requests_total"
 CODES = (200, 404, 500)
 SUCCESSES_PER_PAGE = 20_000
 REFUSED_SHARE = float(os.environ.get("BENCH_REFUSALS", "0"))
+HISTOGRAM = "api_request_seconds"
+HAS_HISTOGRAMS = os.environ.get("BENCH_HISTOGRAMS") == "1"
 
 
 class Replica:
@@ -37,6 +39,9 @@ class Replica:
         lines = [f"process_start_time_seconds {time.time() - 86_400:.2f}", f"# TYPE {COUNTER} counter"]
         for tenant in range(tenants):
             lines += [f'{COUNTER}{{code="{code}",tenant="tenant-{tenant}"}} %d.0' for code in CODES]
+        for tenant in range(tenants if HAS_HISTOGRAMS else 0):
+            labels = f'code="200",tenant="tenant-{tenant}"'
+            lines += [f'{HISTOGRAM}_bucket{{{labels},le="{bound}"}} %d.0' for bound in ("0.1", "0.5", "1.0", "+Inf")]
         self._template = "\n".join(lines) + "\n"
 
     @property
@@ -59,7 +64,12 @@ class Replica:
         if not self.pages:
             self._at_first_page = int(self._counts.sum())
         self.pages += 1
-        return (self._template % tuple(self._counts.ravel().tolist())).encode()
+        values = self._counts.ravel().tolist()
+        if HAS_HISTOGRAMS:
+            successes = self._counts[:, 0]
+            fast = successes - successes // 200
+            values += np.column_stack([fast, fast, successes, successes]).ravel().tolist()
+        return (self._template % tuple(values)).encode()
 
 
 @contextlib.contextmanager

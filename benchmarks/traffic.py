@@ -9,6 +9,7 @@ program, from /proc. At the end, the ledger must have exactly the requests that 
 
 ``BENCH_ROWS`` selects the tenants of a service, ``200`` or ``2000``. ``BENCH_PROGRAMS=fivenines`` leaves Prometheus
 out, and ``BENCH_SECONDS`` changes how long is measured. ``BENCH_REFUSALS`` is the share of requests that get a 4xx.
+``BENCH_HISTOGRAMS=1`` adds durations, and a latency objective.
 """
 
 import contextlib
@@ -20,10 +21,11 @@ import time
 import urllib.request
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from benchmarks.figures import Result
 from benchmarks.target_files import free_port
-from benchmarks.tenant_pages import COUNTER, Replica, serving
+from benchmarks.tenant_pages import COUNTER, HAS_HISTOGRAMS, HISTOGRAM, Replica, serving
 from benchmarks.watching import PROMETHEUS, TOGETHER_SECONDS, WARM_UP_SECONDS, selected
 from fivenines_core.io.secret_file import bearer_header
 from tests.processes import cpu_seconds, memory_bytes, running
@@ -60,8 +62,13 @@ def fivenines_command(case: Case, targets: dict[str, list[str]]) -> list[str]:
     token_file = case.folder / "token"
     token_file.write_text(secrets.token_hex())
     counters = {"total": COUNTER, "bad": 'code=~"5.."', "part": "tenant", "parts_max": case.tenants}
+    services: dict[str, dict[str, Any]]
+    services = {name: {"counters": {"scrape": addresses, **counters}} for name, addresses in targets.items()}
+    if HAS_HISTOGRAMS:
+        timed = {"duration": HISTOGRAM}
+        services = {name: {"counters": each["counters"] | timed, "slow": "500 ms"} for name, each in services.items()}
     config = {
-        "services": {name: {"counters": {"scrape": addresses, **counters}} for name, addresses in targets.items()},
+        "services": services,
         "state_dir": str(case.folder / "state"),
         "canary": {"admin_ports": {"local": free_port()}},
         "collector": {"port": case.port, "scrape_interval_seconds": SCRAPE_SECONDS, "token_file": str(token_file)},

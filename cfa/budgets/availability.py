@@ -18,9 +18,12 @@ def span_of(calculator: UptimeCalculator, service: str) -> Span:
 
 def downtime_spending(timeline: Timeline) -> Spending:
     """Return the function that gives the downtime and the watched seconds of any time."""
+    # Most services have had no downtime at all, and lists ask for many times of each.
+    has_downtime = bool(timeline.watched and timeline.downtime_in(timeline.watched[0][0], timeline.watched[-1][1]))
 
     def spending(start: float, end: float) -> Spent:
-        return Spent(timeline.downtime_in(start, end), length(clip(timeline.watched, start, end)))
+        seconds = timeline.downtime_in(start, end) if has_downtime else 0.0
+        return Spent(seconds, length(clip(timeline.watched, start, end)))
 
     return spending
 
