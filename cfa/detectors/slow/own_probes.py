@@ -44,18 +44,17 @@ class CountedProbes(msgspec.Struct, omit_defaults=True):
     held: list[HeldCounts] = []
     is_slow_run: bool = False
     """True while the latest real request was slow."""
-    sent: float = 0.0
+    settled: float = 0.0
     found: float = 0.0
-    """The recent probes, and how many of them the counts had room for."""
+    """The recent probes that no longer wait, and how many of them the counts had room for."""
 
     def add(self, probes: Counts) -> None:
         """Note probes that have succeeded."""
         self.probes.append(probes)
-        self.sent += probes.total
 
     def release(self, now: float) -> Iterator[Counts]:
         """Apply a tick, and yield the counts that have waited for long enough, without the probes."""
-        self.sent *= FADE_FACTOR
+        self.settled *= FADE_FACTOR
         self.found *= FADE_FACTOR
         self.probes = [each for each in self.probes if now - each.until < KEPT_SECONDS]
         due = [held for held in self.held if now - held.counts.until >= WAIT_SECONDS]
@@ -64,9 +63,8 @@ class CountedProbes(msgspec.Struct, omit_defaults=True):
         for held in filter(lambda held: held.may_include_probes, due):
             counts = held.counts
             fast, slow = self._without_probes(counts)
-            self.found += counts.total - fast - slow
             # Servers that count fewer requests than we send do not count ours, and must keep their fast ones.
-            do_servers_count_probes = self.found >= MIN_FRACTION_OF_PROBES * self.sent
+            do_servers_count_probes = self.found >= MIN_FRACTION_OF_PROBES * self.settled
             yield Counts(counts.since, counts.until, fast + slow, slow) if do_servers_count_probes else counts
 
     def _without_probes(self, counts: Counts) -> tuple[int, int]:
@@ -75,6 +73,8 @@ class CountedProbes(msgspec.Struct, omit_defaults=True):
         self.probes = self.probes[len(expired) :]
         # A slow probe that never showed up among the fast requests was slow at the server too.
         slow = max(0, counts.slow - sum(each.slow for each in expired))
+        self.settled += sum(each.total for each in expired)
+        self.found += counts.slow - slow
         fast = self._take_off(counts.total - counts.slow, arrived_by=counts.until)
         # The results of its last probes may have come after the count. They are taken early only where it matters.
         if (slow or self.is_slow_run) and fast <= sum(each.total for each in self.probes):
@@ -89,6 +89,8 @@ class CountedProbes(msgspec.Struct, omit_defaults=True):
             probes = self.probes.pop(0)
             taken = min(fast, probes.total)
             fast -= taken
+            self.settled += taken
+            self.found += taken
             if left := probes.total - taken:
                 self.probes.insert(0, Counts(probes.since, probes.until, left, min(left, probes.slow)))
         return fast
