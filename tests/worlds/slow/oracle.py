@@ -120,6 +120,10 @@ def _outages(truth: Truth) -> Iterator[Violation]:
     """An outage pages: in the incident of an open page for slowness, and otherwise in a new one."""
     for outage in truth.outages:
         pages = [page for page in truth.pages if page.at >= outage.at and not _is_about_slowness(page)]
+        # A page that nobody has acknowledged is not repeated at once, but updated.
+        if not any("(acknowledged)" in each.text and each.at < outage.at for each in truth.messages):
+            pages += [each for each in truth.messages if each.at >= outage.at and "(worse)" in each.text]
+            pages = sorted((each for each in pages if not _is_about_slowness(each)), key=lambda each: each.at)
         if not pages or pages[0].at > outage.end + truth.lag:
             yield Violation(outage.end, "lost_page", f"{outage}, and nobody is paged")
             continue
