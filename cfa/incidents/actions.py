@@ -79,10 +79,10 @@ _KINDS_WITH_SERVICES: tuple[ActionKind, ...] = (
     "acknowledge",
     "publish",
     "notice",
-    "deployed",
     "exclude",
     "include",
     *ON_RECORDED_TIMES,
+    "deployed",
 )
 """The actions that can be limited to some services."""
 

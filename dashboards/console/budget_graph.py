@@ -4,7 +4,7 @@ import math
 
 from dashboards.console import wording
 from dashboards.console.graphs import Graph, gap_bands
-from fivenines_core.model.budget_window import in_window
+from fivenines_core.model.budget_window import window_name
 from fivenines_core.model.formatting import downtime_left, plural
 from fivenines_core.model.step_graph import step_path, y_of
 from fivenines_core.model.time_units import DAY_SECONDS
@@ -16,7 +16,7 @@ from fivenines_core.wire.api_services import ServiceDetail
 def title(shown: ServiceDetail | PartWithOutages) -> str:
     """Name the graph. The budget of a part always covers 30 days."""
     window = shown.window if isinstance(shown, ServiceDetail) else DEFAULT_WINDOW
-    return f"Budget {in_window(window)}"
+    return f"Budget over {window_name(window)}"
 
 
 def ticks(shown: ServiceDetail | PartWithOutages) -> tuple[str, ...]:

@@ -41,7 +41,7 @@ everybody  GET       /healthz /ready
 everybody  DELETE    /v1/session
 readers    GET       /metrics /v1/status /v1/availability /v1/incidents /v1/incidents/{id} /v1/pages /v1/gate
 readers    GET       /v1/openapi.json
-readers    GET       /v1/groups
+readers    GET       /v1/groups /v1/budgets /v1/deployments
 readers    GET       /v1/locations /v1/by-location /v1/services /v1/services/{name} /v1/tables /v1/tables/{name}
 readers    GET       /v1/silences /v1/maintenance /v1/notices /v1/actions /v1/fire-drills /v1/mitigations
 readers    GET       /v1/history /v1/status-page /v1/reports /v1/reports/{period}/{file}
@@ -63,7 +63,7 @@ peer       GET       /v1/changes
 operators  POST      /v1/incidents/{id}/acknowledge /v1/incidents/{id}/note /v1/incidents/{id}/publish
 operators  POST      /v1/incidents/{id}/retract /v1/incidents/{id}/resolve
 operators  POST      /v1/incidents/{id}/exclude /v1/incidents/{id}/include /v1/customers/send /v1/customers/cancel
-operators  POST      /v1/silences /v1/maintenance /v1/notices /v1/fire-drills /v1/recorded-times
+operators  POST      /v1/silences /v1/maintenance /v1/notices /v1/fire-drills /v1/recorded-times /v1/deployments
 operators  DELETE    /v1/silences/{id} /v1/maintenance/{id} /v1/notices/{id} /v1/recorded-times/{id}
 token      GET,POST  /v1/users
 token      DELETE    /v1/users/{name}
