@@ -57,7 +57,9 @@ def annex_rows(report: Report) -> list[str]:
 
 def console_facts(one: Incident) -> str:
     shown = api_incidents.Incident(id=one.id, services=("shop",), affected=one.affected)
-    services = {name: Service(name=name, downtime_allowed_seconds=259.2) for name in INVENTORY.services}
+    services = {
+        name: Service(name=name, objective=0.9999, downtime_allowed_seconds=259.2) for name in INVENTORY.services
+    }
     facts = incident_page.build(shown, services, [], WEEK.end).facts
     return " ".join(" ".join(f"{fact.value} {fact.detail}" for fact in facts).split())
 
