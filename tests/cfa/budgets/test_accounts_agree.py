@@ -194,7 +194,9 @@ def of_shop(text):
     return {(each.name.removeprefix("cfa_service_"), each.labels.get("window")): each.value for each in samples}
 
 
-@pytest.mark.parametrize("seed", range(len(MIXES)))
+@pytest.mark.parametrize(
+    "seed", [3, *(pytest.param(seed, marks=pytest.mark.proof(part="traffic")) for seed in (0, 1, 2, 4))]
+)
 async def test_all_views_agree_after_an_exclusion_a_restart_a_turn_and_a_new_limit(seed, tmp_path, monkeypatch):
     # These rests are in real time, in which the test's hours take no time.
     monkeypatch.setattr(live, "REFRESH_SECONDS", 0.0)
