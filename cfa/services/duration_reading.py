@@ -53,7 +53,7 @@ class LiveDurations:
         at = calculator.at
         services = calculator.inventory.with_latency()
         masks = set(_masks(calculator))
-        changed_from = min(self._masked_anew_from(masks, valid_until), self._corrected_from(calculator))
+        changed_from = min(self._masks_changed_from(masks, valid_until), self._corrected_from(calculator))
         if not services or (at - self.read_at < REST_SECONDS and changed_from == inf):
             return
         oldest, _ = min(needed_time(span_of(calculator, service.name), at) for service in services)
@@ -68,7 +68,7 @@ class LiveDurations:
         self._masks = masks
         self.read_at = at
 
-    def _masked_anew_from(self, masks: set[tuple[str, Mask]], valid_until: float) -> float:
+    def _masks_changed_from(self, masks: set[tuple[str, Mask]], valid_until: float) -> float:
         """Return the start of the earliest mask that is new or gone. One that merely grows is neither."""
         old = {(service, mask.until(valid_until)) for service, mask in self._masks}
         new = {(service, mask.until(valid_until)) for service, mask in masks}

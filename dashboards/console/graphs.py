@@ -16,7 +16,7 @@ from itertools import chain, groupby, zip_longest
 from msgspec.structs import replace
 
 from dashboards.console import wording
-from fivenines_core.model.deployment_wording import who_said_so
+from fivenines_core.model.deployment_wording import source_text
 from fivenines_core.model.spans import Span, clip
 from fivenines_core.model.step_graph import axis_floor, step_path, y_of
 from fivenines_core.wire.api_history import Series
@@ -289,7 +289,7 @@ def deployment_marks(series: Series, zone: str) -> Iterator[tuple[float, str]]:
         if start <= each.at <= end:
             x = round(100 * (each.at - series.start) / length(series), 2)
             when = f"{wording.day(each.at, zone)} {wording.moment(each.at, zone)}"
-            yield x, f"{when}: {each.version} deployed, {who_said_so(each)}"
+            yield x, f"{when}: {each.version} deployed, {source_text(each)}"
 
 
 def ticks(series: Series, zone: str) -> list[str]:

@@ -20,7 +20,7 @@ from dashboards.console.incident_traffic import (
 from dashboards.console.timeline import audience_text, reason_text, shown_entries
 from fivenines_core.model.budget_window import in_window
 from fivenines_core.model.contracts import allowed_seconds
-from fivenines_core.model.deployment_wording import time_in_incident, who_said_so
+from fivenines_core.model.deployment_wording import source_text, time_in_incident
 from fivenines_core.model.faults import fault_text, start_before_page
 from fivenines_core.model.formatting import budget_percent, plural
 from fivenines_core.model.gap_events import GapEvent
@@ -136,7 +136,7 @@ def build(
     return IncidentPage(
         faults=tuple((fault.since, fault_text(fault, incident)) for fault in incident.faults[-MAX_FAULTS:]),
         deployments=tuple(
-            (each.at, f"{each.service} {each.version}, {time_in_incident(each, incident)}; {who_said_so(each)}")
+            (each.at, f"{each.service} {each.version}, {time_in_incident(each, incident)}; {source_text(each)}")
             for each in incident.deployments
         ),
         facts=(

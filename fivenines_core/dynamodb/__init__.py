@@ -1,1 +1,1 @@
-"""What the collector and the alarm engine share only for DynamoDB: the format of bulk counters."""
+"""The format of bulk counters, which the collector and the alarm engine share only for DynamoDB."""

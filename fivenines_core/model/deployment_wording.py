@@ -5,7 +5,7 @@ from fivenines_core.wire.deployment import Deployment
 from fivenines_core.wire.incident import IncidentRecord
 
 
-def who_said_so(deployment: Deployment) -> str:
+def source_text(deployment: Deployment) -> str:
     """Return ``recorded by ci`` or ``seen by its checks``."""
     return f"recorded by {deployment.by}" if deployment.by else f"seen by its {deployment.source}"
 

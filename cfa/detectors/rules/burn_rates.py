@@ -31,7 +31,7 @@ WAIT_SECONDS = 150.0
 
 
 class _Watch(msgspec.Struct):
-    """What is known of one account."""
+    """The incident of one account, and the times that decide whether a rule is due."""
 
     incident: Incident | None = None
     """Its open incident, or else its latest."""
@@ -60,7 +60,7 @@ class BurnRateDetector:
         for service, account in rates:
             self._watches.setdefault(service, {}).setdefault(account, _Watch())
         for triaged in self._triage.incidents.values():
-            self._record_told(triaged.incident, at)
+            self._record_notified(triaged.incident, at)
         events = []
         for service, account, watch in list(self._all()):
             if (service, account) in rates:
@@ -77,7 +77,7 @@ class BurnRateDetector:
             for account, watch in watches.items():
                 yield service, account, watch
 
-    def _record_told(self, incident: Incident, at: float) -> None:
+    def _record_notified(self, incident: Incident, at: float) -> None:
         """Note an incident at its services' accounts. A page stands for both, and a ticket only for its own."""
         for service in incident.services:
             entry = incident.affected_service(service)
@@ -105,7 +105,7 @@ class BurnRateDetector:
             _, events = apply_detection(old, AlarmState.ALARM if old else AlarmState.OK, detection)
         if events:
             watch.incident = events[-1].incident
-            self._record_told(watch.incident, at)
+            self._record_notified(watch.incident, at)
         return events
 
     def _rules_of(self, severity: str) -> list[Rule]:

@@ -186,7 +186,7 @@ class SlowDetector:
             if name in self._objectives and responses.limit_ms != self._objectives[name].limit_ms:
                 responses.limit_ms = self._objectives[name].limit_ms
                 for source in responses.sources.values():
-                    source.start_anew(self._state.ticked_at)
+                    source.reset_counts(self._state.ticked_at)
 
 
 def _count_places(source: SourceResponses, reading: Reading, slow_buckets: Sequence[int]) -> None:

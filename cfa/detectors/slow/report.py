@@ -63,7 +63,7 @@ class Finding(msgspec.Struct):
 
 
 class Where(msgspec.Struct, frozen=True):
-    """Where a service is slow. ``parts`` are the slow tenants or routes, the worst first."""
+    """The places in which a service is slow. ``parts`` are the slow tenants or routes, the worst first."""
 
     zone: str = ""
     version: str = ""

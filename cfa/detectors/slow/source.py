@@ -85,7 +85,7 @@ class SourceResponses(msgspec.Struct, omit_defaults=True):
         self._end(now)
         self.ticks = []
 
-    def start_anew(self, now: float) -> None:
+    def reset_counts(self, now: float) -> None:
         """Forget all responses, but keep the finding until new ones end it."""
         self.ticks = [Counts(now, now, total=0, slow=0)]  # from here, a lack of responses is measured
         self.fast_at = now

@@ -36,7 +36,7 @@ def _to_alert(evaluator: EvaluatorState, incident: Incident, service: str, objec
     finding = Finding(reason, found_at=now, counts=counts, first_share=counts.share, latest=Counts(now, now, 0, 0))
     responses = evaluator.require_slowness().responses_of(objective_name)
     source = _source_of(incident, service)
-    responses.source(source).start_anew(now)
+    responses.source(source).reset_counts(now)
     responses.source(source).finding = finding
 
     alert = Alert(

@@ -12,7 +12,7 @@ from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.options_operators import ByOption, CfaOption, escape_invalid_utf8, operator_name
 from fivenines.commands.shared.output import JsonOption, print_json
-from fivenines_core.model.deployment_wording import who_said_so
+from fivenines_core.model.deployment_wording import source_text
 from fivenines_core.model.formatting import local_time
 from fivenines_core.wire.deployment import Deployment
 
@@ -42,5 +42,5 @@ def deployed(
         return
     deployment = msgspec.convert(recorded, Deployment)
     when = local_time(deployment.at, instance.time_zone, time.time())
-    line = f"{deployment.service} {deployment.version}: deployed at {when}, {who_said_so(deployment)}"
+    line = f"{deployment.service} {deployment.version}: deployed at {when}, {source_text(deployment)}"
     typer.echo(escape_for_terminal(line))
