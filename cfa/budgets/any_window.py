@@ -8,7 +8,7 @@ from cfa.budgets.burning import burn_rate
 from cfa.budgets.durations import Durations
 from cfa.budgets.latency import account_with_sources
 from cfa.config.burn_rates import AccountName, ByWindow
-from cfa.uptime.calculator import STALE_SECONDS, UptimeCalculator
+from cfa.uptime.calculator import UptimeCalculator
 from fivenines_core.model.inventory import MonitoredService
 
 
@@ -17,9 +17,7 @@ def burn_rates_of(
 ) -> dict[AccountName, ByWindow]:
     """Return the burn rates of each of a service's accounts, by the seconds of their window. None is unknown."""
     at = calculator.at
-    downtime = [downtime_spending(calculator.timeline(service.name))]
-    if calculator.counts_traffic(service.name) and calculator.shares.read_at + STALE_SECONDS < at:
-        downtime = []  # passing checks say nothing about requests that nobody has read
+    downtime = [downtime_spending(calculator, calculator.timeline(service.name))]
     of_availability = {seconds: burn_rate(downtime, service.objective, ceil(at), seconds) for seconds in windows}
     if service.latency is None:
         return {"availability": of_availability}

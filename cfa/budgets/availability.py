@@ -1,6 +1,6 @@
 """Keep the account of a service's objective for availability, which is its downtime in time (pure)."""
 
-from math import ceil
+from math import ceil, inf
 
 from cfa.budgets.burning import Spending, Spent, recent_time, with_outlook
 from cfa.uptime.calculator import STALE_SECONDS, UptimeCalculator
@@ -16,8 +16,10 @@ def span_of(calculator: UptimeCalculator, service: str) -> Span:
     return window_span(inventory.window_of(service), ceil(calculator.at), inventory.time_zone)
 
 
-def downtime_spending(timeline: Timeline) -> Spending:
+def downtime_spending(calculator: UptimeCalculator, timeline: Timeline) -> Spending:
     """Return the function that gives the downtime and the watched seconds of any time."""
+    if _requests_known_until(calculator, timeline.service) < calculator.at:
+        return lambda _start, _end: Spent(0, 0)  # a rate without the latest requests would fall while they fail
     # Most services have had no downtime at all, and lists ask for many times of each.
     has_downtime = bool(timeline.watched and timeline.downtime_in(timeline.watched[0][0], timeline.watched[-1][1]))
 
@@ -49,12 +51,15 @@ def availability_account(calculator: UptimeCalculator, timeline: Timeline, objec
         counted_since=watched[0][0] if watched else None,
         is_measured=bool(watched) and _is_measured(calculator, timeline),
     )
-    return with_outlook(account, [downtime_spending(timeline)], ceil(calculator.at))
+    return with_outlook(account, [downtime_spending(calculator, timeline)], ceil(calculator.at))
 
 
 def _is_measured(calculator: UptimeCalculator, timeline: Timeline) -> bool:
     _, until = timeline.watched[-1]
-    if calculator.counts_traffic(timeline.service):  # passing checks say nothing about requests that nobody has read
-        until = min(until, calculator.shares.read_at + STALE_SECONDS)
     since, _ = recent_time(calculator.inventory.services.get(timeline.service), calculator.at)
-    return until >= since
+    return min(until, _requests_known_until(calculator, timeline.service)) >= since
+
+
+def _requests_known_until(calculator: UptimeCalculator, service: str) -> float:
+    """Return the time after which only a service's checks are known. They say nothing about its real requests."""
+    return calculator.shares.read_at + STALE_SECONDS if calculator.counts_traffic(service) else inf
