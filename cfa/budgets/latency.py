@@ -58,7 +58,7 @@ def account_with_sources(
     since, until = needed_time(period, calculator.at)
     # The interval in which the limit changed has counts by both limits.
     _, valid_from = whole_intervals(latency.since, latency.since)
-    sources = counted_responses(durations, calculator.inventory, service, min(max(since, valid_from), until), until)
+    sources = counted_responses(durations, calculator, service, min(max(since, valid_from), until), until)
     if not sources:
         return replace(empty, counted_since=valid_from if valid_from > calculator.at else None), []
     accounts = {each: _with_counts(empty, each, calculator.at) for each in sources}

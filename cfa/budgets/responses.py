@@ -3,9 +3,12 @@
 from math import ceil
 
 import numpy as np
+from numpy.typing import NDArray
 
 from cfa.budgets.burning import Spent
 from cfa.budgets.durations import SLOW, SUCCESSES, TIMED, DurationLine, Durations
+from cfa.uptime.calculator import UptimeCalculator
+from cfa.uptime.ledger.interval_shares import are_inside
 from cfa.uptime.requests.downtime import spans_of
 from fivenines_core.model.inventory import Inventory, MonitoredService
 from fivenines_core.model.spans import Span
@@ -48,14 +51,17 @@ class Responses:
 
 
 def counted_responses(
-    durations: Durations, inventory: Inventory, service: MonitoredService, start: int, end: int
+    durations: Durations, calculator: UptimeCalculator, service: MonitoredService, start: int, end: int
 ) -> list[Responses]:
     """Return the sources that have real requests with durations in some intervals, or else the probes."""
     lines = {line: durations.counts(service.name, line, start, end) for line in DurationLine}
     probes = lines[DurationLine.PROBES]
     with_probes = lines[DurationLine.SERVERS_WITH_PROBES]
     if with_probes is not None and probes is not None:
-        with_probes = _without_probes(with_probes, probes, _share_that_servers_count(inventory, service))
+        share = _share_that_servers_count(calculator.inventory, service)
+        times = calculator.record.watched.with_uncounted_probes(calculator.inventory.renames.all_names(service.name))
+        uncounted = are_inside(np.arange(start, end, INTERVAL_SECONDS), times)
+        with_probes = _without_probes(with_probes, np.rint(probes * share).astype(np.int64), uncounted)
     of_servers = [counts for counts in (lines[DurationLine.SERVERS], with_probes) if counts is not None]
 
     candidates: list[tuple[EvidenceSource, Ints | None]] = [
@@ -80,11 +86,12 @@ def _share_that_servers_count(inventory: Inventory, service: MonitoredService) -
     return sum(rates[check] for check in service.probed_parts) / sum(rates.values())
 
 
-def _without_probes(of_servers: Ints, all_probes: Ints, share: float) -> Ints:
+def _without_probes(of_servers: Ints, all_probes: Ints, uncounted: NDArray[np.bool_]) -> Ints:
     """Take the probes off the fast requests. One that was slow for its canary may still have been fast at the server."""
-    probes = np.rint(all_probes * share).astype(np.int64) * (of_servers[TIMED] > 0)
+    probes = all_probes * (of_servers[TIMED] > 0)
     if not _has_room_for(probes[TIMED], of_servers[TIMED]):
         return of_servers
+    probes = probes * ~uncounted
     fast = of_servers[SUCCESSES] - of_servers[SLOW]
     beyond_the_fast = (probes[SUCCESSES] - fast).clip(min=0)
     slow_probes = np.minimum(beyond_the_fast, np.minimum(probes[SLOW], of_servers[SLOW]))

@@ -5,6 +5,7 @@ The work for each service runs behind the fault barrier, so that an exception do
 """
 
 from functools import partial
+from itertools import chain
 from math import inf
 from typing import NamedTuple
 
@@ -71,6 +72,9 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
         # times.
         if reading.failures:
             state.faults.run(f"service {reading.series.resource}", state.recorder.record_refusals, reading)
+    for count in chain(entry.readings, entry.by_part):
+        if count.probes_max is not None:
+            state.faults.run(f"service {count.series.resource}", state.recorder.record_possible_probes, count)
 
 
 def tick_traffic(state: EvaluatorState, at: float) -> list[IncidentEvent]:

@@ -82,8 +82,7 @@ class PastVolumeReader:
         kind = "checks" if has_own_probes else "tables"
         by_ledger = [await ledger.totals(kind, since, until, "large") for ledger in self._ledgers]
         totals = await asyncio.to_thread(merge_totals, by_ledger)
-        # The last argument would give the times in which probes were refused. Only the sum of requests matters here.
-        return await asyncio.to_thread(without_own_probes, totals, inventory, lambda _service, _route: ())
+        return await asyncio.to_thread(without_own_probes, totals, inventory, self._engine.evaluator.recorder.watched)
 
     def _ordinary_times(self, service: str, start: float, end: float) -> list[Span]:
         """Return the times in which a service's requests could be read, and it had no outage as a whole."""

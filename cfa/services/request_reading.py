@@ -87,7 +87,7 @@ def _with_probes(failing: Totals, by_check: Totals) -> Totals:
 def _real_requests(calculator: UptimeCalculator, totals: Totals, *, of_services: bool = False) -> Totals:
     """Return totals without our own probes, which servers count as requests."""
     if totals.kind == "checks":
-        totals = without_own_probes(totals, calculator.inventory, calculator.refused_times, of_services=of_services)
+        totals = without_own_probes(totals, calculator.inventory, calculator.record.watched, of_services=of_services)
     if calculator.exclusions or not any(key.excluded for key in totals.keys):
         return totals
 

@@ -392,12 +392,6 @@ class UptimeCalculator:
             self._masks[service] = evidence.masks_of(self._excuses_of(self.inventory.renames.all_names(service)))
         return self._masks[service]
 
-    def refused_times(self, service: str, route: str) -> list[Span]:
-        """Return the intervals in which a route's probes failed with a status that servers count as good, like 401."""
-        refused = self.record.watched.refused_probes
-        names = self.inventory.renames.all_names(service)
-        return union(span for name in names for span in refused.get(name, {}).get(route, ()))
-
     def unexplained_share(self, service: str, counted: Stretch, probe_seconds: float) -> float:
         """Return the share that failed in the part of an interval in which the engine was not running.
 

@@ -126,6 +126,8 @@ class WatchedTime(msgspec.Struct):
     """The spans in which the lines of each service's log could not be counted."""
     refused_probes: dict[str, dict[str, list[Span]]] = {}
     """By service and route, the intervals in which probes failed with a status, such as 401, that is no server error."""
+    uncounted_probes: dict[str, list[Span]] = {}
+    """The intervals in which each service's servers have not counted our probes (:mod:`cfa.uptime.uncounted_probes`)."""
     stops: dict[str, list[StoppedTime]] = {}
     """When each service's requests had stopped. Graphs and status pages show that, but no figure depends on it."""
     progress: dict[str, dict[str, ReadProgress]] = {}
@@ -164,6 +166,14 @@ class WatchedTime(msgspec.Struct):
     def of_service(self, service: str, since: float) -> list[Span]:
         """Return the times from ``since`` on in which a service was watched live, by any source."""
         return union([*self._checked(service, since), *clip(self._counted_live(service), since, inf)])
+
+    def with_refused_probes(self, names: Sequence[str], route: str) -> list[Span]:
+        """Return the ``refused_probes`` of a route, under any of its service's names."""
+        return union(span for name in names for span in self.refused_probes.get(name, {}).get(route, ()))
+
+    def with_uncounted_probes(self, names: Sequence[str]) -> list[Span]:
+        """Return the ``uncounted_probes`` of a service, under any of its names."""
+        return union(span for name in names for span in self.uncounted_probes.get(name, ()))
 
     def while_checked(self, service: str, stretches: Sequence[Stretch]) -> list[Stretch]:
         """Return the pieces of some downtime in which the service's checks had results."""
@@ -214,6 +224,7 @@ class WatchedTime(msgspec.Struct):
         self.read_back = {name: _clipped(sources, start, end) for name, sources in self.read_back.items()}
         self.lost = {name: _clipped_losses(losses, start, end) for name, losses in self.lost.items()}
         self.refused_probes = {name: _clipped(routes, start, end) for name, routes in self.refused_probes.items()}
+        self.uncounted_probes = _clipped(self.uncounted_probes, start, end)
         self.progress = {name: _clipped_progress(targets, start, end) for name, targets in self.progress.items()}
 
 

@@ -9,15 +9,17 @@ from typing import NamedTuple
 from cfa.config.policy import BLIND_SECONDS, GRACE_SECONDS
 from cfa.uptime.record import MEMORY_SECONDS, RETENTION_SECONDS, FailingTime, RecordedOutage, WatchedTime
 from cfa.uptime.recorded_traffic import TrafficByService
+from cfa.uptime.uncounted_probes import CountedInterval, follow_count
 from fivenines_core.model.inventory import UNLISTED_CHECK, Inventory
 from fivenines_core.model.late_counts import GAP_SECONDS
+from fivenines_core.model.resources import owner_of
 from fivenines_core.model.spans import Span, Stretch, clip, insert, length, subtract, union, whole_second
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.categories import Outcome
 from fivenines_core.wire.interval import INTERVAL_SECONDS, whole_intervals
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.progress import LostTime, ReadProgress, ServiceSource
-from fivenines_core.wire.series import CutOff, Reading, TrafficTimes
+from fivenines_core.wire.series import CutOff, PartReadings, Reading, TrafficTimes
 from fivenines_core.wire.traffic import ALL_SOURCES, TrafficSource
 
 RESEAL_SECONDS = 180.0
@@ -59,6 +61,7 @@ class UptimeRecorder:
         self._has_closed_removed_sources = False
         self._changed_at: dict[float, float] = {}
         """Maps the start of a day to when the ledger last received old counts that reach back into that day."""
+        self._counted_intervals: dict[str, CountedInterval] = {}
 
     # --- Watched time ---
 
@@ -211,6 +214,14 @@ class UptimeRecorder:
         if route is not None and any(status < HTTPStatus.INTERNAL_SERVER_ERROR for status in statuses):
             by_route = self.watched.refused_probes.setdefault(reading.series.resource, {})
             insert(by_route.setdefault(route, []), *whole_intervals(reading.at, reading.at + 1))
+
+    def record_possible_probes(self, count: Reading | PartReadings) -> None:
+        """Note whether a server's count has room for our probes."""
+        name = owner_of(count.series.resource)
+        service = self._inventory.services.get(name)
+        if service and service.probed_parts:
+            uncounted = self.watched.uncounted_probes.setdefault(name, [])
+            self._counted_intervals[name] = follow_count(uncounted, self._counted_intervals.get(name), count, service)
 
     def _continues(self, span: Span, at: float) -> bool:
         """Return whether a result at ``at`` prolongs a service's span.

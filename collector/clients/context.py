@@ -1,7 +1,7 @@
 """The state shared by all receivers of clients' counts: customer directory, Prometheus metrics and clock (shell)."""
 
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
 
@@ -49,6 +49,7 @@ class ReceiverContext:
     late_seconds: float = LATE_SECONDS
     clock: Callable[[], float] = time.time
     published_parts: Collection[str] = ()
+    probed_paths: Mapping[str, Collection[str]] = frozendict()
 
     @classmethod
     def of(
@@ -59,6 +60,8 @@ class ReceiverContext:
         late_seconds: float = LATE_SECONDS,
         clock: Callable[[], float] = time.time,
         published_parts: Collection[str] = (),
+        probed_paths: Mapping[str, Collection[str]] = frozendict(),
     ) -> ReceiverContext:
         """Create a context whose directory knows only the configured customers."""
-        return cls(config, CustomerDirectory(config), ClientMetrics(registry), late_seconds, clock, published_parts)
+        directory = CustomerDirectory(config)
+        return cls(config, directory, ClientMetrics(registry), late_seconds, clock, published_parts, probed_paths)

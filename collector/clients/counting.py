@@ -40,6 +40,8 @@ class PointDimensions:
     """The attribute that names a service's tenant or route, if its requests are divided into parts."""
     refusal: str | None = None
     """The status of a service's refused requests, such as ``HTTP 404``."""
+    may_be_a_probe: bool | None = None
+    """Whether our probes can have the point's route. None unless servers count it, and may count our probes."""
 
 
 @dataclass(slots=True)
@@ -50,6 +52,7 @@ class _SecondCounts:
     refusals: dict[str, int] = field(default_factory=dict)
     unknown_outcomes: int = 0
     covered_seconds: int = 1
+    probes_max: int | None = None
     latency: list[int] | None = None
     failures: list[Observation] = field(default_factory=list)
     points: list[LastPoint] = field(default_factory=list)
@@ -140,6 +143,11 @@ class CountBuffer:
         refusals = self._counts_by_second[series, at].refusals
         refusals[status] = refusals.get(status, 0) + count
 
+    def add_possible_probes(self, series: Series, at: int, count: int) -> None:
+        """Record how many of the requests which were added for the second ``at`` may be our own probes."""
+        entry = self._counts_by_second[series, at]
+        entry.probes_max = (entry.probes_max or 0) + count
+
     def add_unobserved(self, series: Series, at: int, count: int) -> None:
         """Count requests with an unknown outcome as unobserved, which is neither good nor bad."""
         self._counts_by_second.setdefault((series, at), _SecondCounts()).unknown_outcomes += count
@@ -190,6 +198,7 @@ def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series,
             failures=tuple(entry.failures),
             refusals=with_few_statuses(entry.refusals) or None,
             covered_seconds=entry.covered_seconds,
+            probes_max=entry.probes_max,
         )
         for series, at, entry in counted
     )

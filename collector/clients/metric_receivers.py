@@ -67,7 +67,7 @@ class MetricReceivers:
         self._submitter = submitter
         self._body_seconds = body_seconds
         self._counter_mapper = remote_write.CounterMapper(self._config)
-        self._services = PushedServices(self._config, context.published_parts)
+        self._services = PushedServices(self._config, context.published_parts, context.probed_paths)
         self._streams = StreamTracker(self._config.streams_max, born_ns=int(started_at * 1e9), known=known)
         self.doubts = PushedDoubts(self._config.slow_ms)
         self._doubts_reported_at = 0.0
@@ -238,6 +238,8 @@ class MetricReceivers:
                 self._buffer.add(series, at, dimensions.outcome, requests)
             if dimensions.refusal:
                 self._buffer.add_refusals(series, at, dimensions.refusal, requests)
+            if dimensions.may_be_a_probe is not None:
+                self._buffer.add_possible_probes(series, at, requests if dimensions.may_be_a_probe else 0)
             self._buffer.cover(series, at, covered_seconds)
         if dimensions.outcome is Outcome.SUCCESS:
             for bucket, count in latencies(increase).items():

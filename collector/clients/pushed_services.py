@@ -1,6 +1,6 @@
 """Apply a service's settings to the HTTP metrics that its servers or its clients push (pure)."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from collector.clients.counting import PointDimensions
@@ -9,6 +9,7 @@ from collector.clients.otlp import DataPoint, OtlpMetric
 from collector.config.customers import CustomersConfig
 from collector.config.selector import match_any, parse_alternatives
 from collector.ingest.named_parts import NamedParts
+from collector.ingest.probed_routes import may_be_a_probe
 from collector.ingest.refusals import refusal_of
 from collector.ingest.status_labels import without_status_conditions
 from fivenines_core.model.resources import owner_of
@@ -20,7 +21,10 @@ from fivenines_core.wire.traffic import OTHER
 class PushedServices:
     """The settings and the parts of each source that pushes."""
 
-    def __init__(self, config: CustomersConfig, published_parts: Collection[str]) -> None:
+    def __init__(
+        self, config: CustomersConfig, published_parts: Collection[str], probed_paths: Mapping[str, Collection[str]]
+    ) -> None:
+        self._probed_paths = probed_paths
         self._sources = {
             (source.service, source.counted_by): (source, NamedParts(source.service, source, published_parts))
             for source in config.pushed_sources
@@ -44,10 +48,12 @@ class PushedServices:
         # Requests that are excluded whatever their status, such as health checks, are not counted as refused either.
         if refusal and match_any(without_status_conditions(excluded), labels):
             refusal = None
+        paths = self._probed_paths.get(service) if dimensions.source is Source.SERVER else None
         return replace(
             dimensions,
             resource=str(Part(service, part if parts.admit(part) else OTHER)),
             part_attribute=settings.part,
             outcome=Outcome.CUSTOMER_FAULT if is_excluded else dimensions.outcome,
             refusal=refusal,
+            may_be_a_probe=may_be_a_probe(labels, paths) if paths else None,
         )

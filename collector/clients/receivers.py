@@ -39,6 +39,7 @@ class ClientReceivers:
             late_seconds=config.late_seconds,
             clock=clock,
             published_parts=config.published_parts,
+            probed_paths=config.probed_paths,
         )
         self._metric_receivers: MetricReceivers | None = None
         # Each stream may also have a record for its program.

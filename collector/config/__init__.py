@@ -85,6 +85,8 @@ class CollectorConfig(Frozen):
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     published_parts: SkipJsonSchema[tuple[str, ...]] = ()
     """The parts that a status page or a report names, such as ``api/acme``. No limit moves them to ``other``."""
+    probed_paths: SkipJsonSchema[dict[str, tuple[str, ...]]] = Field(default={})
+    """By service, the paths of the checks whose probes its servers may count. It is derived from the checks."""
     kept_share: SkipJsonSchema[float] = BAD_MINUTE_SHARE
     """The ledger keeps an interval's slots if this share failed in one of its minutes. It is derived from ``slas``."""
     verdicts: SkipJsonSchema[dict[str, VerdictRule]] = Field(default={})

@@ -33,6 +33,7 @@ _BY_FIELD: dict[str, Any] = {
     "counts": _COUNT,
     "latency": _COUNT,
     "refusals": _COUNT,
+    "probes_max": _COUNT,
     "covered_seconds": Annotated[int, msgspec.Meta(ge=1, le=COVERED_SECONDS_MAX)],
     "sequence": Annotated[int, msgspec.Meta(ge=1, le=2**53)],
 }

@@ -1,11 +1,12 @@
 """Tell from a sample's labels which part of a service it counts, and with which outcome (pure)."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from functools import lru_cache
 
 from collector.config.scrape import ServiceCounters
 from collector.ingest.named_parts import NamedParts
+from collector.ingest.probed_routes import may_be_a_probe
 from collector.scrape.exposition import labels_of
 from collector.scrape.metrics_page import parse_number, samples_max
 from collector.scrape.outcomes import OutcomeRules
@@ -27,6 +28,7 @@ class Meaning:
     version: str
     bound: float | None
     """The upper bound of a histogram's bucket, or None for a sample of the counter."""
+    may_be_a_probe: bool
 
 
 class ServiceParts:
@@ -36,9 +38,12 @@ class ServiceParts:
     ``published_parts`` are always counted by name, and take no room from the others.
     """
 
-    def __init__(self, counters: ServiceCounters, published_parts: Iterable[str] = ()) -> None:
+    def __init__(
+        self, counters: ServiceCounters, published_parts: Iterable[str] = (), probed_paths: Collection[str] = ()
+    ) -> None:
         self._config = counters
         self._named = NamedParts(counters.service, counters, published_parts)
+        self.probed_paths = probed_paths if counters.counted_by == "servers" else ()
         self.rules = OutcomeRules(counters)
         self.overflowed = 0
         self.meaning_of = lru_cache(maxsize=2 * samples_max(counters))(self._interpret)
@@ -67,4 +72,5 @@ class ServiceParts:
             refusal=None if outcome is Outcome.SERVER_FAULT else self.rules.refusal_status(labels),
             version=labels.get(self._config.version_label or "", ""),
             bound=parse_number(labels["le"]) if "le" in labels else None,
+            may_be_a_probe=bool(self.probed_paths) and may_be_a_probe(labels, self.probed_paths),
         )

@@ -73,11 +73,15 @@ class ReadingBuilder:
         refusals: defaultdict[str, dict[str, int]] = defaultdict(dict)
         refused_successes: dict[str, int] = {}
         histograms: defaultdict[tuple[str, str], Counter[float]] = defaultdict(Counter)
+        # By bound, because the counter and each bucket of the histogram count the same requests.
+        possible_probes: Counter[float | None] = Counter()
         meaning_of = self._parts.meaning_of
         for sample, increase in increases.items():
             meaning = meaning_of(sample)
             if meaning.is_beyond_limit:
                 self._parts.overflowed += 1
+            if meaning.may_be_a_probe:
+                possible_probes[meaning.bound] += increase
             if meaning.bound is None:  # a counter, and not a histogram's bucket
                 by_part = counts[meaning.outcome]
                 count = by_part.get(meaning.part, 0) + increase
@@ -112,6 +116,7 @@ class ReadingBuilder:
             has_overflowed=self._parts.overflowed > 0,
             instance=sampling.instance,
             covered_seconds=sampling.covered_seconds,
+            probes_max=max(possible_probes.values(), default=0) if self._parts.probed_paths else None,
         )
 
     def _latencies(self, histograms: Mapping[tuple[str, str], Mapping[float, int]]) -> dict[str, tuple[int, ...]]:

@@ -56,7 +56,10 @@ class Scraper:
         round_seconds = 2 * config.scrape_interval_seconds + config.scrape_timeout_seconds
         self._recorder = ScrapeRecorder(writer, metrics, sources, clock, round_seconds)
         self._scraping = Scraping(network, self._recorder, checkpoints, clock, config.scrape_interval_seconds)
-        parts_per_service = [ServiceParts(counters, config.published_parts) for counters in config.service_counters]
+        parts_per_service = [
+            ServiceParts(counters, config.published_parts, config.probed_paths.get(counters.service, ()))
+            for counters in config.service_counters
+        ]
         metrics.parts_overflowed.set_function(lambda: sum(parts.overflowed for parts in parts_per_service))
         self._pasts: dict[str, PrometheusPast] = {}
         self._pages: dict[str, PageTarget] = {}

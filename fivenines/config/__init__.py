@@ -45,7 +45,7 @@ from fivenines.config.doubts import doubts
 from fivenines.config.editor_schema import with_shorthand, with_variables
 from fivenines.config.groups import group_problems, group_warnings, with_members_of_groups
 from fivenines.config.includes import EXTENSION_PREFIX
-from fivenines.config.inventory import alert_problems, build_inventory, uptime_problems
+from fivenines.config.inventory import alert_problems, build_inventory, probed_paths, uptime_problems
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
 from fivenines.config.misfits import misfit_settings, objectives_of_parts, unrouted_services
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
@@ -257,6 +257,7 @@ class Config(Watched):
             },
             "kept_share": kept_share([settings.sla(name) for name, settings in self.slas.items()]),
             "published_parts": completed_cfa.published_parts,
+            "probed_paths": probed_paths(self.canary, completed_cfa.inventory),
         }
         return self.collector.model_copy(update=derived)
 

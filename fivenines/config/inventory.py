@@ -208,6 +208,13 @@ def _probed_parts(canary: CanaryConfig, collector: CollectorConfig) -> dict[str,
     return parts
 
 
+def probed_paths(canary: CanaryConfig, inventory: Inventory) -> dict[str, tuple[str, ...]]:
+    """Return for each service the paths of the checks whose probes its servers may count."""
+    path_of = {check.name: check.url_path or "" for check in canary.checks}
+    probed = (service for service in inventory.services.values() if service.probed_parts)
+    return {service.name: tuple(path_of[check] for check in service.probed_parts) for service in probed}
+
+
 def _leaves_out(source: ServiceCounters | PushedRequests, path: str) -> bool:
     """Return whether a condition on paths, such as ``route!="/health"`` in ``total``, keeps this one from counting."""
     # The label that holds the path is unknown, so a condition with a slash in its value is taken to be about paths.

@@ -5,10 +5,8 @@ Each one that succeeds would end a run of failures, and so make an outage look s
 
 import re
 
-MONITORING_PATHS = (
-    "(/api)?(/v[0-9]+[-_/]|/-/|/)_?(health[yz]?|health[-_]?check|livez|readyz?|ping)(/(live|ready))?/?"
-    "|(/-)?/(metrics|prometheus)/?|/actuator(/.*)?"
-)
+HEALTH_PATHS = "(/api)?(/v[0-9]+[-_/]|/-/|/)_?(health[yz]?|health[-_]?check|livez|readyz?|ping)(/(live|ready))?/?"
+MONITORING_PATHS = f"{HEALTH_PATHS}|(/-)?/(metrics|prometheus)/?|/actuator(/.*)?"
 LOGGED_MONITORING_PATH = re.compile(rf"(?:[a-z]++://[^/]*+)?(?:{MONITORING_PATHS})(?:\?.*)?")
 """One of those as a log has it, which may be with an origin and a query."""
 MONITORING_WORDS = ("health", "livez", "ready", "ping", "metrics", "prometheus", "actuator")

@@ -96,6 +96,8 @@ class Reading:
     refusals: dict[str, int] | None = None
     """For pushed metrics, the requests that got a 4xx, as in :class:`PartReadings`. None of them is a success."""
     covered_seconds: int = 1
+    probes_max: int | None = None
+    """How many of a server's requests may be our own probes, by their routes. With None, all may. The ledger omits it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -138,6 +140,8 @@ class PartReadings:
     It is empty if that Prometheus has too many instances to follow them one by one.
     """
     covered_seconds: int = 1
+    probes_max: int | None = None
+    """As in :class:`Reading`, for all parts together."""
 
     def readings(self) -> list[Reading]:
         """Return a reading for each part, whose ``resource`` is ``service/part``."""
@@ -152,6 +156,7 @@ class PartReadings:
                 counts=counts,
                 latency=self.latency.get(part, ()),
                 covered_seconds=self.covered_seconds,
+                probes_max=self.probes_max,
             )
             for part, counts in by_part.items()
         ]

@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.detectors.slow.own_probes import CountedProbes, HeldCounts, may_include_probes
+from cfa.detectors.slow.own_probes import CountedProbes, HeldCounts, possible_probes
 from cfa.detectors.slow.places import Place, locate
 from cfa.detectors.slow.report import Counts, SlowReport, TimingSource
 from cfa.detectors.slow.rules import STILL_SLOW_SHARE, summed
@@ -100,8 +100,8 @@ class SlowDetector:
         if source.places or counts.share > 1 - objective.objective:
             _count_places(source, reading, slow_buckets)
         if series.source is Source.SERVER and service.probed_parts:
-            has_probes = may_include_probes(service, _part_of(series), counts)
-            responses.probes.held.append(HeldCounts(counts, has_probes))
+            possible = possible_probes(service, _part_of(series), counts, reading.probes_max)
+            responses.probes.held.append(HeldCounts(counts, possible))
             return
         source.add(counts)
 

@@ -22,18 +22,20 @@ KEPT_SECONDS = 150.0
 FADE_FACTOR = 0.99
 
 
-def may_include_probes(service: MonitoredService, part: str, counts: Counts) -> bool:
-    """Return whether a server's count of a part may include our probes."""
+def possible_probes(service: MonitoredService, part: str, counts: Counts, probes_max: int | None) -> int:
+    """Return how many of our probes a server's count of a part may include. ``probes_max`` is that of its reading."""
     # Which tenant has them is a guess. A tenant with slow responses keeps its fast ones.
     is_likely_tenant = service.may_count_probes_as_a_tenant and not counts.slow
-    return is_likely_tenant or part in (*service.probed_parts.values(), OTHER)
+    if not is_likely_tenant and part not in (*service.probed_parts.values(), OTHER):
+        return 0
+    return counts.total if probes_max is None else min(counts.total, probes_max)
 
 
 class HeldCounts(msgspec.Struct, array_like=True):
     """A server's count. Those without probes wait too, so that one sample stays in one tick."""
 
     counts: Counts
-    may_include_probes: bool
+    possible_probes: int
 
 
 class CountedProbes(msgspec.Struct, omit_defaults=True):
@@ -59,26 +61,28 @@ class CountedProbes(msgspec.Struct, omit_defaults=True):
         self.probes = [each for each in self.probes if now - each.until < KEPT_SECONDS]
         due = [held for held in self.held if now - held.counts.until >= WAIT_SECONDS]
         self.held = [held for held in self.held if now - held.counts.until < WAIT_SECONDS]
-        yield from (held.counts for held in due if not held.may_include_probes)
-        for held in filter(lambda held: held.may_include_probes, due):
+        yield from (held.counts for held in due if not held.possible_probes)
+        for held in filter(lambda held: held.possible_probes, due):
             counts = held.counts
-            fast, slow = self._without_probes(counts)
+            fast, slow = self._without_probes(counts, held.possible_probes)
             # Servers that count fewer requests than we send do not count ours, and must keep their fast ones.
             do_servers_count_probes = self.found >= MIN_FRACTION_OF_PROBES * self.settled
             yield Counts(counts.since, counts.until, fast + slow, slow) if do_servers_count_probes else counts
 
-    def _without_probes(self, counts: Counts) -> tuple[int, int]:
+    def _without_probes(self, counts: Counts, possible_probes: int) -> tuple[int, int]:
         """Return the fast and the slow requests of a count that were no probes."""
         expired = [each for each in self.probes if each.until < counts.since - EXPIRY_SECONDS]
         self.probes = self.probes[len(expired) :]
         # A slow probe that never showed up among the fast requests was slow at the server too.
-        slow = max(0, counts.slow - sum(each.slow for each in expired))
+        slow = counts.slow - min(counts.slow, possible_probes, sum(each.slow for each in expired))
         self.settled += sum(each.total for each in expired)
         self.found += counts.slow - slow
-        fast = self._take_off(counts.total - counts.slow, arrived_by=counts.until)
+        surely_real = max(0, counts.total - counts.slow - possible_probes)
+        fast = self._take_off(counts.total - counts.slow - surely_real, arrived_by=counts.until)
         # The results of its last probes may have come after the count. They are taken early only where it matters.
         if (slow or self.is_slow_run) and fast <= sum(each.total for each in self.probes):
             fast = self._take_off(fast, arrived_by=inf)
+        fast += surely_real
         if fast or slow:
             self.is_slow_run = not fast
         return fast, slow

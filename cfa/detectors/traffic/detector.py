@@ -363,4 +363,5 @@ def _as_single_part(service: str, reading: Reading) -> PartReadings:
         covered_seconds=reading.covered_seconds,
         writer=f"{reading.series.host}{NUMBER_SIGN}{reading.replica}" if reading.replica else "",
         instance=reading.process or "",
+        probes_max=reading.probes_max,
     )

@@ -6,16 +6,16 @@ list.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 import numpy as np
 
 from cfa.uptime.ledger.interval_shares import are_inside
+from cfa.uptime.record import WatchedTime
 from cfa.uptime.requests.downtime import Array
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import service_of_key
-from fivenines_core.model.spans import Span
 from fivenines_core.wire.categories import Level, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -23,8 +23,6 @@ from fivenines_core.wire.part import Part
 from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.traffic import MIN_FRACTION_OF_PROBES, OTHER
 
-type RefusedTimes = Callable[[str, str], Sequence[Span]]
-"""Given a service and a route, returns the intervals in which its probes failed with a status such as 401 or 302."""
 _GOOD_AND_BAD = np.array([[OUTCOMES.index(Outcome.SUCCESS)], [OUTCOMES.index(Outcome.SERVER_FAULT)]])
 """The outcomes that a canary and a server count alike. A probe that got no response may never have arrived."""
 
@@ -49,7 +47,7 @@ def may_have_probes_as_a_tenant(totals: Totals, inventory: Inventory) -> bool:
 
 
 def without_own_probes(
-    by_check: Totals, inventory: Inventory, refused_times: RefusedTimes, *, of_services: bool = False
+    by_check: Totals, inventory: Inventory, watched: WatchedTime, *, of_services: bool = False
 ) -> Totals:
     """Return totals by check in which the servers' counts of each probed route lack its probes.
 
@@ -74,12 +72,14 @@ def without_own_probes(
     table = _Table(by_check)
     for name, by_route in probe_keys.items():
         by_part = server_keys[name]
+        names = inventory.renames.all_names(name)
+        are_counted = ~are_inside(table.starts, watched.with_uncounted_probes(names))
         all_probes = table.sums([])
         left = table.sums([])
         for route, keys in by_route.items():
-            good, bad = table.sums(keys)
+            good, bad = table.sums(keys) * are_counted
             # To a server, a refused probe is a success. Taken off its failures, it would erase a real one.
-            refused = bad * are_inside(table.starts, refused_times(name, route))
+            refused = bad * are_inside(table.starts, watched.with_refused_probes(names, route))
             probes = np.array([good + refused, bad - refused])
             all_probes += probes
             # Servers that count by tenant have no such route. Probes name no tenant, so they usually are under OTHER.

@@ -6,6 +6,8 @@ from copy import replace
 
 import pytest
 
+from cfa.budgets.any_window import burn_rates_of
+from cfa.budgets.availability import availability_account
 from cfa.budgets.durations import Durations
 from cfa.budgets.latency import latency_account, latency_of_period
 from cfa.services.duration_reading import read_durations
@@ -42,10 +44,11 @@ def rows(source, starts, fast, slow=0, *, resource="shop/requests", zone="az1", 
     return [IntervalRow(series=series, start=start, version=1, counts=counts, latency=latency) for start in starts]
 
 
-def read(all_rows, *, windows=(), inventory=None):
+def read(all_rows, *, windows=(), inventory=None, uncounted=()):
     inventory = inventory or config_of().inventory
     week = [(WEEK.start, NOW)]
     watched = WatchedTime(running=week, services={"shop": week}, traffic={"shop": week}, receiving=week)
+    watched.uncounted_probes["shop"] = list(uncounted)
     calculator = UptimeCalculator(inventory, UptimeRecord(watched=watched, windows=windows), NOW)
     ledger = CountedLedger(rows=all_rows)
     durations = Durations()
@@ -157,6 +160,25 @@ def test_probes_that_are_slow_at_the_server_too_are_no_slow_requests():
     probes = rows(Source.CANARY, WEEK[:-12], 150) + rows(Source.CANARY, LAST_HOUR, 0, 150)
     account = account_of(servers + probes)
     assert (account.spent, account.successes) == (120, 10 * len(WEEK))
+
+
+def test_a_steady_histogram_without_the_probed_route_keeps_all_its_requests():
+    all_rows = rows(Source.SERVER, WEEK, 320, 80) + rows(Source.CANARY, WEEK, 300)
+    assert account_of(all_rows, uncounted=[(WEEK.start, NOW)]).attainment == 0.8
+
+
+def test_passing_checks_give_no_burn_rate_while_the_requests_are_not_read():
+    calculator, durations, service = read(rows(Source.SERVER, WEEK, 100))
+
+    def rates():
+        timeline = calculator.timeline("shop")
+        uptime = timeline.uptime(WEEK.start, NOW, service.objective)
+        account = availability_account(calculator, timeline, service.objective, uptime)
+        return account.burn_rates.get("5m"), burn_rates_of(calculator, durations, service, [300])["availability"][300]
+
+    assert rates() == (0, 0)
+    calculator.shares.read_at = NOW - 200
+    assert rates() == (None, None)
 
 
 def test_quiet_nights_show_that_a_histogram_leaves_out_the_probes():

@@ -84,6 +84,19 @@ async def test_refusals_reach_the_feed_without_the_excluded_health_checks(config
     assert [reading.refusals for entry in entries for reading in entry.readings] == [{"HTTP 401": 5}]
 
 
+async def test_the_routes_say_how_many_requests_may_be_our_probes(config_of):
+    file = "services: {api: {url: 'https://api.example/status', counters: {service_name: shop-api}}}"
+    collector = parse(file, "fivenines.yaml").collector
+    async with running(config_of(customers=collector.customers, probed_paths=collector.probed_paths)) as client:
+        now = int(time.time())
+        await export(client, now - 9000, now - 10, {("", "/cart", 200): 1000})
+        await export(client, now - 9000, now - 5, {("", "/cart", 200): 1007})
+        await export(client, now - 9000, now, {("", "/cart", 200): 1014, ("", "/status", 200): 3})
+        async with client.session.get(f"{client.base}/v1/feed?after=0") as response:
+            entries = decode_feed(await response.read())
+    assert [reading.probes_max for entry in entries for reading in entry.readings] == [0, 3]
+
+
 @pytest.mark.parametrize(
     ("attributes", "outcome"),
     [

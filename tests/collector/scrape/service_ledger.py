@@ -14,10 +14,10 @@ Counts = dict[str, dict[str, int]]
 class Ledger:
     """Reads one answer after the other, two seconds apart, and adds up what each brought."""
 
-    def __init__(self, published_parts: tuple[str, ...] = (), **changes: Any) -> None:
+    def __init__(self, published_parts: tuple[str, ...] = (), probed_paths=(), **changes: Any) -> None:
         meaning = {"service": "shop", "total": "shop_requests_total", "bad": 'code=~"5.."', "part": "route"} | changes
         self.counters = ServiceCounters.model_validate(meaning)
-        self.parts = ServiceParts(self.counters, published_parts)
+        self.parts = ServiceParts(self.counters, published_parts, probed_paths)
         self.reader = ServiceReader(self.counters, TARGET, self.parts)
         self.at = 1000.0
         self.counts: Counts = {}

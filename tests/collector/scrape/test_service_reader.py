@@ -248,3 +248,11 @@ def test_the_time_of_a_last_change_long_ago_does_not_stretch_a_failure():
     ledger.read(page({("/a", 500): "1 100"}))
     (counts,) = ledger.read(page({("/a", 500): "50 1003"})).by_part
     assert counts.covered_seconds == 2
+
+
+@pytest.mark.parametrize(("route", "probes_max"), [("/health", 2), ("/metrics", 0)])
+def test_the_routes_say_how_many_requests_may_be_our_probes(route, probes_max) -> None:
+    ledger = Ledger(probed_paths=["/health"], part=None)
+    ledger.read(page({("/cart", 200): 10, (route, 200): 10}))
+    (parts,) = ledger.read(page({("/cart", 200): 17, (route, 200): 12})).by_part
+    assert parts.probes_max == probes_max

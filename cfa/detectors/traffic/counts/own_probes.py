@@ -33,14 +33,16 @@ class OwnProbes(msgspec.Struct, array_like=True):
         since, until = covered
         return sum(probes.good for probes in self.waiting if since <= probes.at < until)
 
-    def take_off(self, good: int, bad: int, covered: Span) -> tuple[int, int]:
-        """Return a count, less the probes that it may include."""
+    def take_off(self, good: int, bad: int, covered: Span, probes_max: int | None = None) -> tuple[int, int]:
+        """Return a count, less the probes that it may include, which are at most ``probes_max``."""
         since, until = covered
+        room = good + bad if probes_max is None else probes_max
         # The newest come first. Those that a restarted server never reported then expire, and erase no real successes.
         for probes in reversed(self.waiting):
             if since - LATE_SECONDS <= probes.at < until:
-                own_good = min(good, probes.good)
-                own_bad = min(bad, probes.bad)
+                own_good = min(good, probes.good, room)
+                own_bad = min(bad, probes.bad, room - own_good)
+                room -= own_good + own_bad
                 good -= own_good
                 bad -= own_bad
                 probes.good -= own_good

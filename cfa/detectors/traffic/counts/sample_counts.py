@@ -24,6 +24,8 @@ class SampleCounts(NamedTuple):
     """All requests with a 4xx by status, even those that are excluded."""
     refusals_by_part: Mapping[str, Mapping[str, int]]
     """The same by status and part, without the deliberate statuses."""
+    probes_max: int | None
+    """How many of the requests may be our own probes. With None, all may."""
 
     @classmethod
     def of(cls, parts: PartReadings, covered: Span) -> Self:
@@ -31,7 +33,9 @@ class SampleCounts(NamedTuple):
         unintended = {
             status: each for status, each in parts.refusals_by_part.items() if status not in DELIBERATE_STATUSES
         }
-        counts = cls(covered, Counter(), Counter(), Counter(), parts.statuses, parts.refusals, unintended)
+        counts = cls(
+            covered, Counter(), Counter(), Counter(), parts.statuses, parts.refusals, unintended, parts.probes_max
+        )
         for outcome, by_part in parts.counts.items():
             if not outcome.is_excluded:
                 counts.requests.update(by_part)
@@ -52,7 +56,7 @@ class SampleCounts(NamedTuple):
         """Take our own probes off a part, in place."""
         bad = self.failures.pop(part, 0)
         good = self.requests.pop(part) - bad
-        good, bad = probes.take_off(good, bad, self.covered)
+        good, bad = probes.take_off(good, bad, self.covered, self.probes_max)
         if good or bad:
             self.requests[part] = good + bad
         if bad:

@@ -219,6 +219,25 @@ def test_probes_that_the_servers_do_not_count_erase_no_fast_requests():
     assert story.sent == []
 
 
+class RoutedStory(SlowStory):
+    """The servers' routes show that they count no probe."""
+
+    def _sample(self, stream, source):
+        return replace(super()._sample(stream, source), probes_max=0)
+
+
+@pytest.mark.parametrize("per_second", [1.1, 1.3, 1.6])
+def test_a_histogram_without_the_probed_route_keeps_its_true_share(per_second):
+    story = RoutedStory({"api": {"counters": UNSPLIT, "slow": "500 ms"}})
+    story.hosts = {"az1": 1.0}
+    story.per_second = {"acme": per_second}
+    story.recover(600)
+    story.crawl(900, 0.2)
+    assert story.kinds() == ["ticket"]
+    finding = story.evaluator.slowness.responses_of("api").sources["servers"].finding
+    assert finding.counts.share == pytest.approx(0.2, abs=0.01)
+
+
 def test_without_a_limit_nothing_is_kept():
     story = story_of({"counters": API["counters"]})
     story.crawl(330)
