@@ -34,7 +34,7 @@ _EMPTY_DAY = np.zeros(_DAY_SHAPE, np.uint32)
 
 
 class DurationLine(Enum):
-    """Who has counted some responses, and which. The servers' parts that may include our probes are kept apart."""
+    """The source and level of some responses. The servers' parts that may include our probes are kept apart."""
 
     PROBES = (Source.CANARY, Level.ATTEMPT)
     SERVERS = (Source.SERVER, Level.ATTEMPT)

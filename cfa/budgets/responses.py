@@ -25,7 +25,7 @@ RESTARTS_SHARE = 0.03
 
 
 class Responses:
-    """What one source has counted in the intervals from ``start`` on."""
+    """One source's counts of the intervals from ``start`` on."""
 
     def __init__(self, source: EvidenceSource, start: int, counts: Ints) -> None:
         self.source = source

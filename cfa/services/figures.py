@@ -21,7 +21,7 @@ from fivenines_core.wire.api_status import WindowCounts
 
 @dataclass(frozen=True, kw_only=True)
 class ServiceFigures:
-    """What was measured of one service until ``at``. Its counts are probes if it ``is_probed``, and else requests."""
+    """One service's measurements until ``at``. Its counts are probes if it ``is_probed``, and else requests."""
 
     name: str
     is_store: bool

@@ -38,7 +38,7 @@ class _Reporter(msgspec.Struct):
 
 
 class _VersionSighting(msgspec.Struct):
-    """When a version was last seen or recorded, and the ``responses`` of each reporter when that one last saw it."""
+    """A version's latest sighting or record, with each reporter's ``responses`` when that one last saw it."""
 
     at: Timestamp
     responses: dict[str, int] = {}

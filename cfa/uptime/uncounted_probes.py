@@ -16,7 +16,7 @@ COUNTED_SHARE = 0.5
 
 @dataclass(slots=True)
 class CountedInterval:
-    """What a service's servers have counted of one interval, from ``since`` on."""
+    """The servers' counts of one interval, from ``since`` on."""
 
     start: int
     since: int
