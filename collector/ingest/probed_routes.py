@@ -12,6 +12,8 @@ from fivenines_core.wire.traffic import ROUTE_LABELS
 
 _LITERAL_SEGMENT = re.compile(r"[\w.~-]+")
 """Any other segment of a route is a placeholder, such as ``{id}``, ``:id`` or ``**``."""
+_REWRITTEN_TO = re.compile(rf"{HEALTH_PATHS}|/index(\.\w+)?")
+"""The routes to which a server or a proxy may send a probe of another path, such as ``/status`` or ``/``."""
 
 
 def may_be_a_probe(labels: Mapping[str, str], probed_paths: Collection[str]) -> bool:
@@ -22,12 +24,12 @@ def may_be_a_probe(labels: Mapping[str, str], probed_paths: Collection[str]) -> 
 
 
 def _may_serve(route: str, path: str) -> bool:
-    if re.fullmatch(HEALTH_PATHS, route):  # a proxy may have rewritten /status to /healthz
+    if _REWRITTEN_TO.fullmatch(route):
         return True
-    of_route = _literal_segments(route)
-    of_path = _literal_segments(path)
-    # A route may be only a prefix, as in an ingress, and a proxy may add or remove one.
-    return of_route <= of_path or of_path <= of_route
+    if route.endswith(path):  # a proxy has added a prefix
+        return True
+    # A route may be only a prefix, as in an ingress, and a proxy may remove one.
+    return _literal_segments(route) <= _literal_segments(path)
 
 
 def _literal_segments(path: str) -> set[str]:

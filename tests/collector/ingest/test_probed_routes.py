@@ -17,6 +17,7 @@ from collector.ingest.probed_routes import may_be_a_probe
         pytest.param({"path": "/"}, "/status", id="the prefix of an ingress"),
         pytest.param({"route": "/status"}, "/shop/status", id="a proxy removes a prefix"),
         pytest.param({"route": "/v2/status"}, "/status", id="a proxy adds a prefix"),
+        pytest.param({"route": "/shop/"}, "/", id="a proxy adds a prefix to the root"),
         pytest.param({"route": "/index.html"}, "/", id="a rewritten root"),
         pytest.param({"route": "/healthz"}, "/status", id="a rewritten health check"),
     ],
@@ -35,4 +36,4 @@ def test_a_route_that_may_serve_the_path_may_count_its_probes(labels, path):
     ],
 )
 def test_any_other_route_has_no_probes(labels):
-    assert not may_be_a_probe(labels, ["/api/health"])
+    assert not may_be_a_probe(labels, ["/api/health", "/"])
