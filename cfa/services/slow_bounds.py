@@ -5,18 +5,18 @@ from copy import replace
 from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.api_accounts import Account
 from fivenines_core.wire.series import PUSHED_DOUBT_SECONDS
+from fivenines_core.wire.traffic import SOURCE_OF_ROLE
 
 type SlowBounds = dict[tuple[str, str], float]
 """The bounds in milliseconds that stand in for a limit, by service and source."""
-_SOURCES = {"server": "servers", "client": "clients"}
 
 
 def slow_bounds(evaluator: Evaluator, at: float) -> SlowBounds:
     """Return the bounds that the collector has reported."""
     bounds: SlowBounds = {}
     for state in evaluator.servers.targets.values():
-        if state.slow_bound_ms and state.role in _SOURCES:
-            bounds[state.service, _SOURCES[state.role]] = state.slow_bound_ms
+        if state.slow_bound_ms and state.role in SOURCE_OF_ROLE:
+            bounds[state.service, SOURCE_OF_ROLE[state.role]] = state.slow_bound_ms
     for name, state in evaluator.servers.pushed.items():
         if state.slow_bound_ms and at - state.at < PUSHED_DOUBT_SECONDS:
             service, _, source = name.partition("/")

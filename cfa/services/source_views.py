@@ -16,8 +16,7 @@ from cfa.uptime.sources import sources_of
 from fivenines_core.wire.api_services import SourceFigures
 from fivenines_core.wire.series import PUSHED_DOUBT_SECONDS, ScrapeState
 from fivenines_core.wire.status_counts import StatusCounts
-
-_ROLES = {"servers": "server", "clients": "client"}
+from fivenines_core.wire.traffic import SOURCE_OF_ROLE
 
 
 def source_figures(evaluator: Evaluator, calculator: UptimeCalculator, service: str) -> list[SourceFigures]:
@@ -77,7 +76,7 @@ def source_lines(
 
 def _targets_of(evaluator: Evaluator, service: str, source: str) -> list[ScrapeState]:
     own = [each for each in evaluator.servers.targets.values() if each.service == service]
-    return [each for each in own if each.role == _ROLES.get(source) and not each.is_of_durations]
+    return [each for each in own if SOURCE_OF_ROLE.get(each.role) == source and not each.is_of_durations]
 
 
 def _are_servers_read(target: ScrapeState) -> list[bool]:

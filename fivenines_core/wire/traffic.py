@@ -12,6 +12,8 @@ EvidenceSource = Literal["checks", "servers", "clients"]
 ALL_SOURCES: tuple[EvidenceSource, ...] = ("checks", "servers", "clients")
 SOURCE_BY_NAME: dict[TrafficSource, Source] = {"servers": Source.SERVER, "clients": Source.CUSTOMER}
 NAME_OF_SOURCE = {source: name for name, source in SOURCE_BY_NAME.items()}
+SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
+"""The source whose requests a target counts, by the target's role."""
 
 WhenTrafficStops = Literal["page", "ticket", "ignore"]
 TRAFFIC_STOPPED = "traffic_stopped"
