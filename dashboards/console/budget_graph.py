@@ -5,7 +5,7 @@ import math
 from dashboards.console import wording
 from dashboards.console.graphs import Graph, gap_bands
 from fivenines_core.model.budget_window import window_name
-from fivenines_core.model.formatting import downtime_left, plural
+from fivenines_core.model.formatting import downtime_left, plural, roughly
 from fivenines_core.model.step_graph import step_path, y_of
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_accounts import DEFAULT_WINDOW
@@ -23,7 +23,7 @@ def ticks(shown: ServiceDetail | PartWithOutages) -> tuple[str, ...]:
     """Return the labels of the graph's start, middle and end."""
     days = (shown.at - _start(shown)) / DAY_SECONDS
     if days < 2:
-        return f"{wording.roughly(shown.at - _start(shown))} ago", "", "now"
+        return f"{roughly(shown.at - _start(shown))} ago", "", "now"
     return f"{days:.0f} days ago", f"{plural(round(days / 2), 'day')} ago", "now"
 
 

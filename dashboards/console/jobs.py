@@ -1,6 +1,7 @@
 """Describe a job that reports by heartbeat, for the console and for ``fivenines status`` (pure)."""
 
 from dashboards.console import wording
+from fivenines_core.model.formatting import roughly
 from fivenines_core.wire.api_services import JobStatus
 
 _CONDITIONS = {
@@ -23,12 +24,12 @@ def runs(job: JobStatus) -> str:
 
 def last_ping(job: JobStatus, now: float) -> str:
     """Return "last ping 3 h ago", or "no ping yet"."""
-    return "no ping yet" if job.last_ping_at is None else f"last ping {wording.roughly(now - job.last_ping_at)} ago"
+    return "no ping yet" if job.last_ping_at is None else f"last ping {roughly(now - job.last_ping_at)} ago"
 
 
 def next_ping(job: JobStatus, now: float) -> str:
     """Return "due in 21 h", or "overdue"."""
-    return f"due in {wording.roughly(job.next_due_at - now)}" if job.next_due_at >= now else "overdue"
+    return f"due in {roughly(job.next_due_at - now)}" if job.next_due_at >= now else "overdue"
 
 
 def facts(job: JobStatus, now: float, zone: str) -> dict[str, str]:

@@ -5,7 +5,7 @@ The *fleet* is all locations.
 
 from dashboards.console import wording
 from dashboards.console.overview import Headline, StateDisplay
-from fivenines_core.model.formatting import plural
+from fivenines_core.model.formatting import plural, roughly
 from fivenines_core.wire.by_location import ByLocation, LocationFigures
 from fivenines_core.wire.fleet import Fleet, LocationStatus
 
@@ -73,7 +73,7 @@ def last_seen(location: LocationStatus, now: float) -> str:
     if location.last_seen_at is None:
         return "never"
     age = now - location.last_seen_at
-    return "just now" if age < 5 else f"{wording.roughly(age)} ago"
+    return "just now" if age < 5 else f"{roughly(age)} ago"
 
 
 def checks(location: LocationStatus) -> str:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from dashboards.console import incident, jobs, overload, wording
 from fivenines_core.model.account_wording import burn_text, outlook_text
 from fivenines_core.model.budget_window import window_adjective
-from fivenines_core.model.formatting import budget_left, downtime_left, plural
+from fivenines_core.model.formatting import budget_left, downtime_left, plural, roughly
 from fivenines_core.wire.api_accounts import DEFAULT_WINDOW, Account
 from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.api_monitoring import Monitoring
@@ -71,7 +71,7 @@ def headline(
         age_note = f" The figures below are from {wording.minute(response.at, zone)}." if response.services else ""
         return Headline("unknown", "No alarm engine", f"{problem}.{age_note}")
     if is_stale(response.monitoring):
-        title = f"No data for {wording.roughly(response.monitoring.data_age_seconds or 0.0)}"
+        title = f"No data for {roughly(response.monitoring.data_age_seconds or 0.0)}"
         reason = response.monitoring.feed_error or "check the canaries and the collector"
         return Headline("unknown", title, f"The figures below are old: {reason}.")
     # Standing errors, a steady share of failures that is no outage, last for days and make no headline.
@@ -125,7 +125,7 @@ def brief_condition(service: Service, now: float) -> str:
     if special := _special_condition(service, now):
         return special
     word = state(service).word
-    return word if service.since is None else f"{word} for {wording.roughly(now - service.since)}"
+    return word if service.since is None else f"{word} for {roughly(now - service.since)}"
 
 
 def _special_condition(service: Service, now: float) -> str:
@@ -212,7 +212,7 @@ def budget(service: Service, now: float) -> str:
     text = f"Budget: {budget_left(left)}"
     if service.budget_ends_at is None:
         return text
-    return f"{text}, gone in {wording.roughly(service.budget_ends_at - now)} at the last hour's rate"
+    return f"{text}, gone in {roughly(service.budget_ends_at - now)} at the last hour's rate"
 
 
 def burning(account: Account | None, now: float) -> str:
@@ -253,7 +253,7 @@ def problems(monitoring: Monitoring) -> list[str]:
         if destination.broken
     ]
     if is_stale(monitoring):
-        messages.append(f"No canary has reported for {wording.roughly(monitoring.data_age_seconds or 0.0)}")
+        messages.append(f"No canary has reported for {roughly(monitoring.data_age_seconds or 0.0)}")
     elif hosts.heard < hosts.known:
         messages.append(f"Only {hosts.heard} of {hosts.known} canary hosts report")
     messages += [

@@ -54,7 +54,7 @@ from fivenines_core.model import (
     unknown_wording,
     uptime_wording,
 )
-from fivenines_core.model.formatting import plural, sample_note
+from fivenines_core.model.formatting import plural, roughly, sample_note
 from fivenines_core.model.outage_id import outage_id, parse_outage_id
 from fivenines_core.model.unbroken import with_unbroken_values
 from fivenines_core.wire.api_services import Services
@@ -124,7 +124,7 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        templates.globals |= {"accounts": account_wording}
+        templates.globals |= {"accounts": account_wording, "roughly": roughly}
         templates.globals |= {"uptime_words": uptime_wording, "budget_graph": budget_graph, "plural": plural}
         templates.globals |= {"sources": sources, "part_words": part_wording, "ages": ages, "overload": overload}
         templates.globals |= {"customers": customers, "customer_words": customer_wording}

@@ -12,7 +12,7 @@ from dashboards.console import overview, sources, wording
 from dashboards.console.locations import few
 from dashboards.console.matrix import MARKS, Tile, verdict_of
 from fivenines_core.model.budget_window import window_adjective
-from fivenines_core.model.formatting import join_names, plural
+from fivenines_core.model.formatting import join_names, plural, roughly
 from fivenines_core.model.resources import without_owner
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_services import Check, CheckResult, ServiceComponent, ServiceDetail
@@ -114,7 +114,7 @@ def certificates(service: ServiceDetail, now: float, zone: str) -> list[str]:
             checks[check.certificate_expires_at].append(check.id)
     for at, names in sorted(checks.items()):
         date = wording.date(at, zone)
-        text = f"Expires on {date}, in {wording.roughly(at - now)}" if at > now else f"Expired on {date}"
+        text = f"Expires on {date}, in {roughly(at - now)}" if at > now else f"Expired on {date}"
         lines.append(f"{text} ({few(names)})" if len(checks) > 1 else text)
     return lines
 

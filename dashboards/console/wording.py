@@ -148,14 +148,6 @@ def day(at: float, zone: str = "UTC") -> str:
     return f"{_local(at, zone):%-d %b}"
 
 
-def roughly(seconds: float) -> str:
-    """Format a duration in the largest unit of which it has at least two, rounded down: ``90 min``, ``2 h``."""
-    for size, unit in ((86400, "days"), (3600, "h"), (60, "min")):
-        if seconds >= 2 * size:
-            return f"{int(seconds // size)} {unit}"
-    return f"{max(0, int(seconds))} s"
-
-
 def since(at: float, now: float, zone: str) -> str:
     """Format a start time as ``since 09:00:01 CET (4 min 10 s)``, with only the date if it is a day or more ago."""
     return f"since {moment(at, zone) if now - at < 86400 else day(at, zone)} ({duration(now - at)})"
@@ -191,7 +183,7 @@ def dates(start: float, end: float, zone: str) -> str:
 
 def recovered(at: float, now: float) -> str:
     """Describe a recovery that is too recent to close its incident: ``recovered 3 min ago; watching``."""
-    return f"recovered {roughly(now - at)} ago; watching"
+    return f"recovered {formatting.roughly(now - at)} ago; watching"
 
 
 def iso(at: float | None) -> str:

@@ -1,7 +1,7 @@
 """Word the account of an objective the same way in the console and the terminal (pure)."""
 
 from fivenines_core.model.budget_window import window_adjective
-from fivenines_core.model.formatting import budget_left, downtime_left, duration, objective_percent
+from fivenines_core.model.formatting import budget_left, downtime_left, duration, objective_percent, roughly
 from fivenines_core.wire.api_accounts import Account
 
 
@@ -44,30 +44,22 @@ def burn_text(account: Account) -> str:
 def outlook_text(account: Account, now: float) -> str:
     """Say when a budget will be gone at the last hour's rate, or back; "" if neither is in sight."""
     if account.back_at is not None:
-        return f"back in {_roughly(account.back_at - now)}"
-    return "" if account.gone_at is None else f"gone in {_roughly(account.gone_at - now)}"
+        return f"back in {roughly(account.back_at - now)}"
+    return "" if account.gone_at is None else f"gone in {roughly(account.gone_at - now)}"
 
 
 def basis_text(account: Account, now: float) -> str:
     """Say what a latency account has counted, since when, and by which bound if that is not the limit."""
     if account.counted_since is not None and account.counted_since > now:
-        return f"The limit is new, and is counted from the next five-minute interval, in {_roughly(account.counted_since - now)}"
+        return f"The limit is new, and is counted from the next five-minute interval, in {roughly(account.counted_since - now)}"
     if account.spent is None:
         return "No response with a duration has been counted yet"
     counted = "probes" if account.unit == "probes" else f"requests at the {account.source}"
     text = f"{account.spent:,.0f} of {account.successes:,} successful {counted} were slow"
     if account.counted_since is not None:
-        text += f" in the last {_roughly(now - account.counted_since)}"
+        text += f" in the last {roughly(now - account.counted_since)}"
     if account.bound_ms is None or account.limit_ms is None:
         return text
     if account.bound_ms < account.limit_ms:
         return f"No request can count as slow, because the histogram ends at {account.bound_ms:,g} ms"
     return f"{text}; the histogram has no bound at the limit, so only those over {account.bound_ms:,g} ms count"
-
-
-def _roughly(seconds: float) -> str:
-    """Format a duration in one unit."""
-    for unit, size in (("days", 86_400), ("h", 3_600), ("min", 60)):
-        if seconds >= 2 * size:
-            return f"{seconds / size:.0f} {unit}"
-    return f"{max(1, seconds):.0f} s"

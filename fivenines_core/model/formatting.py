@@ -122,6 +122,14 @@ def duration(seconds: float) -> str:
     return f"{whole} s"
 
 
+def roughly(seconds: float) -> str:
+    """Format a duration in the largest unit of which it has at least two, rounded down: ``90 min``, ``2 h``."""
+    for size, unit in ((86_400, "days"), (3_600, "h"), (60, "min")):
+        if seconds >= 2 * size:
+            return f"{int(seconds // size)} {unit}"
+    return f"{max(0, int(seconds))} s"
+
+
 def plural(count: int, singular: str, plural_form: str | None = None) -> str:
     """Format a count with its noun: ``1 incident``, ``1,200 incidents``."""
     if count == 1:

@@ -6,7 +6,7 @@ from dashboards.console import jobs, overview
 from dashboards.console.wording import percent
 from fivenines_core.model.account_wording import left_text
 from fivenines_core.model.budget_window import window_name
-from fivenines_core.model.formatting import budget_left, downtime_left, duration, objective_percent
+from fivenines_core.model.formatting import budget_left, downtime_left, duration, objective_percent, roughly
 from fivenines_core.model.uptime_wording import uptime_text
 from fivenines_core.wire.api_services import Service
 
@@ -76,7 +76,7 @@ def _state(service: Service, at: float) -> str:
         return "recovered"
     if service.job and service.job_only and service.state in ("ok", "unknown") and jobs.condition(service.job):
         return service.job.state
-    return service.state + ("" if service.since is None else f" {_rough_duration(at - service.since)}")
+    return service.state + ("" if service.since is None else f" {roughly(at - service.since)}")
 
 
 def _figures(service: Service, at: float) -> dict[str, str]:
@@ -85,7 +85,7 @@ def _figures(service: Service, at: float) -> dict[str, str]:
         budget = "–" if service.budget_left is None else budget_left(service.budget_left)
         # The forecast assumes that the last hour's failures go on, so it would mislead once the service is healthy.
         if service.budget_ends_at and service.state != "ok":
-            budget += f", gone in {_rough_duration(service.budget_ends_at - at)}"
+            budget += f", gone in {roughly(service.budget_ends_at - at)}"
         return cells | {"ratio": percent(service.availability), "budget": budget}
     if service.downtime_seconds is None or service.downtime_allowed_seconds is None:
         return cells
@@ -136,11 +136,3 @@ def _shorten(name: str, width: int) -> str:
     head = width // 2
     tail = width - head - len("…")
     return f"{name[:head]}…{name[-tail:]}"
-
-
-def _rough_duration(seconds: float) -> str:
-    """Format a duration in its largest unit, for a narrow column."""
-    for unit, size in (("d", 86_400), ("h", 3_600), ("min", 60)):
-        if seconds >= size:
-            return f"{seconds // size:.0f} {unit}"
-    return f"{max(0, int(seconds))} s"
