@@ -38,7 +38,7 @@ async def add_requests(
 async def add_excused_places(calculator: UptimeCalculator, ledger: LedgerSource, start: int, end: int) -> None:
     """Add the failures of single parts and hosts, for the times in which an excuse is limited to some."""
     for service, masks in calculator.limited_masks.items():
-        if service not in calculator.shares.services:
+        if not masks or service not in calculator.shares.services:
             continue
         for chunk in _chunks(calculator, [mask for mask in masks if mask.names_parts], start, end):
             calculator.shares.add_places(service, await read_failing_parts(calculator, ledger, *chunk))
