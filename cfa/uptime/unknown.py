@@ -154,14 +154,16 @@ class UnknownTimes:
     def _restarts(self) -> list[Span]:
         """The short holes in which fivenines was off or another source saw successes, and that adjoin no outage."""
         holes = union(span for _, _, spans in self._causes(has_ended=False) for span in _in_whole_seconds(spans))
-        short = [hole for hole in holes if length([hole]) <= RESTART_SECONDS]
+        short = [(start, end) for start, end in holes if end - start <= RESTART_SECONDS]
         if not short:
             return []
         outages = union((start - LATE_SECONDS, end + LATE_SECONDS) for start, end in self._outages())
         short = [hole for hole in short if not clip(outages, *hole)]
-        harmless = union([*self._while_off(short), *self._with_successes(short)])
+        while_off = self._while_off(short)
+        harmless = union([*while_off, *self._with_successes([hole for hole in short if hole not in while_off])])
+        covered = ((start, end, length(clip(harmless, start, end))) for start, end in short)
         # A source is read again a moment after fivenines has started, so a hole is a little longer than its cause.
-        return [hole for hole in short if clip(harmless, *hole) and length(subtract([hole], harmless)) <= GAP_SECONDS]
+        return [(start, end) for start, end, seconds in covered if seconds and end - start - seconds <= GAP_SECONDS]
 
     def _outages(self) -> Iterator[Span]:
         """Yield the recorded failures, and the slots in which most requests failed. No alert saw those read back."""

@@ -62,11 +62,12 @@ def union(spans: Iterable[Span]) -> list[Span]:
 
 def clip(spans: Sequence[Span], start: float, end: float) -> list[Span]:
     """Return the pieces of the spans between ``start`` and ``end``."""
-    inside = list(spans[bisect_right(spans, start, key=_END) : bisect_left(spans, end, key=_START)])
-    if not inside or end <= start:
+    if not spans or end <= start:
         return []
-    inside[0] = max(start, inside[0][0]), inside[0][1]
-    inside[-1] = inside[-1][0], min(end, inside[-1][1])
+    inside = list(spans[bisect_right(spans, start, key=_END) : bisect_left(spans, end, key=_START)])
+    if inside:
+        inside[0] = max(start, inside[0][0]), inside[0][1]
+        inside[-1] = inside[-1][0], min(end, inside[-1][1])
     return inside
 
 
