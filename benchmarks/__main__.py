@@ -11,6 +11,7 @@ from benchmarks import beside
 from benchmarks.figures import Result
 
 MODULES = {
+    "budget": "budget",
     "bulk-counters": "bulk_counters",
     "judgement-step": "judgement_step",
     "canary-cost": "canary_cost",

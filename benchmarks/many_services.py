@@ -10,7 +10,7 @@ import contextlib
 import statistics
 import tempfile
 import time
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable
 from pathlib import Path
 
 import aiohttp
@@ -34,8 +34,9 @@ PATHS = ("/v1/services", "/v1/services?q=0042", "/v1/services/service-00042", "/
 class Probes:
     """Two canaries probe each service once a minute, and the failing ones every second."""
 
-    def __init__(self, names: list[str]) -> None:
+    def __init__(self, names: list[str], clock: Callable[[], float] = time.time) -> None:
         self._names = names
+        self._clock = clock
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:  # noqa: ARG002 -- as the port has them
         """The next second; the first has a result of every service."""
@@ -45,7 +46,7 @@ class Probes:
         return [self._entry(after + n, f"az{n}", due) for n in (1, 2)]
 
     def _entry(self, cursor: int, zone: str, due: Iterable[int]) -> FeedEntry:
-        at, host, source, readings = time.time(), f"{zone}-canary-1", Source.CANARY, []
+        at, host, source, readings = self._clock(), f"{zone}-canary-1", Source.CANARY, []
         for number in due:
             name, outcome = self._names[number], Outcome.SERVER_FAULT if number < FAILING else Outcome.SUCCESS
             series = Series(
