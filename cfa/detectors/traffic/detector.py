@@ -49,7 +49,7 @@ from fivenines_core.wire.series import (
     TrafficTimes,
     parse_target,
 )
-from fivenines_core.wire.traffic import NUMBER_SIGN, TrafficSource
+from fivenines_core.wire.traffic import NUMBER_SIGN, SOURCE_OF_ROLE, TrafficSource
 
 OVERFLOW_SECONDS = 120.0
 """A source counts as having more parts than ``parts_max`` for this long after a count has said so.
@@ -58,7 +58,6 @@ Every count says so until the collector starts afresh, as it does when the limit
 """
 STOPPING_SECONDS = 100.0
 """A service's stop must show before that of a service which it calls, even if it is sampled a minute later."""
-_SOURCE_OF_ROLE: dict[str, TrafficSource] = {"server": "servers", "client": "clients"}
 
 
 class _StoredTraffic(msgspec.Struct):
@@ -220,7 +219,7 @@ class TrafficDetector:
 
     def _record_scrape(self, target: ScrapeState, at: float) -> ReadTime | None:
         service = target.service
-        source = _SOURCE_OF_ROLE.get(target.role)
+        source = SOURCE_OF_ROLE.get(target.role)
         if source is None or not self._inventory.has_traffic_alert(service):
             return None
         if target.is_of_durations:
