@@ -9,6 +9,7 @@ from math import ceil
 
 from prometheus_client.core import Metric
 
+from cfa.budgets.availability import span_of
 from cfa.services.board import ServiceBoard
 from cfa.services.figures import ServiceFigures
 from cfa.services.state_rule import STATES
@@ -66,7 +67,7 @@ def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[M
         uptimes = {number: _uptimes(board.figures(number)) for number in with_uptime}
         yield from _uptime_metrics(with_uptime, uptimes)
         yield from _account_metrics([row for row in services if row.accounts])
-        yield _source_metric(board, services)
+        yield from _source_metrics(board, services)
         yield from _job_metrics(services)
         yield from _paging_metrics(services, blips)
         yield from _count_metrics(board, rows, uptimes)
@@ -110,15 +111,19 @@ def _uptime_metrics(rows: Mapping[int, Service], uptimes: Mapping[int, Mapping[s
     yield gauge("cfa_service_uptime_estimated", "Present if a part of the window is estimated", estimated, "service")
 
 
-def _source_metric(board: ServiceBoard, services: list[Service]) -> Metric:
+def _source_metrics(board: ServiceBoard, services: list[Service]) -> Iterator[Metric]:
     end = ceil(board.at)
     ratios = {}
+    attained = {}
     for row in services:
         for source in sources_of(board.calculator, row.name):
+            attained[row.name, source.name] = source.between(*span_of(board.calculator, row.name)).uptime
             for window, index in SHOWN_WINDOWS.items():
                 ratios[row.name, source.name, window] = source.between(end - WINDOW_SECONDS[index], end).uptime
-    labels = ("service", "source", "window")
-    return gauge("cfa_service_source_uptime_ratio", "Uptime by checks, servers or clients alone", ratios, *labels)
+    labels = ("service", "source")
+    text = "Uptime by checks, servers or clients alone"
+    yield gauge("cfa_service_source_uptime_ratio", text, ratios, *labels, "window")
+    yield gauge("cfa_service_source_attainment_ratio", f"{text}, in the window of its budgets", attained, *labels)
 
 
 def _job_metrics(services: list[Service]) -> Iterator[Metric]:

@@ -34,12 +34,10 @@ _DAY_UPTIME, _DAY_REQUESTS = (
 )
 # This has a value only for a service that is measured in time, and none for a store, which is measured in requests.
 _IN_TIME = f"min(last_over_time({q.select('cfa_service_uptime_verdict', q.SERVICE)}[2d] @ end()))"
-_SOURCE_METRIC = "cfa_service_source_uptime_ratio"
 
 
-def _uptime_by(source: str, window: str) -> str:
-    matchers = (q.SERVICE, f'source="{source}"', f'window="{window}"')
-    return f"min({q.engine(_SOURCE_METRIC, *matchers)})"
+def _of_source(metric: str, source: str, *matchers: str) -> str:
+    return q.lowest(metric, q.SERVICE, f'source="{source}"', *matchers)
 
 
 BOARD = board(
@@ -81,15 +79,15 @@ BOARD = board(
     "Checks, servers and clients",
     [
         p.single_stat(
-            source.capitalize(), f"Uptime over 30 days by this source alone: {sees}. Only for a service with real traffic.",
-            p.AVAILABILITY, _uptime_by(source, "30d"),
+            source.capitalize(), f"Uptime in the service's window by this source alone: {sees}. Only for a service with real traffic.",
+            p.AVAILABILITY, _of_source("cfa_service_source_attainment_ratio", source),
         )
         for source, sees in WHAT_IT_SEES.items()
     ],
     [
         p.graph(
             "Uptime by source", "Rolling five minutes. If only the clients' line falls, look between them and the servers.",
-            p.AVAILABILITY, {source: _uptime_by(source, "5m") for source in WHAT_IT_SEES},
+            p.AVAILABILITY, {source: _of_source("cfa_service_source_uptime_ratio", source, 'window="5m"') for source in WHAT_IT_SEES},
         ).no_value("Only for a service with real traffic"),
     ],
     "Tenants and routes",

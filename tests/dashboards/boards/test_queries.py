@@ -35,7 +35,7 @@ def samples() -> dict[str, dict[int, float]]:
                 gauges[f"cfa_service_downtime_budget_remaining_ratio{{{labels}}}"] = budget
                 gauges[f"cfa_service_downtime_seconds{{{labels}}}"] = (1 - availability) * 30 * 86_400
         for source, uptime in (("checks", 1), ("clients", 0.9993)):
-            gauges[f'cfa_service_source_uptime_ratio{{{engine},service="a.b",source="{source}",window="30d"}}'] = uptime
+            gauges[f'cfa_service_source_attainment_ratio{{{engine},service="a.b",source="{source}"}}'] = uptime
         for name, part, uptime in (("a.b", "acme", 0.9999996), ("a-b", "birch", 0.9)):
             labels = f'{engine},service="{name}"'
             gauges[f'cfa_worst_part_uptime_ratio{{{labels},part="{part}"}}'] = uptime if active else 0
