@@ -68,6 +68,7 @@ async def record(folder: Path) -> tuple[Json, float]:
             for name in urls
         }
         services["search"]["objective"] = "99 %"
+        services["shop"]["slow"] = "500 ms"
         config = ports | {"services": services, "canary": {"admin_ports": {"local": free_port()}}}
         (folder / "fivenines.yaml").write_text(json.dumps(config))
         stack = start(folder)
@@ -87,6 +88,8 @@ def draw(path: Path) -> None:
     """Write the documentation's picture."""
     with tempfile.TemporaryDirectory() as folder:
         board, at = asyncio.run(record(Path(folder)))
+    # These services have no tenants, so the tables at the bottom are empty.
+    board["panels"] = [panel for panel in board["panels"] if "tenants" not in panel["title"].lower()]
     render({path: board}, at)
 
 
