@@ -17,6 +17,8 @@ from cfa.services.window_counts import SHOWN_WINDOWS, WINDOW_SECONDS, windows_vi
 from cfa.statistics.metric_families import chunk_rows, gauge
 from cfa.uptime.sources import sources_of
 from fivenines_core.wire.api_services import Service
+from fivenines_core.wire.categories import LATENCY_BOUNDS_MS
+from fivenines_core.wire.latency_limit import buckets_within
 
 _FIELDS = {
     "since": ("cfa_service_state_since_timestamp_seconds", "Unix time at which the current state began"),
@@ -71,6 +73,7 @@ def service_metrics(board: ServiceBoard, blips: Mapping[str, int]) -> Iterator[M
         yield from _job_metrics(services)
         yield from _paging_metrics(services, blips)
         yield from _count_metrics(board, rows, uptimes)
+        yield _slow_bucket_metric(services)
         yield from _incident_metrics(services)
 
 
@@ -160,6 +163,17 @@ def _count_metrics(
     yield gauge("cfa_service_attempts", "Attempts of the last 30 days", attempts, "service", "result")
     limits = {row.name: row.slow_ms / 1000 for row in rows.values() if row.slow_ms is not None}
     yield gauge("cfa_service_slow_limit_seconds", "Latency above which a response is slow", limits, "service")
+
+
+def _slow_bucket_metric(services: list[Service]) -> Metric:
+    """Say which bucket ends at a service's limit. The collector's histograms label it with its standard bound."""
+    buckets = {}
+    for row in services:
+        if row.slow_ms and row.slow_ms not in LATENCY_BOUNDS_MS:
+            bound_ms = LATENCY_BOUNDS_MS[buckets_within(row.slow_ms) - 1]
+            buckets[row.name, f"{bound_ms / 1000:g}", f"{row.slow_ms / 1000:g}"] = 1
+    labels = ("service", "bound", "limit")
+    return gauge("cfa_service_slow_bucket_info", "1 for the bucket that ends at the latency limit", buckets, *labels)
 
 
 def _incident_metrics(services: list[Service]) -> Iterator[Metric]:

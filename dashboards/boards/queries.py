@@ -111,7 +111,11 @@ def in_groups(expression: str, *, seen_within: str = "[1h]") -> str:
     return f"(({expression}) unless on (service) ({candidates} unless on (service) ({present} or {remembered})))"
 
 
-def service_rate(metric: str, *matchers: str, by: str, services: str = select("cfa_service_state", SERVICE)) -> str:
+_CHOSEN = select("cfa_service_state", SERVICE)
+"""Selects the one service that a dashboard is about."""
+
+
+def service_rate(metric: str, *matchers: str, by: str, services: str = _CHOSEN) -> str:
     """Return the rate of one of the collector's counters, for the services that ``services`` selects.
 
     The counters have no ``service`` label, so it is derived from ``table`` and ``operation``, by the same rule as
@@ -140,9 +144,21 @@ def service_availability(metric: str, *, by: str) -> str:
     return f"1 - ({service_rate(metric, FAILED, by=by)} or 0 * {valid}) / ({valid} > 0)"
 
 
-def service_latency(histogram: str, quantile: float, *, by: str = "service") -> str:
-    """Return a latency quantile of the chosen service's good responses."""
-    return f"histogram_quantile({quantile}, {service_rate(f'{histogram}_bucket', by=f'le, {by}')})"
+def service_latency(histogram: str, quantile: float, *, by: str = "service", services: str = _CHOSEN) -> str:
+    """Return a latency quantile of the good responses of the services that ``services`` selects."""
+    labels = "le, service" if by == "service" else f"le, service, {by}"
+    buckets = _with_true_bounds(service_rate(f"{histogram}_bucket", by=labels, services=services))
+    return f"histogram_quantile({quantile}, sum by (le, {by}) ({buckets}))"
+
+
+def _with_true_bounds(buckets: str) -> str:
+    """Give the bucket that ends at a service's latency limit that limit as its ``le``, in place of a standard bound."""
+    # Prometheus 3 stores le="1" as "1.0".
+    with_bound = f'label_replace({buckets}, "bound", "$1", "le", "(.+?)(?:[.]0)?")'
+    # Regions may differ in a service's limit, but a join needs exactly one.
+    limits = f"topk by (service) (1, {engine('cfa_service_slow_bucket_info')})"
+    at_limit = f"{with_bound} * on (service, bound) group_left (limit) {limits}"
+    return f'label_replace({at_limit} or on (service, le) {buckets}, "le", "$1", "limit", "(.+)")'
 
 
 def request_latency(quantile: float, *matchers: str) -> str:

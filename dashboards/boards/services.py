@@ -82,7 +82,6 @@ _WHOLE_RANGE = "[$__range] @ end()"
 _WORST_STATES = f"max by (service) (max_over_time({q.select('cfa_service_state')}{_WHOLE_RANGE}))"
 _WORST = f"topk(10, {q.in_groups(_WORST_STATES, seen_within=_WHOLE_RANGE)})"
 """The ten services of the chosen groups whose state was worst at any time in the dashboard's range."""
-_DURATIONS = q.service_rate("canary_probe_duration_seconds_bucket", by="le, service", services=_WORST)
 _COLUMNS = {heading: (scale, q.in_groups(query)) for heading, (scale, query) in service_stats().items()}
 
 BOARD = board(
@@ -107,7 +106,7 @@ BOARD = board(
         ),
         p.graph(
             "Probe latency, p99", "Good answers to canaries, for the same ten services.",
-            p.SECONDS, {"{{service}}": f"histogram_quantile(0.99, {_DURATIONS})"},
+            p.SECONDS, {"{{service}}": q.service_latency("canary_probe_duration_seconds", 0.99, services=_WORST)},
         ).no_value("No data. Does Prometheus have the collector's token?"),
         p.graph(
             "Request latency, p99", "Successful real requests of the same ten services, by the slower of servers and clients.",

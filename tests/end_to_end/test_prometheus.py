@@ -33,6 +33,7 @@ MAY_BE_ABSENT = {
     "cfa_service_full_budget_gone_timestamp_seconds",
     "cfa_service_deployment_timestamp_seconds",
     "cfa_service_latency_budget_gone_timestamp_seconds",
+    "cfa_service_slow_bucket_info",
     "cfa_service_uptime_estimated",
     "cfa_service_pending_seconds",
     "server_request_duration_seconds_bucket",

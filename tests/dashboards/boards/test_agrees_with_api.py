@@ -249,16 +249,6 @@ EACH_OF_SERVICES: dict[str, Callable[[Answers], Figures]] = {
 """What the other panels of *Services* must show of each service."""
 
 
-def cases(titles: dict) -> list:
-    """Pair each panel with each service."""
-    standard_bounds = pytest.mark.xfail(reason="the collector labels the probes' bucket of 300 ms as 500 ms")
-    return [
-        pytest.param(title, name, marks=[standard_bounds] if name == "search" and "Probe latency" in title else [])
-        for title in titles
-        for name in SERVICES
-    ]
-
-
 @pytest.mark.parametrize(("board", "compared"), [("service", SERVICE), ("services", STATE_COUNTS | EACH_OF_SERVICES)])
 def test_every_panel_is_compared(board: str, compared: dict) -> None:
     assert sorted(one["title"] for one in BOARDS[board]["panels"] if one["type"] != "row") == sorted(compared)
@@ -280,14 +270,16 @@ def test_the_story_gives_every_query_something_to_show(instance: Instance) -> No
 
 
 @on_prometheus
-@pytest.mark.parametrize(("title", "name"), cases(SERVICE))
+@pytest.mark.parametrize("name", SERVICES)
+@pytest.mark.parametrize("title", SERVICE)
 def test_a_panel_of_service_has_the_figures_of_the_api(instance: Instance, title: str, name: str) -> None:
     expected = SERVICE[title](instance.services[name])
     assert shown(instance, "service", title, name) == close_to(expected, "service", title)
 
 
 @on_prometheus
-@pytest.mark.parametrize(("title", "name"), cases(EACH_OF_SERVICES))
+@pytest.mark.parametrize("name", SERVICES)
+@pytest.mark.parametrize("title", EACH_OF_SERVICES)
 def test_a_panel_of_services_has_the_figures_of_the_api(instance: Instance, title: str, name: str) -> None:
     figures = shown(instance, "services", title)
     service_of = {key: key if isinstance(key, str) else key[0] for key in figures}

@@ -56,6 +56,10 @@ def samples() -> dict[str, dict[int, float]]:
     for bound, count in (("0.2", 0), ("0.3", 100), ("+Inf", 100)):
         labels = f'region="eu",service="a-b",source="servers",le="{bound}"'
         buckets[f"service_request_duration_seconds_bucket{{{labels}}}"] = {at: count * i for i, at in enumerate(TIMES)}
+    for bound, count in (("0.5", 0), ("1.0", 100), ("+Inf", 100)):
+        labels = f'region="eu",vantage="customer",recused="false",table="a-b/orders",operation="check",le="{bound}"'
+        buckets[f"customer_attempt_duration_seconds_bucket{{{labels}}}"] = {at: count * i for i, at in enumerate(TIMES)}
+    gauges['cfa_service_slow_bucket_info{region="eu",instance="one",service="a-b",bound="1",limit="0.7"}'] = 1
     series = buckets | {name: dict.fromkeys(TIMES, value) for name, value in gauges.items()}
     for metric, table, operation, bad in (
         ("canary_probe_attempts", "a.b", "check", 10),
@@ -164,6 +168,11 @@ def test_the_latency_of_real_requests_is_apart_from_that_of_probes(url: str) -> 
     assert Reader(url, NOW, "a-b").shown("service", "Request latency") == pytest.approx([0.299])
     assert Reader(url, NOW, "a.b").shown("service", "Request latency") == []
     assert Reader(url, NOW).shown("services", "Request latency, p99") == pytest.approx([0.299])
+
+
+def test_a_bucket_ends_at_the_limit_also_in_the_spelling_of_prometheus_3(url: str) -> None:
+    median = q.service_latency("customer_attempt_duration_seconds", 0.5)
+    assert Reader(url, NOW, "a-b").values(median) == pytest.approx([0.6])
 
 
 def test_zones_are_the_locations_if_no_server_names_one(url: str) -> None:
