@@ -54,7 +54,7 @@ def draw_demo(file: Path) -> None:
     async def draw() -> None:
         await asyncio.sleep(45)  # so that every table has counts
         demo_visitor.press("zone")
-        async with browser(viewport={"width": 1440, "height": 915}) as page:
+        async with browser(viewport={"width": 1440, "height": 1015}) as page:
             await page.goto(demo_visitor.CONSOLE)
             await expect(page.locator(".sent.failing")).to_be_visible()
             await asyncio.sleep(20)  # until the figures have caught up
