@@ -87,10 +87,10 @@ class ServiceStates:
         self._maintenance_windows = _Windows(evaluator, catalogue, at)
 
         self._facts: dict[int, ServiceFacts] = {}
-        self._plainly_healthy = self._find_plainly_healthy(numbers, catalogue)
-        self.states = dict.fromkeys(self._plainly_healthy, State("ok"))
+        self.plainly_healthy = self._find_plainly_healthy(numbers, catalogue)
+        self.states = dict.fromkeys(self.plainly_healthy, State("ok"))
         for number in numbers:
-            if number not in self._plainly_healthy:
+            if number not in self.plainly_healthy:
                 self.states[number] = decide_state(self.facts_of(number))
 
     def _find_plainly_healthy(self, numbers: Sequence[int], catalogue: ServiceCatalogue) -> set[int]:
@@ -157,7 +157,7 @@ class ServiceStates:
         is_configured = number < self._configured_count  # the catalogue numbers these first
         if is_configured or self.has_open_incident(number):
             return True
-        if number in self._plainly_healthy and self._has_counts[number]:
+        if number in self.plainly_healthy and self._has_counts[number]:
             return True  # without gathering its facts
         facts = self.facts_of(number)
         if facts.is_removed:
@@ -170,7 +170,7 @@ class ServiceStates:
 
     def pending_seconds(self, number: int) -> float | None:
         """Return the downtime of a service whose checks are down, but not yet for long enough to page."""
-        if number in self._plainly_healthy:
+        if number in self.plainly_healthy:
             return None  # its facts may have been gathered after a newer failure
         checks = self.facts_of(number).checks
         return checks.down_seconds if checks and checks.state == "pending" else None
