@@ -146,6 +146,8 @@ class CostMeter(msgspec.Struct):
 
 def added_to_checks(of_requests: Sequence[Stretch], of_checks: Sequence[Stretch]) -> float:
     """Return the seconds that a meter's stretches add to those of checks. Neither may have overlaps."""
+    if not of_requests:  # most alerts have only checks, and every list of services describes them
+        return 0.0
     requests = Downtime.of_stretches(of_requests)
     checks = Downtime.of_stretches(of_checks)
     # Like a late count, the settled downtime is spread over many intervals.
