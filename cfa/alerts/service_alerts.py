@@ -7,7 +7,7 @@ The code for each service runs behind a fault barrier, ``faults``, which reports
 services go on.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
 import msgspec
@@ -214,11 +214,13 @@ class ServiceAlerts:
         for monitor in self.monitors.known.values():
             monitor.results.forget_votes(is_gone)
 
-    def resolve(self, incident_id: str, reason: str, at: float) -> list[IncidentEvent]:
-        """Close an incident for an operator. There are no events if it has no alert of a service."""
+    def resolve(self, incident_id: str, reason: str, at: float, services: Collection[str] = ()) -> list[IncidentEvent]:
+        """End an incident's alerts for an operator: those of ``services``, or else all. It closes with the last one."""
         alerts = [alert for alert in self.monitors.alerts() if alert.incident_id == incident_id]
         if not alerts:  # no monitor has an alert to close, so only grouping can still hold the incident
             return self.groups.resolve(incident_id, reason, at)
+        if services:
+            alerts = [alert for alert in alerts if alert.service in services]
         for alert in alerts:
             monitor = self.monitors.known[alert.service]
             if alert.was_slow and monitor.slow.alert and monitor.has_slow_page_failed:

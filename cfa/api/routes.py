@@ -22,6 +22,7 @@ from cfa.api.budgets import list_budgets
 from cfa.api.by_location import ByLocationApi
 from cfa.api.daily_counts import DailyCounts
 from cfa.api.deployments import DeploymentApi
+from cfa.api.incident_figures import parts_file, with_downtime
 from cfa.api.location_metrics import location_metrics
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.notices import NoticeApi
@@ -39,6 +40,7 @@ from cfa.engine.engine import Engine
 from cfa.engine.views import filter_by_kind, status_view
 from cfa.incidents.incident import Incident
 from cfa.messages.view import incident_view
+from cfa.services.incident_downtime import IncidentDowntimes
 from cfa.services.live import LiveUptime
 from cfa.services.metrics import service_metrics
 from cfa.state.database import EngineDatabase
@@ -99,6 +101,7 @@ class Api:
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, database)
         self.services = ServicesApi(engine, database, uptime or LiveUptime(engine, database), self._with_health)
+        self._downtimes = IncidentDowntimes(self.services.uptime)
         self.parts = PartsApi(engine, self.services.uptime)
         daily_counts = DailyCounts(engine.config, self.services.catalogue.store, ledger_tls)
         self.status_pages = StatusPageApi(engine, database, self.services, daily_counts)
@@ -114,6 +117,8 @@ class Api:
         app.router.add_get("/v1/availability", self.availability)
         app.router.add_get("/v1/incidents", self.incidents)
         app.router.add_get("/v1/incidents/{id}", self.incident)
+        app.router.add_get("/v1/incidents/{id}/parts.csv", self.parts_of_incident)
+        app.on_cleanup.append(lambda _: self._downtimes.close())
         app.router.add_get("/v1/pages", self.pages)
         app.router.add_get("/v1/locations", self.locations)
         app.router.add_get("/v1/groups", self.groups)
@@ -270,7 +275,17 @@ class Api:
         if incident is None:
             raise web.HTTPNotFound(text=f"no incident {incident_id}")
         incident["services"] = self.services.catalogue.services_of(Incident.from_json(incident))
-        return json_response((await self._with_recipients([incident]))[0])
+        downtime = await self._downtimes.of(incident_id, [each["service"] for each in incident["affected"]])
+        return json_response((await self._with_recipients([with_downtime(incident, downtime)]))[0])
+
+    async def parts_of_incident(self, request: web.Request) -> web.Response:
+        """Serve ``GET /v1/incidents/ID/parts.csv``."""
+        incident = await self.operators.known_incident(request.match_info["id"])
+        downtime = await self._downtimes.of(incident.id, [each.service for each in incident.affected])
+        await downtime.refresh.wait()
+        if not downtime.outages:
+            raise RequestRejected(404, "no_downtime", f"no downtime of {incident.id} can be read")
+        return parts_file(incident.id, downtime.parts)
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:
         return await self._database.run(self._database.with_deliveries, incidents)

@@ -16,7 +16,7 @@ in the same order therefore give the same events with the same incident ids, and
 pages nobody twice.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 from functools import partial
 from math import ceil
@@ -332,12 +332,17 @@ class Evaluator(EvaluatorState):
         events = self._with_current_figures(run("operator actions", self.triage.apply_action, action, self.at))
         closed: list[IncidentEvent] = []
         if action.kind == "resolve":
-            closed = run("operator actions", self._resolve, action.object_id, RESOLVED)
-            self.triage.record_manual_close(action, closed)
+            closed = run("operator actions", self._resolve, action.object_id, RESOLVED, action.services)
+            self.triage.record_manual_close(action, closed, self.at)
         return events + self._triage(closed, self.at)
 
-    def _resolve(self, incident_id: str, reason: str) -> list[IncidentEvent]:
-        """Close an incident that an operator resolved, or whose service or check is no longer configured."""
+    def _resolve(self, incident_id: str, reason: str, services: Collection[str] = ()) -> list[IncidentEvent]:
+        """Close an incident that an operator resolved, or whose service or check is no longer configured.
+
+        With ``services``, only their alerts end. Only the incidents of the services' own alerts can have several.
+        """
+        if services and incident_id in self.alerts.groups.registry.state.open:
+            return self.alerts.resolve(incident_id, reason, self.at, services)
         events = []
         for detector in self.detectors.values():
             events += detector.resolve(incident_id, reason, self.at)

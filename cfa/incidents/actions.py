@@ -77,6 +77,8 @@ _TIMELINE_ENTRIES: Mapping[ActionKind, tuple[EventName, str]] = {
 ON_RECORDED_TIMES: tuple[ActionKind, ...] = ("record_downtime", "record_idle", "vouch", "explain", "undo_record")
 _KINDS_WITH_SERVICES: tuple[ActionKind, ...] = (
     "acknowledge",
+    "note",
+    "resolve",
     "publish",
     "notice",
     "exclude",
@@ -92,7 +94,7 @@ class OperatorAction(msgspec.Struct, frozen=True, kw_only=True):
 
     The kind ``mute`` creates the mute in the field ``mute``, and ``expire`` ends a mute early. ``publish`` shows
     ``text`` as a public update of an incident on the status page, and ``retract`` takes an update back. If
-    ``services`` is not empty, an acknowledgement, an update or a notice applies only to those services.
+    ``services`` is not empty, the action applies only to those services.
 
     ``exclude`` takes an incident's downtime out of the figures of ``services``, or of all, for the reason in ``text``.
     ``include`` undoes that. The ``object_id`` of both may also be the id of an outage.
@@ -234,13 +236,13 @@ def validate_incident_action(action: OperatorAction, incident: Incident | None) 
     """Return a rejection if the incident cannot be acknowledged, annotated or resolved at present, or None."""
     if incident is None:
         return ActionRejection("unknown_incident", f"no incident {action.object_id} is known; see: fivenines incidents")
+    if action.kind == "note":
+        return _validate_services(action, incident) or _validate_annotation(action, incident)
     if action.kind in ANNOTATIONS:
         return _validate_annotation(action, incident)
     if incident.state == "closed":
         return ActionRejection("not_open", f"{incident.id} is over already ({incident.closed_reason})")
-    if action.services:
-        return _validate_services(action.services, incident)
-    return None
+    return _validate_services(action, incident)
 
 
 def _validate_annotation(action: OperatorAction, incident: Incident) -> ActionRejection | None:
@@ -267,8 +269,11 @@ def _validate_retraction(number: int | None, incident: Incident) -> ActionReject
     return None
 
 
-def _validate_services(services: tuple[str, ...], incident: Incident) -> ActionRejection | None:
-    """Return a rejection unless all these services are in the incident, and at least one has a firing alert."""
+def _validate_services(action: OperatorAction, incident: Incident) -> ActionRejection | None:
+    """Return a rejection unless the action's services are in the incident, and it has an effect on at least one."""
+    services = action.services
+    if not services:
+        return None
     phases = {}
     for alert in alerts_of(incident):
         if service := incident.service_of(alert):
@@ -277,7 +282,9 @@ def _validate_services(services: tuple[str, ...], incident: Incident) -> ActionR
         if service not in phases:
             known = ", ".join(phases) or "none"
             return ActionRejection("bad_value", f"{incident.id} has no service {service!r}; it has {known}")
-    if all(phases[service] != "firing" for service in services):
+    if action.kind == "resolve" and all(phases[service] == "ended" for service in services):
+        return ActionRejection("not_open", f"nothing to resolve for {', '.join(services)}: over already")
+    if action.kind == "acknowledge" and all(phases[service] != "firing" for service in services):
         return ActionRejection("not_open", f"nothing to acknowledge for {', '.join(services)}: pending or recovered")
     return None
 

@@ -21,6 +21,9 @@ def _searched_texts(incident: Incident) -> list[str]:
     values += incident.reasons.keys()
     values += incident.blast_radius.resources
     values += incident.blast_radius.checks
+    for episode in incident.episodes:  # the summary is only that of the latest failure
+        values += [each.summary for each in episode.affected]
+        values += [each.summary for each in episode.faults]
     for example in incident.examples:
         values += [example.address, example.asked, example.status, example.detail, example.request_id, example.body]
     for entry in incident.timeline:

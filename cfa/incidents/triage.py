@@ -11,12 +11,12 @@ Triage's state depends only on the order of the results and operator actions, so
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Any, NamedTuple, TypedDict
+from typing import Any, Literal, NamedTuple, TypedDict
 
 import msgspec
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
-from cfa.incidents.actions import ANNOTATIONS, OperatorAction, annotation_entry
+from cfa.incidents.actions import ANNOTATIONS, RESOLVED, OperatorAction, annotation_entry
 from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus
 from cfa.incidents.evidence import Evidence
 from cfa.incidents.incident import FIGURES, Incident, IncidentEvent
@@ -158,7 +158,6 @@ class Triage:
             inventory=self._inventory,
             faults=self.faults,
         )
-        was_muted_by = triaged.muted_by
         changes = [
             _Change(before=alert, after=review.reviewed(alert, affected))
             for alert, affected in triaged.alerts_with_affected()
@@ -171,17 +170,25 @@ class Triage:
             return []
 
         if page := _page_for_timeline(triaged, changes):
+            released = [each.after.service for each in changes if each.is_page and each.before.muted_by]
+            reason = page.after.reason
             return [
-                triaged.record_page(at, page.after.reason, page.before.muted_by, has_detector_entry=detector_has_paged)
+                triaged.record_page(at, reason, page.before.muted_by, released, has_detector_entry=detector_has_paged)
             ]
-        if triaged.muted_by and not was_muted_by:
-            reason = mute_reason(triaged.muted_by, self.mutes)
-            return [triaged.record("muted", at, reason, note=note_of_mutes(triaged.muted_by))]
-        if was_muted_by and not triaged.muted_by:
-            services = [triaged.incident.service_of(alert) for alert in triaged.alerts if not alert.muted_by]
-            reason = unmute_reason(was_muted_by, self.mutes, at, services)
-            return [triaged.record("unmuted", at, reason, note=note_of_mutes(was_muted_by))]
+        if muted := [each.after for each in changes if each.after.muted_by and not each.before.muted_by]:
+            return [self._record_mutes(triaged, "muted", muted, at)]
+        if unmuted := [each.before for each in changes if each.before.muted_by and not each.after.muted_by]:
+            return [self._record_mutes(triaged, "unmuted", unmuted, at)]
         return [triaged.event("updated", at, "changed")]
+
+    def _record_mutes(
+        self, triaged: TriagedIncident, event: Literal["muted", "unmuted"], alerts: list[AlertStatus], at: float
+    ) -> IncidentEvent:
+        """Add to the timeline that the mutes of these alerts have begun, or have ended."""
+        ids = tuple(sorted({mute_id for alert in alerts for mute_id in alert.muted_by}))
+        services = [triaged.incident.service_of(alert) for alert in alerts]
+        reason = mute_reason(ids, self.mutes) if event == "muted" else unmute_reason(ids, self.mutes, at, services)
+        return triaged.record(event, at, reason, note=note_of_mutes(ids), services=triaged.named(services))
 
     def _with_deployment(self, alert: AlertStatus, incident: Incident) -> AlertStatus:
         """Add its service's latest deployment to an alert that pages now, unless that was long before the failure."""
@@ -211,6 +218,8 @@ class Triage:
         if triaged is None:
             return []
         note = action.text or None
+        if action.kind == "note":
+            action = msgspec.structs.replace(action, services=triaged.named(action.services))
         if action.kind in ANNOTATIONS:  # an action that only adds to the timeline, such as a note
             return [triaged.add_entry(annotation_entry(action, triaged.incident.severity, at))]
         if action.kind == "acknowledge" and triaged.incident.state == "open":
@@ -219,12 +228,19 @@ class Triage:
             return [triaged.acknowledge(at, action.by, note, action.services, action.given_at)]
         return []
 
-    def record_manual_close(self, action: OperatorAction, events: Iterable[IncidentEvent]) -> None:
-        """Record who has resolved an incident. ``events`` are those with which its detector has then closed it."""
+    def record_manual_close(self, action: OperatorAction, events: Iterable[IncidentEvent], at: float) -> None:
+        """Record who has resolved some alerts. ``events`` are those with which their detector has then ended them."""
         triaged = self.incidents.get(action.object_id)
-        for event in events:
-            if triaged and event.incident.id == action.object_id and event.event == "closed":
-                triaged.record_manual_close(event.entry, action.by, action.text or None)
+        if triaged is None:
+            return
+        note = action.text or None
+        closed = next(
+            (each for each in events if each.incident.id == action.object_id and each.event == "closed"), None
+        )
+        if closed:
+            triaged.record_manual_close(closed.entry, action.by, note, action.services)
+        elif action.services:
+            triaged.record("resolved", at, RESOLVED, action.by, note, services=action.services)
 
     def record_restore(self, at: float) -> None:
         """Mark the firing alerts as restored from a backup.

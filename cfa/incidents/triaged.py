@@ -89,23 +89,36 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
         """Make it news again that these services have got worse, because whoever acknowledged them did not know."""
         self.alerts = [without_worsening(alert) if alert.service in services else alert for alert in self.alerts]
 
-    def record_manual_close(self, closed: TimelineEntry, by: str, note: str | None) -> None:
+    def record_manual_close(self, closed: TimelineEntry, by: str, note: str | None, services: Sequence[str]) -> None:
         """Show in the detector's closing entry who has resolved the incident by hand."""
-        self.amended.append(replace(closed, by=by, note=note))
+        self.amended.append(replace(closed, by=by, note=note, services=self.named(services)))
+
+    def named(self, services: Sequence[str]) -> tuple[str, ...]:
+        """Return the services that a timeline entry names, which are none unless it leaves out others."""
+        return tuple(services) if set(self.incident.services) - set(services) else ()
 
     def record_held_back_page(self, paged: TimelineEntry) -> None:
         """Show in the detector's entry for a page that nobody was paged."""
         self.amended.append(as_held_back(paged))
 
     def record_page(
-        self, at: float, reason: str, was_muted_by: tuple[str, ...], *, has_detector_entry: bool
+        self,
+        at: float,
+        reason: str,
+        was_muted_by: tuple[str, ...],
+        released: Sequence[str],
+        *,
+        has_detector_entry: bool,
     ) -> IncidentEvent:
-        """Record a page and return its event. The timeline gets an entry unless the detector has made one for it."""
+        """Record a page and return its event. The timeline gets an entry unless the detector has made one for it.
+
+        ``released`` are the services that page because their mutes have ended.
+        """
         self.paged_at = at
         if has_detector_entry:
             return self.event("paged", at, reason)
         note = f"was muted by {', '.join(was_muted_by)}" if was_muted_by else None
-        return self.record("paged", at, reason, note=note)
+        return self.record("paged", at, reason, note=note, services=self.named(released))
 
     def record(
         self,
@@ -152,7 +165,7 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
             incident,
             cause=self._current_cause(incident),
             related=self._related_services(incident),
-            affected=self._affected_with_acknowledgements(incident),
+            affected=self._affected_with_states(incident),
             alerts=tuple(self.alerts),
             deployments=tuple(alert.deployment for alert in self.alerts if alert.deployment),
             paged_at=self.paged_at,
@@ -187,12 +200,17 @@ class TriagedIncident(msgspec.Struct, kw_only=True):
                     related.append(cause.service)
         return tuple(dict.fromkeys(related))
 
-    def _affected_with_acknowledgements(self, incident: Incident) -> tuple[AffectedService, ...]:
-        operators = {alert.service: alert.acknowledged_by for alert in self.alerts if alert.acknowledged_by}
+    def _affected_with_states(self, incident: Incident) -> tuple[AffectedService, ...]:
+        alerts = {alert.service: alert for alert in self.alerts if alert.acknowledged_by or alert.muted_by}
         return tuple(
-            replace(each, acknowledged_by=operators[each.service]) if each.service in operators else each
-            for each in incident.affected
+            _with_state(each, alerts[each.service]) if each.service in alerts else each for each in incident.affected
         )
+
+
+def _with_state(affected: AffectedService, alert: AlertStatus) -> AffectedService:
+    # An alert keeps the ids of mutes that have ended, until a probe has shown that it still fails.
+    muted_by = () if alert.is_being_released else alert.muted_by
+    return replace(affected, acknowledged_by=alert.acknowledged_by, muted_by=muted_by)
 
 
 def _updated_alert(known: AlertStatus | None, detected: AlertStatus, at: float) -> AlertStatus:

@@ -265,6 +265,8 @@ def _rows(
         text = _outcome(affected)
         if text == "failing":
             text = _how_it_fails(situation, affected, began if began_apart else None, with_origin=with_origin)
+            if affected.muted_by:
+                text = f"muted; {text}"
         elif affected.has_recovered and affected.until:
             text += f" at {situation.time(affected.until)}"
         yield ServiceRow(situation.names([affected.service]), text)

@@ -152,7 +152,8 @@ def _acknowledgements(situation: Situation) -> str:
     for affected in incident.affected:
         if affected.acknowledged_by and affected.state != "recovered":
             services_by_person.setdefault(affected.acknowledged_by, []).append(affected.service)
-    if incident.acknowledged_by and len(services_by_person) <= 1:
+    is_any_only_muted = any(each.muted_by and not each.acknowledged_by for each in incident.affected)
+    if incident.acknowledged_by and len(services_by_person) <= 1 and not is_any_only_muted:
         return f"Acknowledged by {incident.acknowledged_by}."
     return " ".join(
         f"{situation.names(names)}: acknowledged by {person}." for person, names in services_by_person.items()
@@ -207,7 +208,7 @@ def _duration_rows(situation: Situation) -> Iterator[ServiceRow]:
 def _note_facts(incident: Incident, at: float) -> Iterator[Fact]:
     """Yield the note that an operator gave with the action that causes this message."""
     for entry in incident.timeline:
-        if entry.at == at and entry.by and entry.note and entry.event in ("acknowledged", "closed"):
+        if entry.at == at and entry.by and entry.note and entry.event in ("acknowledged", "closed", "resolved"):
             yield Fact("Note", entry.note, is_quote=True)
 
 

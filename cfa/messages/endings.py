@@ -1,5 +1,6 @@
 """Say how an incident ended. Only an end that was measured is called a recovery (pure)."""
 
+from itertools import takewhile
 from typing import NamedTuple
 
 from cfa.incidents.fleet_reasons import LOCATION_RECOVERED, LOCATION_REMOVED
@@ -110,7 +111,9 @@ def _missing_after_errors(incident: Incident) -> float:
 
 
 def _closed_by(incident: Incident) -> str | None:
-    return next((entry.by for entry in incident.timeline[::-1] if entry.event == "closed"), None)
+    """Return who has resolved the latest episode by hand, or else the last of its alerts that ended that way."""
+    latest = takewhile(lambda entry: entry.at >= incident.opened_at, reversed(incident.timeline))
+    return next((entry.by for entry in latest if entry.by and entry.event in ("closed", "resolved")), None)
 
 
 def _describe_end_of_drafts(incident: Incident, topic: str) -> Ending:

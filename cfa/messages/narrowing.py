@@ -34,6 +34,7 @@ def narrowed(incident: Incident, services: Collection[str], at: float) -> Incide
         examples=tuple(example for example in incident.examples if example.check in checks),
         blast_radius=replace(incident.blast_radius, checks=checks, resources=tuple(sorted(names))),
         deployments=tuple(each for each in incident.deployments if each.service in names),
+        timeline=tuple(entry for entry in incident.timeline if entry.is_about(names)),
         services=names,
         checks=checks,
         affected=affected_services,

@@ -162,7 +162,6 @@ class ServiceBoard:
 
     def sort_worst_first(self, spent_budgets: Mapping[int, float]) -> None:
         """Sort by state, then by whether there is an open incident, then by the budget spent, and then by name."""
-
         healthy = -STATES.index("ok")
 
         def rank(number: int) -> tuple[int, bool, float, str]:

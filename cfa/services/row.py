@@ -51,7 +51,7 @@ def service_row(
         since=state.since,
         recovered_at=states.recovered_at(number),
         is_unprobed=states.is_unprobed(number),
-        incidents=[_incident(each, inventory) for each in facts.open_incidents],
+        incidents=[_incident(each, service.name, inventory) for each in facts.open_incidents],
         source=service.source(),
         objective=service.objective,
         window=account.window,
@@ -90,16 +90,17 @@ def _requests_by_source(counts: ServiceCounts, number: int) -> dict[str, WindowC
     return {source: requests for source, requests in own.items() if requests.good or requests.bad}
 
 
-def _incident(opened: OpenIncident, inventory: Inventory) -> ServiceIncident:
+def _incident(opened: OpenIncident, service: str, inventory: Inventory) -> ServiceIncident:
     incident = opened.incident
+    alert = incident.affected_service(service) or incident
     return ServiceIncident(
         id=incident.id,
         severity=incident.severity,
         category=incident.category,
         summary=incident.summary,
         first_failure_at=incident.first_failure_at,
-        acknowledged_by=incident.acknowledged_by,
-        muted_by=incident.muted_by,
+        acknowledged_by=alert.acknowledged_by,
+        muted_by=alert.muted_by,
         title=title_of(incident, inventory),
         recovered_at=opened.recovered_at,
         is_note=is_note(incident),

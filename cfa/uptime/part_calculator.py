@@ -242,8 +242,13 @@ class PartCalculator:
 
     def uptimes(self) -> Iterator[PartUptime]:
         """Yield the figures of all parts, which are computed a few at a time."""
+        for part, timeline in self.timelines():
+            yield self._uptime_by(timeline, part)
+
+    def timelines(self) -> Iterator[tuple[str, Timeline]]:
+        """Yield all parts with their timelines, which are computed a few at a time."""
         for batch in self._batches():
-            yield from map(self._uptime_by, timelines_of(list(batch.values())), batch, strict=True)
+            yield from zip(batch, timelines_of(list(batch.values())), strict=True)
 
     def _batches(self) -> Iterator[dict[str, UptimeEvidence]]:
         batch: dict[str, UptimeEvidence] = {}
@@ -267,16 +272,17 @@ class PartCalculator:
         return PartUptime(
             **{field.name: getattr(figures, field.name) for field in fields(Uptime) if field.name != "failed_requests"},
             service=settings.name,
-            label=self._label_of(counted),
+            label=self.label_of(part),
             part=part,
             objective=settings.objective,
             requests=good + bad,
             failed_requests=bad,
         )
 
-    def _label_of(self, counted: Collection[int]) -> str:
+    def label_of(self, part: str) -> str:
         """Return the label of a source that counts the part. Servers may count by route, and clients by tenant."""
         labels = self._settings.part_labels
+        counted = self._counts.sums_of(self._settings.name, part)
         own = [labels.get(TRAFFIC_SOURCES[source]) for source in sorted(counted)]
         return next(label for label in (*own, *labels.values()) if label)
 

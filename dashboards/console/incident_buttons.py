@@ -13,7 +13,8 @@ from fivenines_core.wire.scope import Scope
 def narrowed(incident: Incident, services: str) -> Incident | None:
     """Return the incident with only the named ``services``, or None if it has none of them.
 
-    ``services`` is a list such as ``blog,shop``, from a link or a team. The page's buttons then act only on those.
+    ``services`` is a list such as ``blog,shop``, from a link or a team. The page's buttons then act only on those,
+    and it is acknowledged or muted if they are.
     """
     # The list is searched instead of split, because a name may have commas.
     affected_services = [each for each in incident.affected if f",{each.service}," in f",{services},"]
@@ -21,12 +22,25 @@ def narrowed(incident: Incident, services: str) -> Incident | None:
         return None
     names = [each.service for each in affected_services]
     scope = Scope(incident.scope, service=",".join(names))
-    return replace(incident, affected=tuple(affected_services), services=tuple(names), scope=scope)
+    shown = replace(incident, affected=tuple(affected_services), services=tuple(names), scope=scope)
+    shown = replace(shown, parts=tuple(each for each in incident.parts if each.service in names))
+    unmuted = [each for each in shown.still_affected if not each.muted_by]
+    return replace(
+        shown,
+        acknowledged_by=unmuted[-1].acknowledged_by if unmuted and not unacknowledged(shown) else None,
+        muted_by=() if unmuted else tuple(sorted({name for each in affected_services for name in each.muted_by})),
+    )
 
 
 def unacknowledged(incident: Incident) -> list[str]:
-    """Return the failing services that nobody has acknowledged."""
-    return [each.service for each in incident.affected if each.state == "failing" and not each.acknowledged_by]
+    """Return the failing services that are neither acknowledged nor muted."""
+    failing = (each for each in incident.affected if each.state == "failing")
+    return [each.service for each in failing if not each.acknowledged_by and not each.muted_by]
+
+
+def silence_choices(incident: Incident) -> dict[str, str]:
+    """Return the services that its silence covers, each with the pattern that matches only that one."""
+    return {name: exact_services([name]) for name in _silenced_services(incident)}
 
 
 def silence_scope(incident: Incident) -> dict[str, str]:
@@ -70,25 +84,25 @@ def _silenced_place(incident: Incident) -> Scope:
     return Scope() if incident.scope.is_internal else incident.scope.only_names()
 
 
-def _still_affected(incident: Incident) -> list[AffectedService]:
-    """Return the services that have not recovered, or all of them if all have.
+def _to_silence(incident: Incident) -> list[AffectedService]:
+    """Return the services that are still affected, and not muted yet.
 
     An incident of a database lists no services. Those in a location's incident are left out, so that its
     silence covers the location instead of them.
     """
     if incident.scope.location:
         return []
-    return [each for each in incident.affected if each.state != "recovered"] or list(incident.affected)
+    return [each for each in incident.still_affected if not each.muted_by] or incident.still_affected
 
 
 def _silenced_services(incident: Incident) -> list[str]:
-    return sorted(each.service for each in _still_affected(incident))
+    return sorted(each.service for each in _to_silence(incident))
 
 
 def _silenced_parts(incident: Incident) -> list[str]:
     """Return the failing parts, such as ``api/acme``, if nothing else fails and the incident lists them all."""
     parts = []
-    for affected in _still_affected(incident):
+    for affected in _to_silence(incident):
         scopes = affected.failure_scopes
         are_all_listed = affected.traffic is None or affected.traffic.part_count <= len(scopes)
         if not are_all_listed or not all(scope.resource for scope in scopes):
@@ -99,7 +113,7 @@ def _silenced_parts(incident: Incident) -> list[str]:
 
 def _silenced_check(incident: Incident) -> str:
     """Return the check that fails, if nothing else does and its service has others that work."""
-    match _still_affected(incident):
+    match _to_silence(incident):
         case [affected] if affected.healthy_checks:
             checks = {scope.check for scope in affected.failure_scopes}
             return checks.pop() if len(checks) == 1 else ""

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from dashboards.console import overview, wording
-from dashboards.console.incident import card, duration_of, failure_ratio, is_acute
+from dashboards.console.incident import card, duration_of, failure_ratio, is_acute, mute_text
 from dashboards.console.incident_traffic import (
     SERVICES_MAX,
     WorstPart,
@@ -30,7 +30,8 @@ from fivenines_core.model.public_updates import numbered_updates
 from fivenines_core.model.reasons import phrase_of
 from fivenines_core.model.time_units import DAY_SECONDS
 from fivenines_core.wire.api_accounts import DEFAULT_WINDOW
-from fivenines_core.wire.api_incidents import Incident
+from fivenines_core.wire.api_incidents import Incident, IncidentOutage
+from fivenines_core.wire.api_monitoring import MuteSettings
 from fivenines_core.wire.api_services import Service
 from fivenines_core.wire.incident import MAX_FAULTS, UNCONFIRMED_ENDS, AffectedService, FailureExample, TimelineEntry
 
@@ -124,12 +125,14 @@ def build(
     services: Mapping[str, Service],
     others: Sequence[Incident],
     now: float,
+    *,
     narrowed: Incident | None = None,
+    mutes: Sequence[MuteSettings] = (),
 ) -> IncidentPage:
     """Build the page. ``services`` has the incident's services and their dependencies, ``others`` nearby incidents.
 
     A team's link names some of the incident's services. ``narrowed`` is then the incident with only those, and their
-    downtime heads the page.
+    downtime heads the page. ``mutes`` are the active silences and windows.
     """
     own = [services.get(name) or Service(name=name) for name in services_of(incident)[:SERVICES_MAX]]
     update_numbers = {update: number for number, update in numbered_updates(incident.timeline).items()}
@@ -151,9 +154,12 @@ def build(
         stops=tuple(recordable_stops(incident, now)),
         parts_heading=parts_heading(incident),
         parts=tuple(worst_parts(incident)),
-        services=(*(_own_service(incident, service, now) for service in own), *_dependencies(own, services)),
+        services=(*(_own_service(incident, service, now, mutes) for service in own), *_dependencies(own, services)),
         incidents=_related_incidents(incident, others, now),
-        timeline=tuple(_timeline_row(event, incident, update_numbers.get(event)) for event in shown_entries(incident)),
+        timeline=tuple(
+            _timeline_row(_with_mutes_in_words(event, mutes, incident.time_zone), incident, update_numbers.get(event))
+            for event in shown_entries(incident)
+        ),
     )
 
 
@@ -187,17 +193,18 @@ def graph_span(incident: Incident, now: float, *, has_fine_steps: bool = True) -
     ``has_fine_steps`` is false for a graph of real requests, whose steps are never shorter than five minutes.
     """
     ended_at = incident.ended_at or incident.closed_at
-    length = (ended_at or now) - incident.started_at
+    started_at = incident.first_started_at
+    length = (ended_at or now) - started_at
     if incident.is_about_standing_errors and length > DAY_SECONDS:
         # Its figures are those of a day, and it may be open for longer than any graph can be.
         whole_hour = int(ended_at or now) // 3_600 * 3_600
         return whole_hour - DAY_SECONDS, None if ended_at is None else int(ended_at)
     # The margin is a quarter of the length, but at least 100 seconds, rounded up to a power of two.
     margin = 2 ** math.ceil(math.log2(max(100.0, length / 4)))
-    if not has_fine_steps or now - incident.started_at + margin > RECENT_SECONDS:
+    if not has_fine_steps or now - started_at + margin > RECENT_SECONDS:
         # With steps of five minutes, this leaves six of them on each side.
         margin = max(margin, 1_800)
-    return int(incident.started_at - margin), None if ended_at is None else int(ended_at + margin)
+    return int(started_at - margin), None if ended_at is None else int(ended_at + margin)
 
 
 def _duration_fact(incident: Incident, now: float) -> Fact:
@@ -261,46 +268,45 @@ def _part_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fac
     if worst is None or worst.downtime_seconds <= (incident.downtime or 0.0) + 1:
         return []
     service = services.get(worst.service) or Service(name=worst.service)
-    of_service = next(each.downtime_seconds or 0.0 for each in incident.affected if each.service == worst.service)
+    of_service = incident.downtime_by_service[worst.service]
     of_part = service.downtime_allowed_seconds and allowed_seconds(service.objective, BUDGET_SECONDS)
     return [
         # The budget of a tenant or route always covers 30 days.
-        _cost_fact(f"{worst.label} {worst.part}", worst.downtime_seconds, service, of_part, DEFAULT_WINDOW),
-        _cost_fact(f"all of {service.label}", of_service, service, service.downtime_allowed_seconds, service.window),
+        _cost_fact(f"{worst.label} {worst.part}", worst.downtime_seconds, of_part, DEFAULT_WINDOW),
+        _cost_fact(f"all of {service.label}", of_service, service.downtime_allowed_seconds, service.window),
     ]
 
 
-def _cost_fact(whose: str, seconds: float, service: Service, allowed: float | None, window: str) -> Fact:
-    details = []
-    if allowed:
-        details.append(f"{budget_percent(seconds / allowed)} of its {wording.duration(allowed)} {in_window(window)}")
-    if caveat := _caveat(service):
-        details.append(caveat)
-    return Fact(f"Downtime of {whose}", wording.duration(seconds) if seconds >= 1 else "under 1 s", ", ".join(details))
+def _cost_fact(whose: str, seconds: float, allowed: float | None, window: str) -> Fact:
+    detail = (
+        f"{budget_percent(seconds / allowed)} of its {wording.duration(allowed)} {in_window(window)}" if allowed else ""
+    )
+    return Fact(f"Downtime of {whose}", wording.duration(seconds) if seconds >= 1 else "under 1 s", detail)
 
 
-def _caveat(service: Service) -> str:
-    """Say what the service's uptime leaves out, but an incident's downtime does not. It is usually empty."""
-    kinds = []
-    if service.planned_downtime_seconds:
-        kinds.append("planned work")
-    if service.excluded_downtime_seconds:
-        kinds.append("excluded downtime")
-    return f"before any {' or '.join(kinds)} is taken out" if kinds else ""
+def excused_text(outages: Sequence[IncidentOutage]) -> str:
+    """Say how much of some outages is no downtime. It is usually empty."""
+    excused = {
+        "planned": sum(outage.planned_downtime_seconds for outage in outages),
+        "excluded": sum(outage.excluded_downtime_seconds for outage in outages),
+    }
+    return " and ".join(f"{wording.duration(seconds)} {kind}" for kind, seconds in excused.items() if seconds)
 
 
 def _downtime_facts(incident: Incident, services: Mapping[str, Service]) -> list[Fact]:
     """Return the downtime of the service that was down longest, and its share of the budget, if any was down."""
+    by_service = incident.downtime_by_service
     if not (seconds := incident.downtime):
-        return []
-    name = next(each.service for each in incident.affected if each.downtime_seconds == seconds)
+        excused = excused_text([each for each in incident.outages if each.service in by_service])
+        return [Fact("Downtime", "None", excused)] if excused else []
+    name = max(by_service, key=by_service.__getitem__)
     service = services.get(name) or Service(name=name)
     whose = f"of {service.label}{', the longest' if len(incident.affected) > 1 else ''}"
-    whose += ", since it reopened" if incident.earlier else ""
-    caveat = f", {_caveat(service)}" if _caveat(service) else ""
-    facts = [Fact("Downtime", wording.duration(seconds), whose + caveat)]
+    if excused := excused_text([each for each in incident.outages if each.service == name]):
+        whose += f", besides {excused}"
+    facts = [Fact("Downtime", wording.duration(seconds), whose)]
     if allowed := service.downtime_allowed_seconds:
-        whole = f"of {wording.duration(allowed)} {in_window(service.window)}{caveat}"
+        whole = f"of {wording.duration(allowed)} {in_window(service.window)}"
         facts.append(Fact("Error budget used", budget_percent(seconds / allowed), whole))
     return facts
 
@@ -384,7 +390,7 @@ def result_of(example: FailureExample) -> str:
     return f"{phrase} (HTTP {example.status})" if example.status and str(example.status) not in phrase else phrase
 
 
-def _own_service(incident: Incident, service: Service, now: float) -> Related:
+def _own_service(incident: Incident, service: Service, now: float, mutes: Sequence[MuteSettings]) -> Related:
     """Describe a service in the incident. If there are several, each has its own duration and downtime."""
     affected = next((affected for affected in incident.affected if affected.service == service.name), None)
     is_about_location = bool(incident.scope.location)
@@ -392,15 +398,20 @@ def _own_service(incident: Incident, service: Service, now: float) -> Related:
         display = overview.state(service)
         return Related(service.name, service.label, display.mood, f"in this incident · now {display.word.lower()}")
     is_over = affected.state == "recovered" or (affected.recovered_at and service.state == "ok")
-    if affected.end_reason in UNCONFIRMED_ENDS:
+    if affected.state == "recovered" and not affected.has_recovered:
         mood = "unknown"
     elif is_over:
         mood = "healthy"
+    elif affected.muted_by:
+        mood = "planned"
     elif affected.state == "failing" and incident.severity == "page":
         mood = "failing"
     else:
         mood = "warn"
-    return Related(service.name, service.label, mood, " · ".join(_affected_details(incident, affected, now)))
+    details = _affected_details(incident, affected, now)
+    if affected.muted_by and affected.state != "recovered":
+        details.append(mute_text(affected.muted_by, mutes, now, incident.time_zone))
+    return Related(service.name, service.label, mood, " · ".join(details))
 
 
 def _affected_details(incident: Incident, affected: AffectedService, now: float) -> list[str]:
@@ -411,7 +422,7 @@ def _affected_details(incident: Incident, affected: AffectedService, now: float)
         details.append(wording.recovered(affected.recovered_at, now))
     elif affected.since is not None:
         length = wording.duration((affected.until or incident.ended_at or now) - affected.since)
-        if affected.end_reason in UNCONFIRMED_ENDS:
+        if affected.state == "recovered" and not affected.has_recovered:
             details.append(f"closed after {length}: {reason_text(affected.end_reason)}")
         else:
             details.append(f"back after {length}" if affected.state == "recovered" else f"for {length}")
@@ -455,6 +466,12 @@ def _incident_link(key: str, other: Incident | None, relation: str, now: float) 
     return Related(key, summary.title, summary.mood, f"{relation} · {summary.severity}, {summary.state}")
 
 
+def _with_mutes_in_words(event: TimelineEntry, mutes: Sequence[MuteSettings], zone: str) -> TimelineEntry:
+    """Replace the ids in the note of a ``muted`` entry, for as long as those mutes are active."""
+    ids = [mute.id for mute in mutes if event.event == "muted" and mute.id in (event.note or "").split(", ")]
+    return replace(event, note=mute_text(ids, mutes, event.at, zone)) if ids else event
+
+
 def _timeline_row(event: TimelineEntry, incident: Incident, update: int | None) -> TimelineRow:
     """Format one event. The detector's reason for opening or paging is left to the evidence."""
     severity = event.severity if event.event in ("opened", "reopened") else ""
@@ -464,6 +481,6 @@ def _timeline_row(event: TimelineEntry, incident: Incident, update: int | None) 
         label = "Resolved"
     audience = audience_text(event)
     detail = ", ".join(part for part in (severity, reason, audience, event.by and f"by {event.by}") if part)
-    offset = event.at - incident.started_at
+    offset = event.at - incident.first_started_at
     offset_text = f"+{wording.duration(offset)}" if offset >= 0 else ""
     return TimelineRow(event.at, offset_text, label, detail, event.note or "", update)

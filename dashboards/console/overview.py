@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from dashboards.console import incident, jobs, overload, wording
+from dashboards.console.incident_buttons import narrowed
 from fivenines_core.model.account_wording import burn_text, outlook_text
 from fivenines_core.model.budget_window import window_adjective
 from fivenines_core.model.formatting import budget_left, downtime_left, plural, roughly
@@ -76,8 +77,9 @@ def headline(
         return Headline("unknown", title, f"The figures below are old: {reason}.")
     # Standing errors, a steady share of failures that is no outage, last for days and make no headline.
     if acute := [each for each in response.incidents if not each.is_about_standing_errors]:
-        worst = min(acute, key=_urgency)
-        card = incident.card(worst, response.at, zone)
+        own = ",".join(response.team_services)
+        worst = min((narrowed(each, own) or each for each in acute), key=_urgency)
+        card = incident.card(worst, response.at, zone, response.monitoring.mutes)
         return Headline(card.mood, card.title, card.brief, worst)
     no_incident = "Only standing errors have a ticket." if response.incidents else "No incident is open."
     total = plural(sum(response.counts.values()), "service")

@@ -17,7 +17,7 @@ from dashboards.console.incident_buttons import narrowed
 from dashboards.console.incident_charts import charts
 from dashboards.console.incident_leads import leads_by_service
 from dashboards.console.incident_traffic import SERVICES_MAX, worst_parts
-from dashboards.console.rendering import Renderer, View, segment
+from dashboards.console.rendering import Renderer, View, error_view, segment
 from fivenines_core.wire.api_exclusions import IncidentExclusions
 from fivenines_core.wire.api_history import Series
 from fivenines_core.wire.api_incidents import Incident, Incidents, Notifications
@@ -58,6 +58,7 @@ class OperatorPages:
     """The page handlers. The last home page data is kept, to show as outdated if the alarm engine is unreachable."""
 
     def __init__(self, engine: AlarmEngineClient, histories: HistoryCache, renderer: Renderer) -> None:
+        self._engine = engine
         self._read, self._read_optional = engine.read, engine.read_optional
         self._histories = histories
         self._renderer = renderer
@@ -79,6 +80,7 @@ class OperatorPages:
         }
         for path, viewer in view_functions.items():
             router.add_get(path, self._renderer.handler(viewer))
+        router.add_get("/incidents/{id:[^/]+}/parts.csv", self._parts_of_incident, allow_head=False)
 
     async def _services(self, request: web.Request) -> View:
         """Show the list of services. Its first screen, without a filter or an offset, is the home page."""
@@ -222,16 +224,18 @@ class OperatorPages:
         start, end = incident_page.graph_span(incident, now)
         part_names = [part.name for part in worst_parts(incident)]
         services = await self._with_dependencies(incident_page.services_of(incident))
-        requests, simultaneous, series, part_series, excluded = await asyncio.gather(
+        requests, simultaneous, series, part_series, excluded, overview_now = await asyncio.gather(
             self._requests_around(incident, [services[name] for name in graphed_names if name in services], now),
             self._simultaneous(incident),
             self._histories.get(graphed_names, HistoryQuery(start=start, end=end)),
             self._histories.get(part_names, HistoryQuery(start=start, end=end)),
             self._read_optional(f"/v1/incidents/{segment(incident.id)}/exclusions", IncidentExclusions),
+            self._read_optional("/v1/services?limit=0", Services),
         )
         series |= part_series
         incident = incident_page.with_recovery(incident, services)
         graphed_services = [services.get(name) or Service(name=name) for name in graphed_names]
+        mutes = overview_now.monitoring.mutes if overview_now else []
         team_incident = narrowed(incident, team_services)  # None without a team's link
         values = {
             "incident": incident,
@@ -239,13 +243,22 @@ class OperatorPages:
             "services": services,
             "series": series,
             "charts": charts(incident, graphed_services, series, requests),
-            "page": incident_page.build(incident, services, simultaneous, now, narrowed=team_incident),
+            "page": incident_page.build(incident, services, simultaneous, now, narrowed=team_incident, mutes=mutes),
             "evidence": evidence.build(incident),
             "all_leads": list(leads_by_service(team_incident or incident, now))[:SERVICES_MAX],
             "own": team_incident,
+            "mutes": mutes,
             "exclusions": excluded.exclusions if excluded else (),
         }
         return View("incident.html", values)
+
+    async def _parts_of_incident(self, request: web.Request) -> web.Response:
+        path = f"/v1/incidents/{segment(request.match_info['id'])}/parts.csv"
+        response = await self._engine.get(path, LONG_TIMEOUT_SECONDS)
+        if response.status != 200:
+            return self._renderer.respond(error_view(Unavailable(response.failure_reason()), request), request)
+        headers = {"Content-Disposition": "attachment"}
+        return web.Response(body=response.body, content_type="text/csv", charset="utf-8", headers=headers)
 
     async def _requests_around(
         self, incident: Incident, services: Sequence[Service], now: float

@@ -43,6 +43,7 @@ from dashboards.console import (
 )
 from dashboards.console.engine_client import AlarmEngineClient, NotFound, Standby, Unavailable
 from dashboards.console.extension import Extension
+from dashboards.console.incident_page import excused_text
 from dashboards.console.local_times import field_text
 from fivenines_core.io.process_metrics import VERSION
 from fivenines_core.io.responses import accepts_gzip
@@ -124,7 +125,7 @@ class Renderer:
         )
         templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
         templates.globals |= {"details": service_detail, "matrices": matrix, "jobs": jobs, "locations": locations}
-        templates.globals |= {"accounts": account_wording, "roughly": roughly}
+        templates.globals |= {"excused_text": excused_text, "accounts": account_wording, "roughly": roughly}
         templates.globals |= {"uptime_words": uptime_wording, "budget_graph": budget_graph, "plural": plural}
         templates.globals |= {"sources": sources, "part_words": part_wording, "ages": ages, "overload": overload}
         templates.globals |= {"customers": customers, "customer_words": customer_wording}

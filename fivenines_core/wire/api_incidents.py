@@ -4,9 +4,36 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from fivenines_core.wire.incident import FailureExample, IncidentRecord, Severity, Side
+from fivenines_core.wire.incident import AffectedService, FailureExample, IncidentRecord, Severity, Side
 from fivenines_core.wire.incident_id import Suppressors, parse_muted_by
 from fivenines_core.wire.scope import StoredScope
+
+
+class IncidentOutage(msgspec.Struct, frozen=True, kw_only=True):
+    """One of the uptime's outages that belong to an incident. It has ``parts`` if it spared the others."""
+
+    service: str
+    began_at: float
+    ended_at: float
+    summary: str = ""
+    parts: tuple[str, ...] = ()
+    is_ongoing: bool = False
+    downtime_seconds: float = 0.0
+    planned_downtime_seconds: float = 0.0
+    excluded_downtime_seconds: float = 0.0
+
+
+class HitPart(msgspec.Struct, frozen=True, kw_only=True):
+    """The cost of an incident to one tenant or route. ``excused_seconds`` are planned or excluded, and no downtime."""
+
+    service: str
+    label: str
+    part: str
+    began_at: float
+    ended_at: float
+    failed_requests: int = 0
+    downtime_seconds: float = 0.0
+    excused_seconds: float = 0.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,6 +49,8 @@ class Incident(IncidentRecord):
     * ``notifies``: false if all its services have ``notify: none``; not in a webhook's body.
     * ``message``: the text that a destination would be sent now; only in responses with a single incident.
     * ``recovered_at``: set while everything works again but it stays open; only in searches and the service list.
+    * ``outages``: its downtime in all episodes, the oldest first; only in ``GET /v1/incidents/ID``, for 93 days.
+    * ``parts``: with ``outages``, the worst 100 of the ``parts_hit`` tenants or routes that they hit.
     """
 
     title: str = ""
@@ -34,6 +63,9 @@ class Incident(IncidentRecord):
     notifies: bool = True
     message: str = ""
     recovered_at: float | None = None
+    outages: tuple[IncidentOutage, ...] = ()
+    parts: tuple[HitPart, ...] = ()
+    parts_hit: int = 0
 
     # The engine must set these, but a reader shows an incident of which it understands only the id.
     severity: Severity = "watch"
@@ -51,6 +83,23 @@ class Incident(IncidentRecord):
         return self.first_failure_at or self.opened_at
 
     @property
+    def first_started_at(self) -> float:
+        """The start of its first episode."""
+        return self.earlier[0].first_failure_at if self.earlier else self.started_at
+
+    @property
+    def is_excluded(self) -> bool:
+        """True if the latest action on its downtime has excluded some."""
+        events = [entry.event for entry in self.timeline if entry.event in ("excluded", "included")]
+        return events[-1:] == ["excluded"]
+
+    @property
+    def latest_note(self) -> str:
+        """What an operator last wrote about it, apart from the reasons for exclusions."""
+        own = (entry for entry in reversed(self.timeline) if entry.by and entry.event not in ("excluded", "included"))
+        return next((entry.note for entry in own if entry.note), "")
+
+    @property
     def works_since(self) -> float | None:
         """Since when all services have worked again while the incident stays open, or None."""
         if self.recovered_at:
@@ -61,6 +110,11 @@ class Incident(IncidentRecord):
         return max(times) if self.state == "open" and do_all_work_again else None
 
     @property
+    def still_affected(self) -> list[AffectedService]:
+        """The services that have not recovered, or all of them if all have."""
+        return [each for each in self.affected if each.state != "recovered"] or list(self.affected)
+
+    @property
     def suppressors(self) -> Suppressors:
         """The mutes, and the other incidents, that hold back its notifications."""
         return parse_muted_by(self.muted_by)
@@ -68,7 +122,16 @@ class Incident(IncidentRecord):
     @property
     def downtime(self) -> float | None:
         """The longest downtime among its services, if it has one."""
-        return max((each.downtime_seconds or 0.0 for each in self.affected), default=None) or None
+        return max(self.downtime_by_service.values(), default=None) or None
+
+    @property
+    def downtime_by_service(self) -> dict[str, float]:
+        """The downtime of each of its services in all episodes."""
+        seconds = {each.service: each.downtime_seconds or 0.0 for each in self.affected}
+        if not self.outages:  # with them, the earlier episodes are included already
+            for earlier in (each for episode in self.earlier for each in episode.affected if each.service in seconds):
+                seconds[earlier.service] += earlier.downtime_seconds or 0.0
+        return seconds
 
     @property
     def failed_requests(self) -> list[FailureExample]:

@@ -1,5 +1,6 @@
 """The fields of an incident, as the alarm engine stores them and as its API and webhooks send them (pure)."""
 
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Literal, Self
 
@@ -19,7 +20,7 @@ Span = tuple[Timestamp, Timestamp]
 Side = Literal["client", "server", "both"]
 EventName = Literal[
     "opened", "reopened", "updated", "paged", "closed", "folded", "acknowledged", "noted", "muted", "unmuted",
-    "published", "retracted", "excluded", "included",
+    "published", "retracted", "excluded", "included", "resolved",
 ]  # fmt: skip
 Category = Literal["availability", "latency", "durability", "monitoring", "fire_drill"]
 Finding = Literal[
@@ -40,6 +41,9 @@ Finding = Literal[
 
 ``unknown`` means that the servers have not reported yet.
 """
+
+NOT_BY_ENGINEERS: tuple[EventName, ...] = ("published", "retracted", "excluded", "included")
+"""The events whose note is for customers or for the figures, and so says nothing of the work on an incident."""
 
 LEARNED_LATE = "learned_late"
 """The reason for closing an outage that was over before its results arrived."""
@@ -157,8 +161,8 @@ class RecoveryEvidence:
 class TimelineEntry:
     """One change to an incident; ``by`` and ``note`` are set if a person made it.
 
-    Only the note of a ``published`` entry is meant for customers. ``services`` are those that an acknowledgement
-    covered, if it left out others that fired.
+    Only the note of a ``published`` entry is meant for customers. ``services`` are those that an action, a mute or
+    a page covered, if it left out others. An entry is ``resolved`` if an operator has closed only some alerts.
 
     A ``published`` entry has the ``services`` and parts that it was addressed to, and the status ``pages`` that showed
     any of them at that time. ``pages`` is None in all other entries.
@@ -178,6 +182,11 @@ class TimelineEntry:
     pages: tuple[str, ...] | None = None
     retracts: int | None = None
     id: int | None = None
+
+    def is_about(self, services: Collection[str]) -> bool:
+        """Return whether it concerns any of these services. Public updates and exclusions have addressees instead."""
+        is_limited = self.services and self.event not in ("published", "excluded", "included", "closed")
+        return not is_limited or any(name in services for name in self.services)
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,7 +210,7 @@ class AffectedService:
     * ``recovered_at``: set while it works again, but its ``state`` stays ``failing`` in case the failure returns.
     * ``returns``: set if this failure came back under the flapping rule.
     * ``end_reason``: set once the failure has ended.
-    * ``acknowledged_by``: added by triage.
+    * ``acknowledged_by``, ``muted_by``: the state of its alert, which triage adds.
 
     Its times and their cost:
 
@@ -263,6 +272,7 @@ class AffectedService:
     traffic: FailingTraffic | None = None
     failing: tuple[StoredScope, ...] = ()
     acknowledged_by: str | None = None
+    muted_by: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "scope", Scope(self.scope))

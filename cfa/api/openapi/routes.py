@@ -185,6 +185,7 @@ ROUTES = (
         errors=(404, 502),
     ),
     ApiRoute("GET /v1/outages/{id}", "Show the downtime in an outage's time", Outages, errors=(502,)),
+    ApiRoute("GET /v1/incidents/{id}/parts.csv", "Download the tenants or routes that an incident hit", "*/*"),
     ApiRoute("GET /v1/incidents/{id}/exclusions", "List an incident's exclusions", IncidentExclusions),
     ApiRoute(
         "GET /v1/incidents/{id}/exclusions/preview",

@@ -177,7 +177,7 @@ def planned_spans(
         if window.mute.applies_to(incident.severity, incident.operations, whole_service):
             planned.append((window, window.end))
         elif window.mute.applies_to(incident.severity, incident.operations, failing) or _has_muted(window, incident):
-            planned.append((window, _contained_until(window, incident)))
+            planned.append((window, _contained_until(window, incident, service)))
     if not planned:
         return []
     latest, _ = planned[-1]
@@ -300,9 +300,10 @@ def _has_muted(window: MaintenanceWindow, incident: Incident) -> bool:
     )
 
 
-def _contained_until(window: MaintenanceWindow, incident: Incident) -> float:
+def _contained_until(window: MaintenanceWindow, incident: Incident, service: str) -> float:
     """Return the time at which a failure spread beyond a window for a part of the service, or else the window's end."""
-    escapes = (entry.at for entry in incident.timeline if entry.event in ("paged", "unmuted"))
+    own = (entry for entry in incident.timeline if entry.is_about([service]))
+    escapes = (entry.at for entry in own if entry.event in ("paged", "unmuted"))
     return min(filter(window.contains, escapes), default=window.end)
 
 

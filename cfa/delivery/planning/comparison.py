@@ -223,7 +223,7 @@ def _under_shared_page(facts: AlertFacts, announced: Reported | None, now: float
     is_known = facts.was_just_named or announced is not None
     # A service that paged before a mute, and pages again because the mute has ended (``released_at``), is known. But a
     # pager lists it only under the page from before the mute. It takes an update to list it under the shared page too.
-    has_only_old_page = announced is not None and facts.alert.released_at is not None
+    has_only_old_page = facts.takes_acknowledgements and announced is not None and facts.alert.released_at is not None
     if is_known and not facts.needs_own_entry and not has_only_old_page:
         return Step(told)
     return Step(told, "update", JOINED)

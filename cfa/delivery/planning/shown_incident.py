@@ -16,7 +16,7 @@ from cfa.incidents.alert_status import WHOLE_INCIDENT, AlertStatus, last_acknowl
 from cfa.incidents.incident import CENTRE_CUT_OFF, Incident
 from cfa.incidents.lifecycle import close_incident, with_leads_of
 from cfa.incidents.needed_tables import services_of
-from cfa.incidents.notification import NotificationKind
+from cfa.incidents.notification import REMINDER, NotificationKind
 from cfa.messages.narrowing import narrowed
 
 
@@ -59,6 +59,7 @@ def _still_failing(context: PlanningContext, related: tuple[str, ...]) -> tuple[
 
 def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps, kind: NotificationKind) -> Incident:
     shown = set()
+    is_reminder = any(step.reason == REMINDER for step in steps.values())
     for service, alert in context.tracked.alerts.items():
         # Two kinds of service are shown even without news, because they help to understand the failure: the incident's
         # cause, and the destination's own services that are down but not yet for long enough to page.
@@ -78,6 +79,8 @@ def _shown_while_open(context: PlanningContext, incident: Incident, steps: Steps
         elif kind == "trigger" and not context.is_for_alertmanager:
             # Besides its news, a page names only what fails now. Alertmanager is sent every open alert each time.
             is_shown = step.stays_open and alert.is_firing_unmuted and context.is_failing(incident, service)
+        elif is_reminder and alert.muted_by and not context.is_for_alertmanager:
+            is_shown = False
         else:
             has_ended_earlier = step.told is not None and alert.phase == "ended"
             is_shown = step.stays_open or has_ended_earlier

@@ -6,7 +6,7 @@ fails at its own time. :func:`_outages` lists a service's outages, and :func:`_b
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from math import inf
 from typing import Self
 
@@ -18,7 +18,7 @@ from cfa.messages.titles import describe, title_of
 from cfa.services.catalogue import ServiceCatalogue
 from fivenines_core.model.faults import healthy_seconds, page_time
 from fivenines_core.model.inventory import Inventory
-from fivenines_core.wire.incident import AffectedService, Episode, Fault, TimelineEntry
+from fivenines_core.wire.incident import NOT_BY_ENGINEERS, AffectedService, Episode, Fault, TimelineEntry
 from fivenines_core.wire.part import ServiceOrPart
 
 
@@ -142,6 +142,8 @@ class ReportedIncident:
     """What operators published on the status page, and have not retracted."""
     own_notes: tuple[str, ...] = ()
     """The ``notes`` that were not written for the status page."""
+    services_of_notes: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """For each note that was written for only some of its services, those services."""
     published: tuple[TimelineEntry, ...] = ()
     """The timeline entries behind ``updates``, which also say whose customers may read each."""
 
@@ -170,7 +172,8 @@ class ReportedIncident:
         services = (catalogue or ServiceCatalogue(inventory.services)).services_of(incident)
         if services and not any(map(notified, services)):  # its page went to no destination
             page_times = []
-        notes = [(entry.event, f"{entry.note} ({entry.by})") for entry in incident.timeline if entry.by and entry.note]
+        notes = [(entry, f"{entry.note} ({entry.by})") for entry in incident.timeline if entry.by and entry.note]
+        own_notes = [(entry, text) for entry, text in notes if entry.event not in NOT_BY_ENGINEERS]
         failing = incident.outages()
         healthy = sum(healthy_seconds(episode.faults) for episode in episodes)
         # These are no outages. Their cost is among the scattered failures.
@@ -203,9 +206,8 @@ class ReportedIncident:
             earlier_titles=tuple(_earlier_title(incident, each, inventory) for each in incident.earlier if titled),
             blip=incident.is_blip,
             is_job=incident.job is not None,
-            own_notes=tuple(
-                text for event, text in notes if event not in ("published", "retracted", "excluded", "included")
-            ),
+            own_notes=tuple(text for _, text in own_notes),
+            services_of_notes={text: entry.services for entry, text in own_notes if entry.services},
             updates=tuple(entry.note for entry in incident.public_updates if entry.note),
             published=tuple(incident.public_updates),
             outages=tuple(
@@ -228,6 +230,10 @@ class ReportedIncident:
         if outage.episode < len(self.earlier_titles):
             return self.earlier_titles[outage.episode]
         return self.title or self.summary
+
+    def notes_for(self, service: str) -> tuple[str, ...]:
+        """Return the ``own_notes`` about one service."""
+        return tuple(note for note in self.own_notes if service in self.services_of_notes.get(note, [service]))
 
     def updates_for(self, name: ServiceOrPart) -> tuple[str, ...]:
         """Return the updates that the customers of a service or part may read."""
@@ -381,7 +387,7 @@ def _by_fault(
     timeline = [
         entry
         for entry in incident.timeline
-        if entry.at <= (episode.closed_at or inf) and (not entry.services or outage.service in entry.services)
+        if entry.at <= (episode.closed_at or inf) and entry.is_about([outage.service])
     ]
     for fault in inside:
         ended_at = fault.until or outage.ended_at
@@ -433,7 +439,7 @@ def _page_times(
     """
     first: dict[str, float] = {}  # the time at which each kind of event first occurred in the episode
     for entry in incident.timeline:
-        if service and entry.services and service not in entry.services:
+        if service and not entry.is_about([service]):
             continue
         is_in_episode = episode.opened_at <= entry.at <= (episode.closed_at or inf)
         is_acknowledged_before_page = entry.event == "acknowledged" and "paged" not in first

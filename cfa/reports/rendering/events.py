@@ -13,6 +13,7 @@ from fivenines_core.model import uptime_wording
 from fivenines_core.model.deployment_wording import relative_time
 from fivenines_core.model.formatting import join_names, list_first, plural
 from fivenines_core.model.plain_text import one_line
+from fivenines_core.model.resources import owner_of
 from fivenines_core.model.spans import length, union
 from fivenines_core.wire.part import parse_name
 
@@ -245,4 +246,4 @@ class _EventWriter:
 
     def _notes(self, row: ReportedDowntime) -> tuple[str, ...]:
         incident = self._incidents.get(row.incident or "")
-        return (incident.own_notes if incident else ()) or public_notes(row)
+        return (incident.notes_for(owner_of(row.service)) if incident else ()) or public_notes(row)

@@ -1,4 +1,5 @@
 // The operator's buttons. Without a sign-in they ask for the token, which stays in this browser and travels in a header, never in a cookie or an address.
+import { actionBody, offerServices } from "./choosing.js";
 import { exclusionBody, prepareExclusion, previewExclusion, previewUndo } from "./excluding.js";
 import { refresh } from "./live.js";
 import { noticeBody, prepareUpdate, showWindowReaders, updateBody } from "./publishing.js";
@@ -125,6 +126,7 @@ document.addEventListener("click", ({ target }) => {
     if (data.dialog === "undo-record") previewRecordUndo(data.record, JSON.parse(data.body).services);
     if (data.quote) element(data.dialog).querySelector(".quote").textContent = data.quote;
     if (data.dialog === "send") showWarnings(data.warning);
+    offerServices(element(data.dialog), data);
     open(element(data.dialog), data.about, "");
   } else if (data.post) act(() => post(data.post, { services: data.services && JSON.parse(data.services) }), data.done);
 });
@@ -141,7 +143,7 @@ document.addEventListener("submit", (event) => {
   else if (form.closest("#record")) previewRecord(chosen);
   else if (isRecording(chosen.dialog)) act(() => post(chosen.post, recordBody(chosen)), chosen.done, form);
   else if (chosen.body) act(() => post(chosen.post, JSON.parse(chosen.body)), chosen.done, form);
-  else act(() => post(chosen.post, { ...fields(form), scope: chosen.scope && JSON.parse(chosen.scope), severity: chosen.severity }), chosen.done, form);
+  else act(() => post(chosen.post, { ...fields(form), ...actionBody(form, chosen) }), chosen.done, form);
 });
 
 element("sign-out").addEventListener("click", async () => {

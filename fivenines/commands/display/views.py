@@ -27,6 +27,7 @@ from fivenines_core.model.formatting import (
     duration,
     local_time,
     objective_percent,
+    plural,
     shown_percent,
 )
 from fivenines_core.model.part_scopes import typed_scope
@@ -42,6 +43,7 @@ from fivenines_core.wire.incident import UNCONFIRMED_ENDS, TimelineEntry
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")
 """Display order of the operations; only those that are probed are shown."""
 LOCATION_COLUMNS_MAX = 5
+LISTED_PARTS = 10
 
 _VERDICTS = {
     "ok": ("●", "green"),
@@ -339,6 +341,19 @@ def _extra_rows(incident: Incident) -> list[tuple[str, str]]:
         "Includes": ", ".join(incident.children),
         "Reopened": incident.earlier and f"{len(incident.earlier)}×",
     }
+    if not incident.muted_by:
+        rows["Muted"] = ", ".join(each.service for each in incident.still_affected if each.muted_by)
+    if len(incident.outages) > 1:
+        for number, outage in enumerate(incident.outages, 1):
+            began = format_timestamp(outage.began_at, incident.time_zone)
+            rows[f"Outage {number}"] = (
+                f"{began}, {outage.service}: {outage.summary}; {wording.downtime(outage.downtime_seconds)}"
+            )
+    for part in incident.parts[:LISTED_PARTS]:
+        cost = f"{plural(part.failed_requests, 'failed request')}, {wording.downtime(part.downtime_seconds)}"
+        rows[f"Hit {part.service}/{part.part}"] = cost
+    if incident.parts_hit > LISTED_PARTS:
+        rows["Also hit"] = f"{incident.parts_hit - LISTED_PARTS:,} more; the incident's page has all of them as CSV"
     for number, fault in enumerate(incident.faults, 1):
         rows[f"Fault {number}"] = f"{format_timestamp(fault.since, incident.time_zone)}, {fault_text(fault, incident)}"
     for number, update in numbered_updates(incident.timeline).items():

@@ -23,16 +23,13 @@ CONFIRMATIONS = {
 }
 
 
-def failing_services(incident: Incident, team: str, instance: Instance) -> list[str]:
-    """Return the team's failing services. Exit if there is none, because naming none would acknowledge all."""
+def services_of_team(incident: Incident, team: str, instance: Instance) -> list[str]:
+    """Return the team's services in an incident. Exit if there is none, because naming none would act on all."""
     if team not in instance.services_by_team:
         fail(f"No team {team!r}. Configured: {', '.join(instance.services_by_team) or 'none'}.")
-    if incident.affected:
-        failing = [each.service for each in incident.affected if each.state == "failing"]
-    else:
-        failing = [incident.scope.service]
-    if not (own := [name for name in instance.services_by_team[team] if name in failing]):
-        fail(f"No service of {team} is failing in {incident.id}. To acknowledge all of it, leave out --team.")
+    names = [each.service for each in incident.affected] or [incident.scope.service]
+    if not (own := [name for name in instance.services_by_team[team] if name in names]):
+        fail(f"No service of {team} is in {incident.id}. To act on all of it, leave out --team.")
     return own
 
 

@@ -8,9 +8,9 @@ from fivenines.commands.on_call.excluding import exclude_incident, members_in_in
 from fivenines.commands.on_call.explaining import explain_outage, withdraw_explanation
 from fivenines.commands.on_call.incident_actions import (
     act_on_incident,
-    failing_services,
     publish_update,
     retract_update,
+    services_of_team,
 )
 from fivenines.commands.on_call.incident_listing import list_incidents, show_incident
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
@@ -36,7 +36,7 @@ ServiceOption = Annotated[
     list[str] | None,
     names_option(
         "--service",
-        "Only incidents of this service, or of a part such as api/acme. With ack: only these, as in blog,shop.",
+        "Only incidents of this service, or of a part such as api/acme. With ack, note or resolve: only these.",
     ),
 ]
 StateOption = Annotated[
@@ -70,7 +70,7 @@ def incidents(
     state: StateOption = "all",
     search: SearchOption = "",
     service: ServiceOption = None,
-    team: Annotated[str, typer.Option("--team", help="With ack: only this team's services.")] = "",
+    team: Annotated[str, typer.Option("--team", help="With ack, note or resolve: only its services.")] = "",
     severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
     blips: Annotated[bool, typer.Option("--blips", help="List the outages that were too short to page.")] = False,
     limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Show at most this many.")] = 1000,
@@ -105,6 +105,8 @@ def incidents(
     Example: fivenines incidents publish i-20261124-090000-service-shop "We found the cause and are deploying a fix."
 
     Example: fivenines incidents publish i-20261124-090000-service-api "We are restoring your data." --to api/acme
+
+    Example: fivenines incidents resolve i-20261124-090000-region-local --team data --comment "being rebuilt"
 
     Example: fivenines incidents retract i-20261124-090000-service-shop --update 2
 
@@ -152,17 +154,15 @@ def incidents(
             case ["retract", name] if outage := parse_outage_id(name):
                 withdraw_explanation(client, outage, by=by, names=services, as_json=as_json)
             case ["note", name, *text] if text:
-                act_on_incident(client, name, "note", by=by, text=" ".join(text), as_json=as_json)
+                own = services_of_team(client.incident(name), team, instance) if team else services
+                act_on_incident(client, name, "note", by=by, text=" ".join(text), services=own, as_json=as_json)
             case ["publish", name, *text] if text:
                 publish_update(client, name, by=by, text=" ".join(text), to=to or [], as_json=as_json)
             case ["retract", name] if update is not None:
                 retract_update(client, name, update, by=by, text=comment, as_json=as_json)
-            case ["ack", name] if team:
-                own = failing_services(client.incident(name), team, instance)
-                act_on_incident(client, name, "acknowledge", by=by, text=comment, services=own, as_json=as_json)
             case ["ack" | "retract" | "resolve" as verb, name]:
-                action = API_ACTIONS[verb]
-                act_on_incident(client, name, action, by=by, text=comment, services=services, as_json=as_json)
+                own = services_of_team(client.incident(name), team, instance) if team else services
+                act_on_incident(client, name, API_ACTIONS[verb], by=by, text=comment, services=own, as_json=as_json)
             case ["exclude", name]:
                 members = members_in_incident(patient_client, name, group, undo=undo) if group else []
                 body = ExcludeBody(
@@ -200,6 +200,6 @@ def _refuse_misplaced_options(words: list[str], services: list[str], options: di
     if "--to" in given and not (verb == "publish" and has_id_and_text and "--team" not in given):
         fail("fivenines incidents: --to is only for publish ID TEXT.")
     if "--team" in given and words == ["list"]:
-        fail("fivenines incidents: --team is only for ack. To narrow the list, use --service.")
-    if "--team" in given and not (verb == "ack" and has_only_id and not services):
-        fail("fivenines incidents: write ack ID --team NAME, without --service.")
+        fail("fivenines incidents: --team is only for ack, note and resolve. To narrow the list, use --service.")
+    if "--team" in given and (verb not in ("ack", "note", "resolve") or services):
+        fail("fivenines incidents: write ack ID --team NAME, without --service. It also works for note and resolve.")

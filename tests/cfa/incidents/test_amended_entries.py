@@ -43,7 +43,7 @@ def test_an_operator_is_named_only_for_their_own_close():
     by_hand = close_incident(by_itself.incident, EPOCH + 5, "resolved")
     triage.process_events([by_itself])
     resolve = OperatorAction(kind="resolve", by="bob", object_id=by_hand.incident.id, text="fixed")
-    triage.record_manual_close(resolve, [by_hand])
+    triage.record_manual_close(resolve, [by_hand], EPOCH + 5)
     assert shown(triage.view(by_hand.incident))[1:] == [("closed", None, None), ("closed", "bob", "fixed")]
 
 

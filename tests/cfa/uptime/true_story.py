@@ -124,8 +124,8 @@ class TrueStory(Story):
             self.evaluator.step(FeedEntry(cursor=0, received_at=at, host="c", zone="", source=counted_by, **fields))
         )
 
-    async def rows(self) -> dict[str, list]:
-        """Return the rows of downtime of the service, and of each part."""
+    async def calculators(self) -> tuple[UptimeCalculator, PartCalculator]:
+        """Return the calculators of the service and of its parts, for the whole story."""
         period = (interval_of(START), int(START) + self.second)
         windows = [Excuse(*period, {"table": f"api/{self.excluded}"})] if self.excluded else []
         calculator = UptimeCalculator(
@@ -135,8 +135,13 @@ class TrueStory(Story):
         parts = PartCalculator(
             calculator, await read_part_counts(self._ledger, calculator, [SERVICE], *period), SERVICE, period
         )
+        return calculator, parts
+
+    async def rows(self) -> dict[str, list]:
+        """Return the rows of downtime of the service, and of each part."""
+        calculator, parts = await self.calculators()
         timelines = {SERVICE: calculator.timeline(SERVICE)} | {part: parts.timeline(part) for part in self.parts}
-        return {name: timeline.rows(*period) for name, timeline in timelines.items()}
+        return {name: timeline.rows(*parts.period) for name, timeline in timelines.items()}
 
     async def downtime(self) -> dict[str, float]:
         """Return the sum of those rows."""

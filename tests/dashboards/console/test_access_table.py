@@ -13,6 +13,7 @@ CONSOLE = """
 everybody  GET       /healthz /api/health /ack/static/{name}
 everybody  POST      /api/session/end
 readers    GET       / /live /services/{name} /incidents /incidents/{id} /live/incidents/{id}
+readers    GET       /incidents/{id}/parts.csv
 readers    GET       /locations /maintenance /monitoring /scopes /reports /reports/{period} /reports/{period}/{name}
 readers    GET       /reports/this-week /reports/last-week /services/{name}/part /services/{name}/parts
 readers    GET       /api/status /api/incidents /api/pages /api/session /metrics /static/{name} /token
@@ -40,7 +41,7 @@ ENGINE = """
 everybody  GET       /healthz /ready
 everybody  DELETE    /v1/session
 readers    GET       /metrics /v1/status /v1/availability /v1/incidents /v1/incidents/{id} /v1/pages /v1/gate
-readers    GET       /v1/openapi.json
+readers    GET       /v1/openapi.json /v1/incidents/{id}/parts.csv
 readers    GET       /v1/groups /v1/budgets /v1/deployments
 readers    GET       /v1/locations /v1/by-location /v1/services /v1/services/{name} /v1/tables /v1/tables/{name}
 readers    GET       /v1/silences /v1/maintenance /v1/notices /v1/actions /v1/fire-drills /v1/mitigations

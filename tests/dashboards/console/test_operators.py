@@ -18,7 +18,7 @@ def test_a_card_says_who_acknowledged_it_or_that_nobody_did() -> None:
     assert [chip for card in (taken, muted) for chip in card.chips] == [
         "acknowledged by bob, 15:59:48",
         "reopened 1 time",
-        "muted by m-4f1c22aa",
+        "muted",
     ]
     assert cards("zone_down")[0].chips == ("not acknowledged",)
 

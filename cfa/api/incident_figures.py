@@ -1,0 +1,53 @@
+"""Put the uptime's figures into an incident's JSON, and serve the table of the parts that it hit (shell)."""
+
+import datetime as dt
+from typing import Any
+
+import msgspec
+from aiohttp import web
+from aiohttp.helpers import content_disposition_header
+
+from cfa.services.incident_downtime import IncidentDowntime
+from fivenines_core.model.grouping import group_by
+from fivenines_core.wire.api_incidents import HitPart, IncidentOutage
+lazy from cfa.reports.rendering.sheets import SheetColumn, csv_bytes
+
+LISTED_PARTS = 100
+"""An incident's JSON has so many of the parts that it hit. The CSV file has all."""
+
+
+def with_downtime(incident: dict[str, Any], downtime: IncidentDowntime) -> dict[str, Any]:
+    """Return an incident with its outages and the parts that they hit. Its services' downtime is their sum."""
+    if not downtime.outages:
+        return incident
+    by_service = group_by(downtime.outages, lambda outage: outage.service)
+    affected = [_with_figures(each, by_service.get(each["service"], [])) for each in incident["affected"]]
+    parts = downtime.parts[:LISTED_PARTS]
+    figures = {"outages": downtime.outages, "parts": parts, "parts_hit": len(downtime.parts)}
+    return incident | {"affected": affected} | msgspec.to_builtins(figures)
+
+
+def _with_figures(affected: dict[str, Any], outages: list[IncidentOutage]) -> dict[str, Any]:
+    if not outages:
+        return affected
+    affected = affected | {"downtime_seconds": round(sum(outage.downtime_seconds for outage in outages), 3)}
+    traffic = affected["traffic"]
+    # These are the parts that its alert happened to name last. Once it is over, only ``parts`` says who was hit.
+    if traffic and affected["state"] == "recovered" and not traffic["is_limited_to_parts"]:
+        return affected | {"traffic": traffic | {"worst_parts": []}}
+    return affected
+
+
+def parts_file(incident: str, parts: list[HitPart]) -> web.Response:
+    """Return the parts that an incident hit as a CSV file."""
+    columns = [
+        SheetColumn("service", str, [part.service for part in parts]),
+        SheetColumn("part", str, [part.part for part in parts]),
+        SheetColumn("began_at_utc", dt.datetime, [dt.datetime.fromtimestamp(part.began_at, dt.UTC) for part in parts]),
+        SheetColumn("ended_at_utc", dt.datetime, [dt.datetime.fromtimestamp(part.ended_at, dt.UTC) for part in parts]),
+        SheetColumn("failed_requests", int, [part.failed_requests for part in parts]),
+        SheetColumn("downtime_seconds", float, [part.downtime_seconds for part in parts]),
+        SheetColumn("excused_seconds", float, [part.excused_seconds for part in parts]),
+    ]
+    headers = {"Content-Disposition": content_disposition_header("attachment", filename=f"{incident}.csv")}
+    return web.Response(body=csv_bytes(columns), content_type="text/csv", charset="utf-8", headers=headers)
