@@ -1,15 +1,18 @@
 """Put the uptime's figures into an incident's JSON, and serve the table of the parts that it hit (shell)."""
 
 import datetime as dt
+from dataclasses import asdict
 from typing import Any
 
 import msgspec
 from aiohttp import web
 from aiohttp.helpers import content_disposition_header
 
+from cfa.detectors.traffic.model.report import MAX_WORST_PARTS
 from cfa.services.incident_downtime import IncidentDowntime
 from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_incidents import HitPart, IncidentOutage
+from fivenines_core.wire.traffic import FailedShare
 lazy from cfa.reports.rendering.sheets import SheetColumn, csv_bytes
 
 LISTED_PARTS = 100
@@ -20,22 +23,37 @@ def with_downtime(incident: dict[str, Any], downtime: IncidentDowntime) -> dict[
     """Return an incident with its outages and the parts that they hit. Its services' downtime is their sum."""
     if not downtime.outages:
         return incident
-    by_service = group_by(downtime.outages, lambda outage: outage.service)
-    affected = [_with_figures(each, by_service.get(each["service"], [])) for each in incident["affected"]]
     parts = downtime.parts[:LISTED_PARTS]
+    outages_of = group_by(downtime.outages, lambda outage: outage.service)
+    parts_of = group_by(parts, lambda part: part.service)
+    affected = [
+        _with_figures(each, outages_of.get(each["service"], []), parts_of.get(each["service"], []))
+        for each in incident["affected"]
+    ]
     figures = {"outages": downtime.outages, "parts": parts, "parts_hit": len(downtime.parts)}
     return incident | {"affected": affected} | msgspec.to_builtins(figures)
 
 
-def _with_figures(affected: dict[str, Any], outages: list[IncidentOutage]) -> dict[str, Any]:
+def _with_figures(affected: dict[str, Any], outages: list[IncidentOutage], parts: list[HitPart]) -> dict[str, Any]:
     if not outages:
         return affected
     affected = affected | {"downtime_seconds": round(sum(outage.downtime_seconds for outage in outages), 3)}
     traffic = affected["traffic"]
-    # These are the parts that its alert happened to name last. Once it is over, only ``parts`` says who was hit.
-    if traffic and affected["state"] == "recovered" and not traffic["is_limited_to_parts"]:
-        return affected | {"traffic": traffic | {"worst_parts": []}}
-    return affected
+    # The parts of a stop are those whose requests were refused, which is no downtime.
+    if not parts or not traffic or not traffic["worst_parts"] or traffic["stop_kind"]:
+        return affected
+    named = {each["name"]: each for each in traffic["worst_parts"]}
+    worst = [
+        (named.get(part.part) or _unnamed(part)) | {"downtime_seconds": part.downtime_seconds}
+        for part in parts[:MAX_WORST_PARTS]
+    ]
+    return affected | {"traffic": traffic | {"worst_parts": worst}}
+
+
+def _unnamed(part: HitPart) -> dict[str, Any]:
+    """Describe a part that its alert has not named. Downtime is the failed share of a time."""
+    share = (part.downtime_seconds + part.excused_seconds) / max(1.0, part.ended_at - part.began_at)
+    return asdict(FailedShare(part.part, round(min(1.0, share), 3)))
 
 
 def parts_file(incident: str, parts: list[HitPart]) -> web.Response:

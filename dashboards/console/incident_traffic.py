@@ -4,10 +4,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from dashboards.console import wording
-from fivenines_core.model.formatting import plural
 from fivenines_core.model.gap_events import GapEvent, gap_events
 from fivenines_core.model.part_wording import plural_label
-from fivenines_core.wire.api_incidents import HitPart, Incident
+from fivenines_core.wire.api_incidents import Incident
 from fivenines_core.wire.part import Part
 from fivenines_core.wire.traffic import FailedShare, FailingTraffic, StopKind
 
@@ -34,8 +33,6 @@ class WorstPart:
 
 def worst_parts(incident: Incident) -> list[WorstPart]:
     """Return the parts with the most downtime. Those with equal or unknown downtime keep the alarm engine's order."""
-    if incident.parts and any(traffic.part_count for _, traffic in _traffic_by_service(incident)):
-        return [_as_worst(each, incident) for each in incident.parts[:PARTS_MAX]]
     parts = []
     for service, traffic in _traffic_by_service(incident):
         # Counts that are pushed without a ``part`` setting have no page or graph by part.
@@ -44,14 +41,6 @@ def worst_parts(incident: Incident) -> list[WorstPart]:
                 detail = _detail(each, traffic)
                 parts.append(WorstPart(service, label, each.name, each.downtime_seconds or 0.0, detail))
     return sorted(parts, key=lambda part: -part.downtime_seconds)[:PARTS_MAX]
-
-
-def _as_worst(part: HitPart, incident: Incident) -> WorstPart:
-    """Describe a part by the ledger's counts, or as its alert does if that names it."""
-    traffic = dict(_traffic_by_service(incident)).get(part.service)
-    named = [_detail(each, traffic) for each in traffic.worst_parts if each.name == part.part] if traffic else []
-    detail = named[0] if named else f"{plural(part.failed_requests, 'request')} failed"
-    return WorstPart(part.service, part.label, part.part, part.downtime_seconds, detail)
 
 
 def _detail(part: FailedShare, traffic: FailingTraffic) -> str:
@@ -66,9 +55,9 @@ def parts_heading(incident: Incident) -> str:
     """Return a heading for the :func:`worst_parts`, such as ``Worst of 12 tenants``."""
     shown = worst_parts(incident)
     labels = {part.label for part in shown}
-    kind = plural_label(labels.pop()) if len(labels) == 1 else "parts"
+    plural = plural_label(labels.pop()) if len(labels) == 1 else "parts"
     count = incident.parts_hit or sum(traffic.part_count for _, traffic in _traffic_by_service(incident))
-    return f"Worst of {wording.whole(count)} {kind}" if count > len(shown) else f"Worst {kind}"
+    return f"Worst of {wording.whole(count)} {plural}" if count > len(shown) else f"Worst {plural}"
 
 
 def commonest_status(incident: Incident, service: str) -> str:

@@ -241,6 +241,15 @@ def budget_mood(left: float, *, is_at_risk: bool) -> str:
     return "warn" if left < 0.25 or is_at_risk else "healthy"
 
 
+def undelivered(monitoring: Monitoring) -> list[str]:
+    """Return a sentence for each destination that its pages do not reach."""
+    return [
+        f"Destination {monitoring.title_of(destination.name)} accepts no notifications: {destination.last_error or 'no response'}"
+        for destination in monitoring.delivery.destinations
+        if destination.broken
+    ]
+
+
 def problems(monitoring: Monitoring) -> list[str]:
     """Return a sentence for each problem with fivenines itself."""
     hosts = monitoring.canaries
@@ -249,11 +258,7 @@ def problems(monitoring: Monitoring) -> list[str]:
         for feed in monitoring.feeds
         if not feed.ok
     ]
-    messages += [
-        f"Destination {monitoring.title_of(destination.name)} accepts no notifications: {destination.last_error or 'no response'}"
-        for destination in monitoring.delivery.destinations
-        if destination.broken
-    ]
+    messages += undelivered(monitoring)
     if is_stale(monitoring):
         messages.append(f"No canary has reported for {roughly(monitoring.data_age_seconds or 0.0)}")
     elif hosts.heard < hosts.known:

@@ -170,8 +170,8 @@ ROUTES = (
     ApiRoute("GET /v1/incidents", "List or search incidents", Incidents, _INCIDENTS),
     ApiRoute("GET /v1/incidents/{id}", "Show an incident", Incident),
     _incident_action("acknowledge", "Acknowledge an incident"),
-    _incident_action("note", "Add a private note"),
-    _incident_action("resolve", "Resolve an incident"),
+    _incident_action("note", "Add a private note, for all or some `services`"),
+    _incident_action("resolve", "Resolve an incident, or only the alerts of some `services`"),
     ApiRoute("POST /v1/incidents/{id}/publish", "Add a public update", Incident, body=UpdateBody, access="operator"),
     ApiRoute(
         "POST /v1/incidents/{id}/retract", "Remove a public update", Incident, body=RetractBody, access="operator"
