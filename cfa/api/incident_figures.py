@@ -52,7 +52,7 @@ def _with_figures(affected: dict[str, Any], outages: list[IncidentOutage], parts
 
 def _unnamed(part: HitPart) -> dict[str, Any]:
     """Describe a part that its alert has not named. Downtime is the failed share of a time."""
-    share = (part.downtime_seconds + part.excused_seconds) / max(1.0, part.ended_at - part.began_at)
+    share = (part.downtime_seconds + part.excused_seconds) / max(1.0, part.duration_seconds)
     return asdict(FailedShare(part.part, round(min(1.0, share), 3)))
 
 

@@ -269,19 +269,22 @@ class Api:
         return [incident_view(incident, inventory) for incident in newest if state in ("all", incident.state)]
 
     async def incident(self, request: web.Request) -> web.Response:
-        """Serve ``GET /v1/incidents/ID``."""
+        """Serve ``GET /v1/incidents/ID?wait=false``."""
         incident_id = request.match_info["id"]
         incident = await self.operators.incident_json(incident_id)
         if incident is None:
             raise web.HTTPNotFound(text=f"no incident {incident_id}")
         incident["services"] = self.services.catalogue.services_of(Incident.from_json(incident))
-        downtime = await self._downtimes.of(incident_id, [each["service"] for each in incident["affected"]])
+        is_patient = request.query.get("wait") != "false"
+        downtime = await self._downtimes.of(incident_id, incident["services"], is_patient=is_patient)
         return json_response((await self._with_recipients([with_downtime(incident, downtime)]))[0])
 
     async def parts_of_incident(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/incidents/ID/parts.csv``."""
         incident = await self.operators.known_incident(request.match_info["id"])
-        downtime = await self._downtimes.of(incident.id, [each.service for each in incident.affected])
+        downtime = await self._downtimes.of(
+            incident.id, self.services.catalogue.services_of(incident), is_patient=False
+        )
         await downtime.refresh.wait()
         if not downtime.outages:
             raise RequestRejected(404, "no_downtime", f"no downtime of {incident.id} can be read")

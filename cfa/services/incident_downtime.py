@@ -23,7 +23,9 @@ from fivenines_core.wire.api_incidents import HitPart, IncidentOutage
 logger = logging.getLogger("cfa.api")
 
 WAIT_SECONDS = 1.0
-"""A request waits at most this long from the start of a computation. After that it gets the previous result."""
+"""A page that keeps asking waits at most this long from the start of a computation, and then gets the previous result."""
+PATIENT_SECONDS = 8.0
+"""Any other request waits for so long."""
 REST_FACTOR = 10
 """The pause between two computations is so many times the CPU time of the last one."""
 KEPT_SECONDS = 60.0
@@ -47,7 +49,7 @@ class IncidentDowntimes:
         self._kept: dict[str, IncidentDowntime] = {}
         self._paused_at = 0.0
 
-    async def of(self, incident: str, services: list[str]) -> IncidentDowntime:
+    async def of(self, incident: str, services: list[str], *, is_patient: bool) -> IncidentDowntime:
         """Start a computation if one is due, and return the latest result. It is empty while there is none."""
         self._kept = {
             name: kept for name, kept in self._kept.items() if not kept.refresh.has_been_due_for(KEPT_SECONDS)
@@ -55,7 +57,10 @@ class IncidentDowntimes:
         downtime = self._kept.setdefault(incident, IncidentDowntime())
         if downtime.refresh.is_due:
             downtime.refresh.start(self._update(downtime, incident, services))
-        await downtime.refresh.wait_briefly()
+        if is_patient:
+            await downtime.refresh.wait(PATIENT_SECONDS)
+        else:
+            await downtime.refresh.wait_briefly()
         return downtime
 
     async def close(self) -> None:

@@ -46,6 +46,7 @@ def hit_parts(parts: PartCalculator, incident: str, outages: Sequence[IncidentOu
             part=part,
             began_at=rows[0].began_at,
             ended_at=max(row.ended_at for row in rows),
+            duration_seconds=sum(row.ended_at - row.began_at for row in rows),
             failed_requests=sum(row.failed_requests for row in rows),
             downtime_seconds=round(sum(row.downtime_seconds for row in rows), 3),
             excused_seconds=round(sum(row.planned_downtime_seconds + row.excluded_downtime_seconds for row in rows), 3),

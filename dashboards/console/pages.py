@@ -216,7 +216,7 @@ class OperatorPages:
         return View("incidents.html", {"found": response, "times": times_param(request), **paging})
 
     async def _incident(self, request: web.Request) -> View:
-        incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", Incident)
+        incident = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}?wait=false", Incident)
         # A team's link names some of the incident's services. The buttons, leads, costs and graphs are then for those.
         team_services = request.query.get("services", "")
         graphed_names = incident_page.graphed_services(narrowed(incident, team_services) or incident)

@@ -24,13 +24,17 @@ class IncidentOutage(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class HitPart(msgspec.Struct, frozen=True, kw_only=True):
-    """The cost of an incident to one tenant or route. ``excused_seconds`` are planned or excluded, and no downtime."""
+    """The cost of an incident to one tenant or route.
+
+    ``duration_seconds`` leaves out the time between its outages. ``excused_seconds`` are planned or excluded.
+    """
 
     service: str
     label: str
     part: str
     began_at: float
     ended_at: float
+    duration_seconds: float = 0.0
     failed_requests: int = 0
     downtime_seconds: float = 0.0
     excused_seconds: float = 0.0

@@ -168,7 +168,7 @@ ROUTES = (
     ApiRoute("GET /v1/mitigations", "List mitigations", shapes.Mitigations),
     # Incidents and operators
     ApiRoute("GET /v1/incidents", "List or search incidents", Incidents, _INCIDENTS),
-    ApiRoute("GET /v1/incidents/{id}", "Show an incident", Incident),
+    ApiRoute("GET /v1/incidents/{id}", "Show an incident", Incident, {"wait": bool}),
     _incident_action("acknowledge", "Acknowledge an incident"),
     _incident_action("note", "Add a private note, for all or some `services`"),
     _incident_action("resolve", "Resolve an incident, or only the alerts of some `services`"),

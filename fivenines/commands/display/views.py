@@ -343,7 +343,7 @@ def _extra_rows(incident: Incident) -> list[tuple[str, str]]:
     }
     if not incident.muted_by:
         rows["Muted"] = ", ".join(each.service for each in incident.still_affected if each.muted_by)
-    if len(incident.outages) > 1:
+    if len(incident.outages) > len(incident.affected):
         for number, outage in enumerate(incident.outages, 1):
             began = format_timestamp(outage.began_at, incident.time_zone)
             rows[f"Outage {number}"] = (
