@@ -17,6 +17,8 @@
 include: []
 # Where `fivenines up` keeps data, logs, certificates and secrets.
 state_dir: .fivenines
+# Further host names under which components may be read without a token (docs/reference/security.md), e.g. [mon.example.org].
+allowed_hosts: []
 # The IANA time zone in which times are shown, and in which reports, fire drills and maintenance are scheduled.
 time_zone: UTC
 

@@ -234,6 +234,8 @@ class CanaryConfig(Frozen):
     read_token_file: Annotated[TokenFile | None, Reload.RESTARTS_CANARY] = Field(
         None, description="The file with the token needed to read /metrics. If unset, everyone may read."
     )
+    own_names: Annotated[SkipJsonSchema[tuple[str, ...]], Reload.RESTARTS_CANARY] = ()
+    """The configured names under which it may be read without a token. They are derived from URLs and ``allowed_hosts``."""
 
     def cadence_of(self, operation: str) -> float:
         """Return the seconds between probes of this operation."""

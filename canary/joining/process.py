@@ -89,10 +89,10 @@ class JoinedCanary:
         port = HealthPort(self._metrics_page, lambda: self._probing is not None)
         return port.listening(*address) if (address := self._membership.health_address) else contextlib.nullcontext()
 
-    def _metrics_page(self) -> bytes:
-        # The names of checks are left out of the metrics if the centre's console is private.
+    def _metrics_page(self, is_own_name: bool) -> bytes:
+        # The names of checks are left out if the centre's console is private, or if another site's page may be asking.
         is_private = self._probing is not None and self._probing.applied.config.inventory.is_private
-        return self._metrics.page(with_names=not is_private)
+        return self._metrics.page(with_names=is_own_name and not is_private)
 
     async def _apply(self, assignment: Assignment, group: asyncio.TaskGroup) -> None:
         """Start or change the probes. An assignment that is tried again with the same result changes nothing."""

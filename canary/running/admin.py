@@ -41,10 +41,10 @@ class AdminListener:
         self._metrics = metrics
         admin = Token("canary.admin_token_file", config.admin_token_file)
         read = Token("canary.read_token_file", config.read_token_file)
-        self._access = AccessPolicy(admin, read, public=("/ready", "/echo"))
+        self._access = AccessPolicy(admin, read, public=("/ready", "/echo"), own_names=config.own_names)
         self._access.load()
         # If there is an admin token, even listing the faults takes that token, and not the one for reading.
-        self._fault_access = AccessPolicy(admin, admin if admin.file else read)
+        self._fault_access = AccessPolicy(admin, admin if admin.file else read, own_names=config.own_names)
         self._not_ready_reason = not_ready_reason
         self._is_private = is_private
 

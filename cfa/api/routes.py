@@ -69,7 +69,8 @@ ONLY_IN_MEMORY = (
 def build_access(config: CfaConfig) -> AccessPolicy:
     """Build the API's access rules from its token files. The replication route ``/v1/changes`` checks its own token."""
     operator = Token("cfa.operator_token_file", config.operator_token_file)
-    return AccessPolicy(operator, Token("cfa.read_token_file", config.read_token_file), ("/ready", "/v1/changes"))
+    read = Token("cfa.read_token_file", config.read_token_file)
+    return AccessPolicy(operator, read, public=("/ready", "/v1/changes"), own_names=config.own_names)
 
 
 class Api:

@@ -264,6 +264,8 @@ class CfaConfig(Frozen):
         description="Maps a service to the schedule and token of its job. It is filled in from each service's "
         "`heartbeat`.",
     )
+    own_names: SkipJsonSchema[tuple[str, ...]] = ()
+    """The configured names under which it may be read without a token. They are derived from URLs and ``allowed_hosts``."""
     inventory: Annotated[SkipJsonSchema[SkipValidation[Inventory]], BeforeValidator(refuse_written_inventory)] = Field(
         default_factory=Inventory, exclude=True
     )

@@ -77,7 +77,9 @@ def load_access(config: CollectorConfig) -> AccessPolicy:
     """Load the tokens; a write token also protects reading. Raises ``OSError`` for a file without a token."""
     write = Token("collector.token_file", config.token_file)
     read = Token("collector.read_token_file", config.read_token_file) if config.read_token_file else write
-    access = AccessPolicy(write, read, public=("/ready", "/metrics"))
+    # If reading needs no token, ``/metrics`` includes the services' totals, and is then a read like any other.
+    public = ("/ready", "/metrics") if read.file else ("/ready",)
+    access = AccessPolicy(write, read, public, config.own_names)
     access.load()
     return access
 

@@ -94,6 +94,8 @@ class CollectorConfig(Frozen):
 
     They show which finished weeks and months already have a verdict, which reading the past must not change.
     """
+    own_names: SkipJsonSchema[tuple[str, ...]] = ()
+    """The configured names under which it may be read without a token. They are derived from URLs and ``allowed_hosts``."""
     sample_until: SkipJsonSchema[int | None] = None
     """The end of the demo's sample history in ``data_dir``. It is derived."""
     token_file: TokenFile | None = Field(

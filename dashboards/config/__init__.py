@@ -119,6 +119,8 @@ class ConsoleConfig(Frozen):
     )
     proxy_url: SkipJsonSchema[Url | None] = None
     """The address at which browsers reach the console, if not its own. It is derived from ``cfa.console_url``."""
+    own_names: SkipJsonSchema[tuple[str, ...]] = ()
+    """The configured names under which it may be read without a token. They are derived from URLs and ``allowed_hosts``."""
     renamed: SkipJsonSchema[dict[str, str]] = Field(default={})
     """Maps each former name of a service to its current name. It is derived from ``was``."""
     customer_pages: SkipJsonSchema[tuple[StatusPage, ...]] = ()

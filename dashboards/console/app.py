@@ -202,7 +202,8 @@ async def run(
 ) -> None:
     """Serve the console until cancelled, setting ``ready`` once it listens. Raises OSError if the port is taken."""
     metrics = ConsoleMetrics(registry)
-    access = AccessPolicy(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC_PATHS)
+    read = Token("console.read_token_file", config.read_token_file)
+    access = AccessPolicy(read=read, public=PUBLIC_PATHS, own_names=config.own_names)
     access.load()
     options = ListenerOptions(
         connections_max=CONNECTIONS_MAX,

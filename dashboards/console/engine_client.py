@@ -189,6 +189,8 @@ class AlarmEngineClient:
         async with self._request("GET", path, self._read_headers(), timeout_seconds) as response:
             if response.status == 401:
                 raise Unavailable("The alarm engine needs its read token in console.cfa_token_file")
+            if response.status == 421:
+                raise Unavailable("The alarm engine needs the name of console.cfa in its allowed_hosts")
             yield response
 
     async def close(self) -> None:

@@ -57,6 +57,8 @@ class Visitors:
         if not any(address in network for network in login.trusted_proxies):
             detail = f"{login.user_header} came from {address}, which is not in console.login.trusted_proxies"
             raise RequestRejected(403, "untrusted_proxy", detail)
+        # A browser may run at a trusted address, and another site's page in it can send the proxy's headers too.
+        self._access.check_host(request)
         name, *others = request.headers.getall(login.user_header)
         if others or not name.isprintable():
             raise RequestRejected(403, "untrusted_proxy", f"the proxy must replace {login.user_header} with one name")
@@ -85,12 +87,15 @@ class Visitors:
         return self.proxy_user(request) or await self._ask(self.session_of(request))
 
     async def may_read(self, request: web.Request) -> bool:
-        """Return whether a request may see its page."""
+        """Return whether a request may see its page. Raises ``RequestRejected`` if signing in would not help."""
         config, section = self._config, _section(request)
         is_open_status_page = is_for_customer_page(request) or (section == "status" and bool(config.public_services))
         is_published = section in OPEN_SECTIONS or is_open_status_page
         if self.proxy_user(request) or is_published or request.path in self._access.public:
             return True
+        needs_sign_in = config.private or config.read_token_file
+        if not needs_sign_in and section != "status":
+            self._access.check_host(request)
         # Without a read token the access policy admits everyone, which must not open a private console.
         if self._access.may_read(request) and (config.read_token_file or not config.private):
             return True

@@ -22,6 +22,7 @@ import msgspec
 from pydantic import ConfigDict, Field, PrivateAttr, ValidationError
 from pydantic.json_schema import SkipJsonSchema
 
+from canary.config import CanaryConfig
 from canary.kinds.registry import KINDS, CanarySection
 from cfa.config import CfaConfig
 from cfa.config.slow import check_latency_limit
@@ -49,6 +50,7 @@ from fivenines.config.inventory import alert_problems, build_inventory, probed_p
 from fivenines.config.location_doubts import unknown_locations, unreachable_quorums, withheld_check
 from fivenines.config.misfits import misfit_settings, objectives_of_parts, unrouted_services
 from fivenines.config.origin import EVERYTHING, Origin, Purpose
+from fivenines.config.own_names import own_names
 from fivenines.config.public_services import public_problems, public_warnings, with_public_groups
 from fivenines.config.renames import RENAMES_FILE, current_names, was_problems
 from fivenines.config.report import report_problems, report_warnings
@@ -69,6 +71,7 @@ from fivenines_core.io.text_file import read_text_file
 from fivenines_core.io.validation_errors import explain_errors, format_error_list, locate
 from fivenines_core.io.yaml_node import KeyPath, Node
 from fivenines_core.io.yaml_values import with_units
+from fivenines_core.model.input_kinds import ListOf
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.kept_slots import kept_share
 from fivenines_core.model.listening import listener_url
@@ -98,6 +101,11 @@ class Config(Watched):
     state_dir: Annotated[Folder, Reload.REFUSED] = Field(
         DEFAULT_STATE_DIR,
         description="The directory in which `fivenines up` keeps data, logs, certificates and secrets.",
+    )
+    allowed_hosts: Annotated[tuple[str, ...], ListOf.WORDS, Holds.PUBLIC] = Field(
+        (),
+        description="Further host names under which components may be read without a token, such as mon.example.org "
+        "or *.example.org. IP addresses, the machine's own name and the names in the components' URLs need no entry.",
     )
     backup: Annotated[Backup | None, NeededBy.BACKUP] = Field(
         None, description="The folder or bucket to which `fivenines up` or the collector writes backups, and how often."
@@ -200,7 +208,7 @@ class Config(Watched):
         console = with_public_groups(self.console, inventory).model_copy(update={"customer_pages": customer_pages})
         cfa = self._completed_cfa(inventory, console.status_pages)
         sections = {
-            "canary": self.canary.model_copy(update={"inventory": inventory}),
+            "canary": self._completed_canary(inventory),
             "cfa": cfa,
             "console": self._completed_console(console, cfa),
             "collector": self._completed_collector(cfa),
@@ -224,6 +232,10 @@ class Config(Watched):
         locations = inventory.locations or (self.canary.zones if inventory.endpoints else ())
         return replace(inventory, digests={name: shares.digest(name) for name in locations})
 
+    def _completed_canary(self, inventory: Inventory) -> CanaryConfig:
+        names = own_names(*self.allowed_hosts, self.canary.admin_host, *self.canary.peers.values())
+        return self.canary.model_copy(update={"inventory": inventory, "own_names": names})
+
     def _completed_cfa(self, inventory: Inventory, status_pages: tuple[StatusPage, ...]) -> CfaConfig:
         main_page, *customer_pages = status_pages
         main_page = replace(main_page, url=self.status_page_url)
@@ -234,12 +246,17 @@ class Config(Watched):
             # Only the console shows logos, so a new one need not restart the alarm engine.
             "status_pages": tuple(replace(page, logo_file=None) for page in (main_page, *customer_pages)),
             "status_url": self.status_url,
+            # The console's name counts too: the engines of a pair have no other setting with their own machine's name.
+            "own_names": own_names(*self.allowed_hosts, self.cfa.host, self.console.cfa, self.cfa.console_url),
             **self.customer_mail.engine_settings(self.cfa.mail_server),
         }
         return self.cfa.model_copy(update=derived)
 
     def _completed_console(self, console: ConsoleConfig, completed_cfa: CfaConfig) -> ConsoleConfig:
+        # A customer's page may have a ``url`` in the customer's own domain, so those are not among the console's names.
+        urls = (self.cfa.console_url, self.status_url, self.status_page_url, *console.regions.values())
         derived = {
+            "own_names": own_names(*self.allowed_hosts, console.host, *urls),
             "proxy_url": self._console_proxy_url(),
             "supplier_logo_file": self.supplier.logo_file,
             "has_customers": bool(completed_cfa.customers),
@@ -250,7 +267,10 @@ class Config(Watched):
 
     def _completed_collector(self, completed_cfa: CfaConfig) -> CollectorConfig:
         services = completed_cfa.inventory.services
+        cfa = self.cfa
+        urls = (*self.canary.collectors, cfa.collector, *cfa.more_ledgers, *cfa.feeds, cfa.counters_feed)
         derived = {
+            "own_names": own_names(*self.allowed_hosts, self.collector.host, self.gateway.collector, *urls),
             "verdicts": {
                 name: VerdictRule(objective=services[name].objective, time_zone=self.cfa.report_zone)
                 for name in self.collector.services_with_a_past

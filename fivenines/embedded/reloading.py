@@ -57,7 +57,7 @@ DISCOVERY_PATIENCE_SECONDS = 80.0
 """Discovery may reload all day, so it waits longer. With much more, a removed preview would page before it is dropped."""
 _SHARED_KEYS = (
     "state_dir", "time_zone", "defaults", "services", "notify", "teams", "status_pages", "status_url",
-    "status_page_url", "slas", "customers", "supplier", "customer_mail", "discover",
+    "status_page_url", "slas", "customers", "supplier", "customer_mail", "discover", "allowed_hosts",
 )  # fmt: skip
 """The top-level settings that belong to no single component."""
 _STORING_SECTIONS = {"alarm engine": "cfa", "collector": "collector"}

@@ -11,6 +11,7 @@ from pathlib import Path
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
+from fivenines_core.io.own_names import is_own_name
 from fivenines_core.io.responses import RequestRejected
 from fivenines_core.io.secret_file import read_token
 from fivenines_core.model.listening import is_loopback
@@ -40,13 +41,15 @@ class Token:
 class AccessPolicy:
     """The read and write tokens of one HTTP API.
 
-    Without ``write``, only programs on this machine may write. Without ``read``, everyone may read. The write token
-    also grants read access. Everyone may read the paths in ``public``.
+    Without ``write``, only programs on this machine may write. Without ``read``, everyone may read who uses one of
+    the listener's own names, which include the configured ``own_names``. The write token also grants read access.
+    Everyone may read the paths in ``public``, under any name.
     """
 
     write: Token = Token()
     read: Token = Token()
     public: tuple[str, ...] = ("/ready",)
+    own_names: tuple[str, ...] = ()
 
     def load(self) -> None:
         """Read the token files, so that a component fails at startup if one is unusable.
@@ -71,6 +74,19 @@ class AccessPolicy:
         """Raise :class:`RequestRejected` unless the client may read, whatever its method."""
         if not self.may_read(request):
             raise _unauthorized(self.read)
+        if self.read.file is None:
+            self.check_host(request)
+
+    def check_host(self, request: web.Request) -> None:
+        """Raise :class:`RequestRejected` if the request may come from another site's page, whose name leads here.
+
+        Such a page has no token. Nor does it get through TLS, because our certificate is not for its name.
+        """
+        host = request.headers.get("Host", "")
+        if request.secure or is_own_name(host, self.own_names) or self.write.matches(presented_token(request)):
+            return
+        detail = f"fivenines does not know the name {host[:255]!a}; if it is yours, add it to allowed_hosts"
+        raise RequestRejected(421, "unknown_host", detail)
 
     def check_write(self, request: web.Request) -> None:
         """Raise :class:`RequestRejected` unless the client may write, whatever its method."""

@@ -20,6 +20,7 @@ from aiohttp import StreamReader, web, web_app
 from aiohttp.typedefs import Handler
 
 from fivenines_core.io.access import READ_METHODS
+from fivenines_core.io.own_names import look_up_machine_name
 from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.model.listening import ListenAddress
 
@@ -72,6 +73,7 @@ async def listening(
 
     Raises ``OSError`` if the address is in use.
     """
+    look_up_machine_name()
     listener = _Listener(app, options or ListenerOptions())
     async with contextlib.AsyncExitStack() as stack:
         await listener.runner.setup()

@@ -73,3 +73,21 @@ def is_loopback(host: str | None) -> bool:
         return ipaddress.ip_address(host or "").is_loopback
     except ValueError:
         return host == "localhost"
+
+
+def host_name(address: str) -> str | None:
+    """Return the host of a URL or of ``HOST[:PORT]``, spelled as browsers send it, or None if it is malformed."""
+    try:
+        name = urlsplit(address if "://" in address else f"//{address}").hostname or ""
+        return (name if name.isascii() else name.encode("idna").decode()).removesuffix(".")
+    except ValueError:
+        return None
+
+
+def is_domain_name(host: str) -> bool:
+    """Return whether a host could be a name in the public DNS: it has a dot, and is no IP address."""
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return "." in host
+    return False

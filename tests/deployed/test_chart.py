@@ -72,6 +72,12 @@ def test_by_default_the_console_is_private_and_the_other_components_are_closed(t
     assert config.cfa.host == config.collector.host == "127.0.0.1"
 
 
+def test_the_console_answers_to_the_name_of_its_ingress(tmp_path: Path) -> None:
+    chosen = values() | {"ingress": {"enabled": True, "host": "in.example"}, "console": {"url": "https://mon.example"}}
+    chosen["config"] += "allowed_hosts: [alias.example]\n"
+    assert configuration(render(chosen), tmp_path).console.own_names == ("alias.example", "in.example", "mon.example")
+
+
 def test_prometheus_gets_a_token_that_only_reads(tmp_path: Path) -> None:
     config = configuration(render(values("Metrics", "Open the console")), tmp_path)
     token_file = Path("/etc/fivenines-metrics/token")

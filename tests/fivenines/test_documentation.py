@@ -112,9 +112,11 @@ def test_the_annotated_configuration_names_every_setting() -> None:
     derived = {
         "joined_locations": True,
         "unfilled": True,
-        "collector": {"renamed", "published_parts", "kept_share", "verdicts", "sample_until"},
-        "cfa": {"status_pages", "status_url", "customers", "supplier", *customer_mail},
+        "canary": {"own_names"},
+        "collector": {"own_names", "renamed", "published_parts", "kept_share", "verdicts", "sample_until"},
+        "cfa": {"own_names", "status_pages", "status_url", "customers", "supplier", *customer_mail},
         "console": {
+            "own_names",
             "renamed",
             "customer_pages",
             "proxy_url",

@@ -97,7 +97,7 @@ def _error_statuses(route: ApiRoute) -> set[int]:
     if route.body:
         statuses |= {408, 413, 415, 422}
     if route.access != "anyone":
-        statuses |= {401, 403}
+        statuses |= {401, 403, 421}
     if route.access in ("operator", "operator token") and not route.request.startswith("GET"):
         statuses |= {409, 422, 429}
     return statuses

@@ -3,6 +3,9 @@
 {{- $consoleUrl := include "fivenines.consoleUrl" . -}}
 {{- $gatewayInCluster := printf "https://%s-gateway.%s.svc:8443" .Release.Name .Release.Namespace -}}
 state_dir: /var/lib/fivenines
+{{- if and .Values.ingress.enabled .Values.console.url }}
+allowed_hosts: [{{ quote .Values.ingress.host }}]   # console_url may have another name
+{{- end }}
 gateway:
   listen: "8443"
   url: {{ .Values.gateway.url | default $gatewayInCluster | quote }}

@@ -17,6 +17,8 @@
         {{- fail (printf "remove %s.%s from config, because the chart sets it from its values" $section $key) }}
       {{- end }}
     {{- end }}
+  {{- else if and (kindIs "slice" $settings) (kindIs "slice" $yourSettings) }}
+    {{- /* Two lists are joined. */}}
   {{- else if $yourSettings }}
     {{- fail (printf "remove %s from config, because the chart sets it from its values" $section) }}
   {{- end }}

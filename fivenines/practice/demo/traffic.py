@@ -234,9 +234,8 @@ async def run(config: TrafficConfig, console_url: str | None = None) -> None:
             for seed, (table, sink) in enumerate(zip(config.tables, sinks, strict=True))
         ]
         loader = SampleApplication("", config, session, None, seed=0)
-        admin = _TrafficAdminApi(
-            AccessPolicy(Token("traffic.admin_token_file", config.admin_token_file)), applications, loader
-        )
+        token = Token("traffic.admin_token_file", config.admin_token_file)
+        admin = _TrafficAdminApi(AccessPolicy(token, own_names=(config.admin_host,)), applications, loader)
         # The shop's logins come from canaries, so they must not count as customer traffic.
         shop = Shop(SampleApplication(TABLE, config, session, None, seed=0).call)
         customers = Customers(session, listener_url(config.admin_host, config.admin_port))

@@ -228,6 +228,9 @@ async def test_the_health_port_is_ready_once_checks_run(centre_and_canary):
             )
             await until(lambda: len(counts(centre_and_canary.collector)) == 2)
         assert (await get("/ready"))[0] == 200
+        assert "blog" in (await get("/metrics"))[1]
+        async with session.get("/metrics", headers={"Host": "other.example"}) as response:
+            assert (response.status, "blog" in await response.text()) == (200, False)
         samples = [line.rpartition(" ")[0] for line in (await get("/metrics"))[1].splitlines() if line[0] != "#"]
     assert any(sample.startswith("canary_probe_attempts_total") for sample in samples)
     assert len(samples) == len(set(samples))

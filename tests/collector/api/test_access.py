@@ -93,6 +93,14 @@ async def test_an_unfinished_handshake_is_closed_after_the_request_timeout(
         writer.close()
 
 
+async def test_without_a_token_it_is_read_only_under_its_own_names(config_of: Configure) -> None:
+    config = config_of(own_names=("collector.example",))
+    async with running(config), aiohttp.ClientSession(f"http://127.0.0.1:{config.port}") as session:
+        for path, status in {"/v1/feed": 421, "/metrics": 421, "/ready": 200}.items():
+            assert (await session.get(path, headers={"Host": "other.example"})).status == status
+        assert (await session.get("/metrics", headers={"Host": "collector.example:8081"})).status == 200
+
+
 async def test_a_read_token_cannot_write(config_of: Configure, tmp_path: Path) -> None:
     """The write token does both. Without a token, only the collector's own figures can be read."""
     (tmp_path / "write").write_text("w")
