@@ -253,10 +253,9 @@ class Config(Watched):
         return self.cfa.model_copy(update=derived)
 
     def _completed_console(self, console: ConsoleConfig, completed_cfa: CfaConfig) -> ConsoleConfig:
-        # A customer's page may have a ``url`` in the customer's own domain, so those are not among the console's names.
-        urls = (self.cfa.console_url, self.status_url, self.status_page_url, *console.regions.values())
         derived = {
-            "own_names": own_names(*self.allowed_hosts, console.host, *urls),
+            # The status pages' URLs are left out. Those pages work under any name, and customers must see no others.
+            "own_names": own_names(*self.allowed_hosts, console.host, self.cfa.console_url, *console.regions.values()),
             "proxy_url": self._console_proxy_url(),
             "supplier_logo_file": self.supplier.logo_file,
             "has_customers": bool(completed_cfa.customers),

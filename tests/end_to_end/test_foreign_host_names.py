@@ -29,11 +29,11 @@ FETCH = """async ([path, headers]) => {
 }"""
 
 
-def write_settings(folder, ports, target):
+def write_settings(folder, ports, target, allowed_hosts):
     (folder / "ping_token").write_text(PING_TOKEN)
     login = {"user_header": "X-Forwarded-Email", "trusted_proxies": ["127.0.0.1"], "operators": ["ann"]}
     settings = {
-        "allowed_hosts": ["alias.example"],
+        "allowed_hosts": allowed_hosts,
         "services": {
             "shop": target,
             "payroll": target,
@@ -44,7 +44,7 @@ def write_settings(folder, ports, target):
         "status_pages": {"acme-7f3k": {"title": "Acme", "services": "shop"}},
         "console": {"port": ports["console"], "login": login},
         "cfa": {"port": ports["cfa"], "console_url": f"http://mon.example:{ports['proxy']}/uptime"},
-        "collector": {"port": free_port()},
+        "collector": {"port": ports["collector"]},
         "canary": {"admin_ports": {"local": ports["canary"]}},
     }
     (folder / "fivenines.yaml").write_text(json.dumps(settings))
@@ -81,14 +81,17 @@ async def check_open_paths(page, origin):
 
 
 async def test_another_sites_page_reads_nothing_but_the_guides_proxy_works(tmp_path, up):
-    ports = {name: free_port() for name in (*PRIVATE_PATHS, "proxy")}
+    ports = {name: free_port() for name in (*PRIVATE_PATHS, "collector", "proxy")}
     rule = re.search(r"(?s)```nginx\n(.*?)```", GUIDE.read_text(encoding="utf-8"))[1]
     server = f"server {{ listen 127.0.0.1:{ports['proxy']}; {rule.replace('8080', str(ports['console']))} }}"
     arguments = ["--host-resolver-rules=MAP *.example 127.0.0.1", "--no-proxy-server"]
     binary = program("chromium", "chromium-browser", "google-chrome")
     with site() as target, nginx(tmp_path, server, ports["proxy"]):
-        write_settings(tmp_path, ports, target.url())
-        await asyncio.to_thread(up, tmp_path)
+        write_settings(tmp_path, ports, target.url(), allowed_hosts=[])
+        stack = await asyncio.to_thread(up, tmp_path)
+        write_settings(tmp_path, ports, target.url(), allowed_hosts=["alias.example"])
+        reloaded = await asyncio.to_thread(stack.command, "config", "reload")
+        assert reloaded.returncode == 0, reloaded.stderr
         async with (
             async_playwright() as playwright,
             await playwright.chromium.launch(executable_path=binary, args=arguments) as chromium,

@@ -15,7 +15,7 @@ console: {cfa: "http://engine.example:8082", host: 0.0.0.0}
 
 def test_the_urls_of_a_component_and_allowed_hosts_are_its_names():
     config, everywhere = parse(SETTINGS, "fivenines.yaml"), {"alias.example", "xn--bcher-kva.example"}
-    assert set(config.console.own_names) == everywhere | {"mon.example", "status.example"}
+    assert set(config.console.own_names) == everywhere | {"mon.example"}
     assert set(config.cfa.own_names) == everywhere | {"engine.example", "mon.example"}
     assert set(config.collector.own_names) == everywhere | {"in.example", "one.example", "two.example"}
     assert set(config.canary.own_names) == everywhere | {"canary.example"}
