@@ -14,7 +14,7 @@ from cfa.engine.engine import Engine
 from cfa.engine.usual_shares import BLOCK_SECONDS, outage_times
 from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
-from cfa.uptime.ledger.own_probes import without_own_probes
+from cfa.uptime.own_probes import without_own_probes
 from cfa.uptime.recorder import RESEAL_SECONDS
 from fivenines_core.io.handover import Timer
 from fivenines_core.model.spans import Span, clip, subtract, union

@@ -8,9 +8,9 @@ import numpy as np
 from cfa.services.chunks import chunk_seconds, split
 from cfa.services.ledgers import LedgerSource
 from cfa.uptime.calculator import UptimeCalculator
-from cfa.uptime.ledger.own_probes import has_own_probes, may_have_probes_as_a_tenant, without_own_probes
 from cfa.uptime.ledger.request_rows import Counted
 from cfa.uptime.masks import Mask
+from cfa.uptime.own_probes import has_own_probes, may_have_probes_as_a_tenant, without_own_probes
 from fivenines_core.model.spans import clip, union
 from fivenines_core.wire.categories import BAD, Outcome, Source
 from fivenines_core.wire.counts import OUTCOMES

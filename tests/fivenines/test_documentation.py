@@ -113,7 +113,15 @@ def test_the_annotated_configuration_names_every_setting() -> None:
         "joined_locations": True,
         "unfilled": True,
         "canary": {"own_names"},
-        "collector": {"own_names", "renamed", "published_parts", "kept_share", "verdicts", "sample_until"},
+        "collector": {
+            "own_names",
+            "renamed",
+            "published_parts",
+            "probed_paths",
+            "kept_share",
+            "verdicts",
+            "sample_until",
+        },
         "cfa": {"own_names", "status_pages", "status_url", "customers", "supplier", *customer_mail},
         "console": {
             "own_names",

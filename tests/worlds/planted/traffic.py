@@ -15,7 +15,7 @@ FAULTS = {
         "0.0",
     ),
     "traffic_is_diluted_by_probes": Fault(
-        "cfa.uptime.ledger.own_probes:_Table.take_off",
+        "cfa.uptime.own_probes:_Table.take_off",
         "self.counts[_GOOD_AND_BAD, rows] -= taken",
         "pass",
     ),
