@@ -31,7 +31,7 @@ from cfa.delivery.destinations.port import DestinationClient
 from cfa.delivery.metrics import DeliveryMetrics
 from cfa.delivery.planning.overtaken import failing_again
 from cfa.delivery.planning.routes import Routes
-from cfa.delivery.sending.build import build_destinations, build_pacers
+from cfa.delivery.sending.build import build_destinations, build_pacers, pagers_behind_apprise
 from cfa.delivery.sending.heartbeat import HeartbeatSender
 from cfa.delivery.sending.known_addresses import keep_addresses_known
 from cfa.delivery.sending.outbox import Outbox
@@ -224,6 +224,7 @@ async def build(
         for destination in clients:
             stack.push_async_callback(destination.close)
         routes = Routes.from_config(config.destinations, config.routes, config.escalations)
+        routes.taking_acknowledgements |= pagers_behind_apprise(config)
         clocks = {"clock": ports.clock, "monotonic": ports.monotonic}
         engine = await Engine.open(config, database, feed, ports.evaluator_class, routes, **clocks)
         engine.evaluator.lead_faults.handler = LeadFaultLog().record

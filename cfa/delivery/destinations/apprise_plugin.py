@@ -24,7 +24,7 @@ from urllib.parse import quote
 lazy import requests
 
 from cfa.delivery.destinations.apprise_failure import failure_from_log, logged_status
-from cfa.delivery.destinations.apprise_receivers import for_each_target, receiver_name
+from cfa.delivery.destinations.apprise_receivers import for_each_target, lacks_target, receiver_name
 from cfa.delivery.destinations.chat_markup import CONVERTED_MARKDOWN, PLAIN, WHATSAPP
 from cfa.delivery.destinations.chat_text import DIALECTS, ChatRequest, Dialect, build_posts, build_single_post
 from cfa.delivery.destinations.http import RESPONSE_SECONDS, SecretSource, read_secret
@@ -71,6 +71,8 @@ class Plugin:
         self._has_own_click = bool(getattr(plugin, "click", None))
         self._priority = getattr(plugin, "priority", 0)
         self.name = receiver_name(plugin.url())
+        self.is_pager = _is_pager(plugin)
+        self.lacks_target = lacks_target(plugin)
 
         # The posts fit already. If Apprise split or truncated them again, it could cut a link.
         self._truncates = plugin.overflow_mode == "truncate"
@@ -81,7 +83,7 @@ class Plugin:
         if declaring_class is library.NotifyBase:
             plugin.request_rate_per_sec = 0.0
         self.interval_seconds = plugin.request_rate_per_sec
-        if not _is_pager(plugin):
+        if not self.is_pager:
             self.interval_seconds = max(self.interval_seconds, MIN_INTERVAL_SECONDS)
         # Unless the URL sets a read timeout (``rto``), Apprise waits only 4 s. A slow service may have the message by
         # then, and a retry would repeat it.
@@ -97,7 +99,7 @@ class Plugin:
         if self._scheme in ALERT_APIS:
             return [PluginCall(partial(self._send_alert, entry), (entry.notification.key,)) for entry in entries]
         attribute = next((name for name in ALERT_KEY_ATTRIBUTES if hasattr(self._plugin, name)), None)
-        if attribute and _is_pager(self._plugin):
+        if attribute and self.is_pager:
             return [
                 PluginCall(partial(self._send_event, entry, attribute), (entry.notification.key,)) for entry in entries
             ]

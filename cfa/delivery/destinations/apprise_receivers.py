@@ -36,6 +36,18 @@ def for_each_target(plugin: Any) -> list[Any]:
     return [plugin]
 
 
+def lacks_target(plugin: Any) -> bool:
+    """Return whether a plugin needs a target and has none. Apprise accepts such a URL, and then fails to send."""
+    # Some plugins have a form of URL without a target, and then send to the account's owner, for example.
+    needs_target = all("{targets}" in template or "{topic}" in template for template in plugin.templates)
+    has_target_list = any(isinstance(vars(plugin).get(name), list) for name in TARGET_LISTS)
+    # Some keep further targets under names of their own, such as ``devices``, so every list or mapping counts.
+    may_have_target = any(
+        value for name, value in vars(plugin).items() if isinstance(value, list | dict) and "invalid" not in name
+    )
+    return needs_target and has_target_list and not may_have_target
+
+
 @lru_cache(maxsize=1024)
 def receiver_name(url: str) -> str:
     """Return a name that is safe to store and to show: the URL's scheme, and a digest of the URL.

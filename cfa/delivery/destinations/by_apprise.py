@@ -133,15 +133,31 @@ async def _in_thread[T](call: Callable[[], T]) -> T:
 
 def build(name: str, settings: Destination, config: CfaConfig, context: MessageContext) -> AppriseDestination:
     """Return the client for these settings."""
-    return AppriseDestination(
-        name, settings.url_file or SecretText(settings.url), context, dedup_prefix=config.dedup_prefix
-    )
+    return AppriseDestination(name, _source_of(settings), context, dedup_prefix=config.dedup_prefix)
 
 
 def url_problem(settings: Destination) -> str | None:
     """Return the reason why Apprise cannot use a destination's URLs, if there is one. Nothing is sent."""
     try:
-        read_receivers(import_apprise(), settings.url_file or SecretText(settings.url), dedup_prefix="")
+        receivers = _receivers_of(settings)
     except (MissingPackage, DeliveryFailed) as error:
         return str(error)
+    if any(receiver.lacks_target for receiver in receivers):
+        return f"{_source_of(settings)} holds an Apprise URL without a valid target, such as a topic or a phone number"
     return None
+
+
+def has_pager(settings: Destination) -> bool:
+    """Return whether one of a destination's URLs leads to a pager."""
+    try:
+        return any(receiver.is_pager for receiver in _receivers_of(settings))
+    except DeliveryFailed:
+        return True  # the file may be repaired later, and a page too many is better than one too few
+
+
+def _receivers_of(settings: Destination) -> list[Plugin]:
+    return read_receivers(import_apprise(), _source_of(settings), dedup_prefix="")
+
+
+def _source_of(settings: Destination) -> SecretSource:
+    return settings.url_file or SecretText(settings.url)

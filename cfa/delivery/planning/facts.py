@@ -92,7 +92,7 @@ def _facts_of(context: PlanningContext, service: str, latest_page: _Page | None)
         shared_page=shared_page,
         was_just_named=was_just_named,
         needs_own_entry=context.is_for_alertmanager,
-        takes_acknowledgements=context.destination in context.routes.pagers,
+        takes_acknowledgements=context.destination in context.routes.taking_acknowledgements,
         has_page_for_cause=has_page_for_cause,
         cause_acknowledged_by=_cause_acknowledged_by(context),
         has_lost_cause=_has_lost_cause(context, alert),
@@ -138,7 +138,7 @@ def _may_be_acknowledged(context: PlanningContext, alert: AlertStatus, page: _Pa
         return True
     # A pager reports its acknowledgements late, or not at all. If an alert is routed there long after it
     # fired, as after a configuration reload, somebody may have acknowledged the page in the meantime.
-    is_pager = context.destination in context.routes.pagers
+    is_pager = context.destination in context.routes.taking_acknowledgements
     is_routed_here = context.routings.get(alert.service) == BY_ROUTE
     fired_at = alert.changed_at
     return is_pager and is_routed_here and context.at - fired_at > MERGE_SECONDS

@@ -57,6 +57,11 @@ class Routes:
         self.escalations = escalations
         self.addresses = {name: settings.address for name, settings in configured.items()}
         self.pagers = {name for name, settings in configured.items() if settings.traits.reader == "pager"}
+        self.taking_acknowledgements = set(self.pagers)
+        """The destinations in which people acknowledge pages. The engine adds those with a pager behind Apprise.
+
+        These are not among the ``pagers``, which get only events, because a chat may share the destination.
+        """
         self.alertmanagers = {name for name, settings in configured.items() if settings.kind == "alertmanager"}
 
         self._first_name_by_address: dict[str, str] = {}

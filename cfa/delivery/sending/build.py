@@ -8,6 +8,7 @@ from cfa.delivery.destinations.port import DestinationClient
 from cfa.delivery.sending.pacing import Pacer
 from cfa.messages.message import MessageContext
 from fivenines_core.io.handover import carry_over
+lazy from cfa.delivery.destinations.by_apprise import has_pager
 
 
 def build_destinations(config: CfaConfig, *, is_stored: bool = True) -> list[DestinationClient]:
@@ -23,6 +24,12 @@ def build_destinations(config: CfaConfig, *, is_stored: bool = True) -> list[Des
         module = import_module(f"cfa.delivery.destinations.{settings.traits.module}")
         clients.append(module.build(name, settings, config, context))
     return clients
+
+
+def pagers_behind_apprise(config: CfaConfig) -> set[str]:
+    """Return the names of the Apprise destinations that lead to a pager. Only their secret URLs tell."""
+    configured = destinations_by_name(config.destinations)
+    return {name for name, settings in configured.items() if settings.kind == "apprise" and has_pager(settings)}
 
 
 def build_pacers(config: CfaConfig) -> dict[str, Pacer]:

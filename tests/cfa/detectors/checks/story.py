@@ -10,6 +10,7 @@ import msgspec
 
 from cfa.delivery.planning.planner import Planner
 from cfa.delivery.planning.routes import Routes
+from cfa.delivery.sending.build import pagers_behind_apprise
 from cfa.engine.evaluator import Evaluator
 from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.incident import with_figures
@@ -64,6 +65,7 @@ class Story:
         self._planner = Planner(
             Routes.from_config(cfa.destinations, cfa.routes, cfa.escalations), "local", cfa.inventory
         )
+        self._planner.routes.taking_acknowledgements |= pagers_behind_apprise(cfa)
         self._planner.is_failing = lambda incident, service: self.evaluator.is_failing(incident, service)  # noqa: PLW0108
         self._planner.refresh = lambda stored: with_figures(stored, {i.id: i for i in self.evaluator.incidents()})
         for incident in self.evaluator.incidents():
