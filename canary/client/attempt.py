@@ -21,7 +21,7 @@ from canary.client.classify import errno_reason, verify_reason
 from canary.client.client_certificate import explain_hang_up, refusal_in_alert
 from canary.client.connection import ConnectionLost, HttpConnection, IsEnough, connect, open_http
 from canary.client.deadlines import Deadlines
-from canary.client.dialer import Dialer, choose_address, proxy_of
+from canary.client.dialer import Dialer, choose_address, proxy_of, record_address
 from canary.client.expiry import expiry_warning, read_chain, record_expiry
 from canary.client.network import Network
 from canary.client.own_network import has_network
@@ -33,7 +33,7 @@ from canary.client.tls import HTTP_ALPN, ssl_context
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.connection import ConnectionSettings
-from canary.config.names import format_address, host_and_port
+from canary.config.names import host_and_port
 from fivenines_core.wire.categories import Connection, Phase
 
 logger = logging.getLogger("canary")
@@ -123,7 +123,7 @@ class HttpClient:
             if pooled:
                 self.pool.set_addresses(name, addresses)
         host, port = choose_address(addresses, request.turn, request.address)
-        trace.address = format_address(host, port)
+        record_address(trace, endpoint, host, port)
         pool_key, proxy = (name, host, port), proxy_of(request.settings)
         # A proxy either forwards a plain HTTP request itself, or opens a tunnel to the target.
         forwarder = proxy if proxy and proxy.forwards(endpoint, host, port) else None

@@ -14,6 +14,7 @@ from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.connection import ConnectionSettings, IpSettings, ProxySettings
 from canary.config.names import format_address, is_address
+from fivenines_core.io.names import is_probed_from_memory
 from fivenines_core.io.open_files import OUT_OF_FILES_ERRORS
 from fivenines_core.wire.categories import Phase
 from fivenines_core.wire.own_faults import NO_NAME_SERVER
@@ -102,6 +103,12 @@ class Dialer:
                 return sock
         is_offline = not any(map(has_route, addresses)) and not has_network()
         raise proxy.failure("no_network" if is_offline else "proxy_unreachable", problem)
+
+
+def record_address(trace: Trace, endpoint: EndpointConfig, host: str, port: int) -> None:
+    """Record which of the endpoint's addresses an attempt goes to."""
+    trace.address = format_address(host, port)
+    trace.is_address_remembered = not endpoint.addresses and is_probed_from_memory(endpoint.host)
 
 
 def choose_address(addresses: Addresses, turn: int, address: str | None) -> tuple[str, int]:

@@ -12,7 +12,7 @@ from typing import Any, Protocol
 from canary.client.attempt import HttpClient
 from canary.client.connection import open_stream
 from canary.client.deadlines import Deadlines
-from canary.client.dialer import Dialer, choose_address, proxy_of
+from canary.client.dialer import Dialer, choose_address, proxy_of, record_address
 from canary.client.expiry import read_chain, record_expiry
 from canary.client.network import Network
 from canary.client.pool import ConnectionPool
@@ -22,7 +22,6 @@ from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.checks import AddressedCheck
 from canary.config.connection import ConnectionSettings
-from canary.config.names import format_address
 from fivenines_core.wire.categories import Phase
 
 
@@ -110,7 +109,8 @@ class Probe:
         endpoint = _endpoint(check.name, check.host_and_port, tuple(check.addresses))
         addresses = await self.tools.dialer.resolve(endpoint, check, self.trace)
         host, port = choose_address(addresses, self.turn, self.address)
-        self.trace.address, self.trace.phase = format_address(host, port), Phase.WAIT
+        record_address(self.trace, endpoint, host, port)
+        self.trace.phase = Phase.WAIT
         return host, port
 
     async def open_socket(self, check: AddressedCheck) -> socket.socket:

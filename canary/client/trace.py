@@ -27,6 +27,8 @@ class Trace(msgspec.Struct):
     phase: Phase = Phase.DNS
     call_id: str = ""
     address: str | None = None
+    is_address_remembered: bool = False
+    """No name server answered, so ``address`` is the last that the name was known to have."""
     status: int | None = None
     headers: dict[str, str] = msgspec.field(default_factory=dict)
     """By lower-case name. The values of a repeated header are joined by commas."""

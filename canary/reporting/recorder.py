@@ -26,7 +26,12 @@ from canary.self_check.selfcheck import CHECK_SECONDS, LagTicker, SelfCheckRunne
 from canary.self_check.stalls import StallLog
 from fivenines_core.model.inventory import Inventory
 from fivenines_core.model.resources import is_check
-from fivenines_core.wire.attributes import CERTIFICATE_EXPIRES_AT, CERTIFICATE_REPEAT_SECONDS, fitting
+from fivenines_core.wire.attributes import (
+    CERTIFICATE_EXPIRES_AT,
+    CERTIFICATE_REPEAT_SECONDS,
+    REMEMBERED_ADDRESS,
+    fitting,
+)
 from fivenines_core.wire.categories import Level, Outcome, Source, bucket_of
 from fivenines_core.wire.latency_limit import latency_bounds
 from fivenines_core.wire.observation import WARNING_REPEAT_SECONDS, Observation
@@ -131,6 +136,8 @@ class Recorder:
             if self._counts.is_full:
                 self._flush_now()
             return None
+        if trace.is_address_remembered:
+            trace.attributes = fitting({REMEMBERED_ADDRESS: "true"} | (trace.attributes or {}))
         stats.failure(verdict.outcome)
         counter.failure(self._observation(result, path))
         self._flush_now()

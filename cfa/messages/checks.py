@@ -56,6 +56,7 @@ def describe_checks(situation: Situation) -> Description:
     rows = _rows(situation, affected_services, with_origin=not _share_locations(situation.inventory, failing))
     sentences = [
         _since_when(situation, failing),
+        *_remembered_address_remark(situation, failing),
         *deletion_remarks(situation, failing),
         *_remarks_on_traffic(affected_services),
         *_blip_remark(situation, failing),
@@ -185,6 +186,16 @@ def _how_many_probes_fail(situation: Situation, failing: Sequence[AffectedServic
     if began - first_failure_at > APART_SECONDS:
         return f"{sentence} The first failure was at {situation.time(first_failure_at)}."
     return sentence
+
+
+def _remembered_address_remark(situation: Situation, failing: Sequence[AffectedService]) -> Iterator[str]:
+    """Name the services whose probes failed at an address that could not be looked up. They may be healthy."""
+    checks = {example.check for example in situation.incident.examples if example.is_address_remembered}
+    if services := [each.service for each in failing if not checks.isdisjoint(each.checks)]:
+        yield (
+            f"No name server answered, so probes of {situation.names(services)} went to the last known address, "
+            "which may be out of date."
+        )
 
 
 def _remarks_on_traffic(affected_services: Sequence[AffectedService]) -> Iterator[str]:

@@ -2,17 +2,19 @@
 
 A lookup that fails or hangs does not show whose fault that is. So the server gets a *control question*, about a name
 that cannot exist. Any working server says so. The name is random, because a local cache whose own source has died can
-still answer a fixed question. Such a cache may also reply SERVFAIL, which counts as silence. REFUSED is an answer:
-it comes from a working server that serves only its own domains.
+still answer a fixed question. Such a cache may also reply SERVFAIL, which counts as silence.
 
-Nothing is asked, and dnspython is not imported, until a lookup is in trouble.
+REFUSED can mean either. A working server that serves only its own domains always refuses the question. dnsmasq refuses
+it only while it is full of queries that its source does not answer. So each server is also asked while lookups work.
 """
 
 import contextlib
+import math
 import secrets
 import socket
 import time
 from concurrent.futures import Future
+from enum import Enum, auto
 from threading import Lock, Thread
 
 lazy import dns.exception
@@ -31,6 +33,15 @@ ANSWER_SECONDS = 2.0
 IPV6_SECONDS = 0.3
 """The wait for the IPv6 addresses of a name that has IPv4 ones."""
 REPEAT_SECONDS = 1.0
+LEARN_SECONDS = 300.0
+"""How often the servers are asked while lookups work, unless they have answered the control question before."""
+
+
+class _Reply(Enum):
+    ANSWER = auto()
+    """The server says what address the name has, or that it has none."""
+    REFUSAL = auto()
+    SILENCE = auto()
 
 
 class NameServers:
@@ -42,9 +53,27 @@ class NameServers:
         """For each server that is being asked, or is still silent: whether it has answered the control question."""
         self._delays: dict[str, float] = {}
         """The seconds that each server took over its last control question, or 0 if it did not answer."""
+        self._always_refuses: dict[str, bool] = {}
+        """True for a server that refused the control question while lookups worked, False once it has answered it."""
+        self._learned_at = -math.inf
         self._long_silent: set[str] = set()
         self.all_silent: tuple[str, ...] = ()
         """The servers, if every one of them has been silent for ``SILENT_SECONDS``."""
+
+    def learn_usual_replies(self) -> None:
+        """Find out in the background which servers always refuse the control question. Call it when a lookup works."""
+        if time.monotonic() - self._learned_at >= LEARN_SECONDS:
+            self._learned_at = time.monotonic()
+            Thread(target=self._learn, name="learn about name servers", daemon=True).start()
+
+    def _learn(self) -> None:
+        for server in _configured_servers():
+            is_in_trouble = server in self._verdicts
+            has_answered_before = self._always_refuses.get(server) is False
+            if is_in_trouble or has_answered_before:
+                continue
+            if self._ask_control_question(server, ANSWER_SECONDS) is _Reply.REFUSAL:
+                self._always_refuses.setdefault(server, True)
 
     def check(self, name: str) -> dict[str, bool]:
         """Return whether each server answers, in the system's order, after trouble with looking up ``name``.
@@ -67,7 +96,10 @@ class NameServers:
         # A server that is always slow, as on a satellite line, would otherwise be taken for silent every time.
         seconds = min(CONTROL_SECONDS + self._delays.get(server, 0.0), ANSWER_SECONDS)
         try:
-            verdict.set_result(self._answers_control_question(server, seconds))
+            reply = self._ask_control_question(server, seconds)
+            # A server of which nothing is known gets the benefit of the doubt, so that a name that it refuses pages.
+            is_usual_refusal = reply is _Reply.REFUSAL and self._always_refuses.get(server, True)
+            verdict.set_result(reply is _Reply.ANSWER or is_usual_refusal)
             if not verdict.result():
                 self._follow_silence(server, name)
         except Exception as error:  # noqa: BLE001 -- such as a lack of open files; raised in the waiting lookups
@@ -79,23 +111,31 @@ class NameServers:
                 self._long_silent.discard(server)
             self._report()
 
-    def _answers_control_question(self, server: str, seconds: float) -> bool:
+    def _ask_control_question(self, server: str, seconds: float) -> _Reply:
         began = time.monotonic()
-        does_answer = _answers(server, _control_name(), seconds)
-        self._delays[server] = time.monotonic() - began if does_answer else 0.0
-        return does_answer
+        reply = _reply_of(server, _control_name(), seconds)
+        self._delays[server] = 0.0 if reply is _Reply.SILENCE else time.monotonic() - began
+        if reply is _Reply.ANSWER:
+            self._always_refuses[server] = False
+        return reply
 
     def _follow_silence(self, server: str, name: str) -> None:
         """Return when the server answers again, or the machine no longer uses it."""
         began = time.monotonic()
         while server in _configured_servers():
-            # A server without a way to the internet may fail the control question, but it does know ``name``.
-            if self._answers_control_question(server, ANSWER_SECONDS) or _answers(server, name, ANSWER_SECONDS):
+            if self._is_back(server, name):
                 return
             if time.monotonic() - began >= SILENT_SECONDS:
                 self._long_silent.add(server)
                 self._report()
             time.sleep(REPEAT_SECONDS)
+
+    def _is_back(self, server: str, name: str) -> bool:
+        reply = self._ask_control_question(server, ANSWER_SECONDS)
+        if reply is _Reply.ANSWER or (reply is _Reply.REFUSAL and self._always_refuses.get(server, False)):
+            return True
+        # A server without a way to the internet may fail the control question, but it does know ``name``.
+        return _reply_of(server, name, ANSWER_SECONDS) is _Reply.ANSWER
 
     def _report(self) -> None:
         servers = _configured_servers()
@@ -154,16 +194,17 @@ def _control_name() -> str:
     return f"fivenines.control-{secrets.token_hex(4)}."
 
 
-def _answers(server: str, name: str, seconds: float) -> bool:
-    """Return whether a server says in time what address a name has, that it has none, or that it refuses to tell."""
+def _reply_of(server: str, name: str, seconds: float) -> _Reply:
+    """Ask a server for a name's address, and return what kind of reply comes in time."""
     try:
         _resolver_for(server).resolve(name, search=True, raise_on_no_answer=False, lifetime=seconds)
     except dns.resolver.NoNameservers as error:
         *_, response = error.kwargs["errors"][-1]
-        return response is not None and response.rcode() == dns.rcode.REFUSED
+        is_refused = response is not None and response.rcode() == dns.rcode.REFUSED
+        return _Reply.REFUSAL if is_refused else _Reply.SILENCE
     except dns.exception.DNSException as error:
-        return isinstance(error, dns.resolver.NXDOMAIN)
-    return True
+        return _Reply.ANSWER if isinstance(error, dns.resolver.NXDOMAIN) else _Reply.SILENCE
+    return _Reply.ANSWER
 
 
 def _resolver_for(server: str) -> Resolver:

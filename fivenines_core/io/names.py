@@ -7,6 +7,9 @@ is slow or fails, the machine's name servers are tested:
 * If all of them answer, the system's result stands, however long it takes.
 * If some are silent, the first of the others is asked.
 * If all are silent, the name's last known addresses are used. Without any, a connection waits for the system.
+
+A probe must fail if its name's domain does. Other connections use the last known addresses then too, because the page
+about a dead domain may have to reach a host in that domain.
 """
 
 import asyncio
@@ -21,6 +24,8 @@ from fivenines_core.io.lookup_threads import in_own_thread, system_addresses
 
 SLOW_SECONDS = 0.2
 """A lookup that takes longer makes the name servers suspect."""
+PATIENCE_SECONDS = 2.0
+"""How long a connection waits for working name servers, if it has a last known address to use instead."""
 MAX_KNOWN_NAMES = 50_000
 """A limit is needed because redirects can lead probes to any number of names."""
 
@@ -63,6 +68,8 @@ class _KnownAddresses:
 
 _for_connections = _KnownAddresses()
 _for_probes = _KnownAddresses()
+_probed_from_memory: set[str] = set()
+"""The names for which the latest lookup of a probe gave the last known addresses."""
 
 
 async def addresses_of(host: str, flags: int = 0) -> list[str]:
@@ -72,10 +79,11 @@ async def addresses_of(host: str, flags: int = 0) -> list[str]:
         return [host]
     by_system = _for_connections.ask_system(host, flags)
     lookup = await _choose_lookup(by_system, host, flags)
-    if lookup is None:
-        # The servers may only be slow, and a late page is better than none.
-        return _for_connections.recall(host, flags) or await by_system
-    addresses = await lookup
+    known = _for_connections.recall(host, flags)
+    if known and (lookup is None or not await _is_answered_within(lookup, PATIENCE_SECONDS)):
+        return known
+    # Servers that seem silent may only be slow, and a late page is better than none.
+    addresses = await (lookup or by_system)
     _for_connections.remember(host, flags, addresses)
     return addresses
 
@@ -86,8 +94,10 @@ async def addresses_to_probe(name: str, flags: int) -> list[str]:
     lookup = await _choose_lookup(by_system, name, flags)
     if lookup is None:
         if known := _for_probes.recall(name, flags):
+            _probed_from_memory.add(name)
             return known
         raise NameServersSilent(socket.EAI_AGAIN, "no name server of this machine answers")
+    _probed_from_memory.discard(name)
     # If this lookup fails or hangs, the service is down. It must not seem to recover when our servers fall silent.
     _for_probes.forget(name, flags)
     addresses = await lookup
@@ -95,10 +105,16 @@ async def addresses_to_probe(name: str, flags: int) -> list[str]:
     return addresses
 
 
+def is_probed_from_memory(name: str) -> bool:
+    """Return whether probes go to a name's last known addresses, which it may no longer have."""
+    return name in _probed_from_memory
+
+
 async def _choose_lookup(by_system: _Lookup, name: str, flags: int) -> _Lookup | None:
     """Return a lookup that no silent name server holds up, or None if all are silent. It may have ended already."""
-    await asyncio.wait([by_system], timeout=SLOW_SECONDS)
-    if _is_answered(by_system):
+    if await _is_answered_within(by_system, SLOW_SECONDS):
+        if name != "localhost":  # it needs no name server, so dnspython need not be loaded
+            name_servers.NAME_SERVERS.learn_usual_replies()
         return by_system
     testing = in_own_thread(partial(name_servers.NAME_SERVERS.check, name))
     testing.add_done_callback(_dismiss_error)
@@ -111,7 +127,9 @@ async def _choose_lookup(by_system: _Lookup, name: str, flags: int) -> _Lookup |
         return by_system
     for server, does_answer in verdicts.items():
         if does_answer:
-            return in_own_thread(partial(name_servers.ask, server, name, flags))
+            lookup = in_own_thread(partial(name_servers.ask, server, name, flags))
+            lookup.add_done_callback(_dismiss_error)
+            return lookup
     return None
 
 
@@ -119,6 +137,11 @@ def _dismiss_error(future: asyncio.Future[Any]) -> None:
     """Keep asyncio from logging the error of a call for which nobody waits any more."""
     if not future.cancelled():
         future.exception()
+
+
+async def _is_answered_within(lookup: _Lookup, seconds: float) -> bool:
+    await asyncio.wait([lookup], timeout=seconds)
+    return _is_answered(lookup)
 
 
 def _is_answered(lookup: _Lookup) -> bool:

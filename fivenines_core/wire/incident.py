@@ -96,7 +96,8 @@ class FailureExample(msgspec.Struct, frozen=True, kw_only=True):
 
     For a check, ``asked`` is the request, and ``status`` and ``detail`` describe the response. ``body`` is the
     start of its body and ``headers`` holds a few of its headers, both without secrets. ``redirected_to`` is the URL
-    that failed if redirects led there, and ``steps`` are those of a journey.
+    that failed if redirects led there, and ``steps`` are those of a journey. ``is_address_remembered`` means that no
+    name server answered, so that ``address`` is only the last known one.
     """
 
     at: Timestamp
@@ -113,6 +114,7 @@ class FailureExample(msgspec.Struct, frozen=True, kw_only=True):
     headers: dict[str, str] | None = None
     redirected_to: str | None = None
     steps: tuple[TimedStep, ...] | None = None
+    is_address_remembered: bool = False
 
 
 class BlastRadius(msgspec.Struct, frozen=True, kw_only=True):

@@ -1,4 +1,4 @@
-"""Look up the hosts of all destinations ahead of need, so that a page gets out while no name server answers (shell).
+"""Look up the hosts of all destinations ahead of need, so that a page gets out while their lookups fail (shell).
 
 :mod:`fivenines_core.io.names` then falls back on a host's last known addresses, but most destinations are rarely used.
 """

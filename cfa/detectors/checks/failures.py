@@ -4,7 +4,7 @@ import msgspec
 
 from cfa.detectors.checks.target import TargetKey
 from fivenines_core.model.resources import ProbedTarget
-from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, STEPS, response_headers
+from fivenines_core.wire.attributes import BODY, REDIRECTED_TO, REMEMBERED_ADDRESS, STEPS, response_headers
 from fivenines_core.wire.categories import Connection, Level, Outcome
 from fivenines_core.wire.incident import FailureExample
 from fivenines_core.wire.observation import Observation
@@ -83,6 +83,7 @@ def _to_failure(
         headers=response_headers(attributes) or None,
         redirected_to=attributes.get(REDIRECTED_TO),
         steps=decode_steps(attributes.get(STEPS, "")) or None,
+        is_address_remembered=REMEMBERED_ADDRESS in attributes,
     )
     return FailedProbe(
         target=TargetKey.of(probed),

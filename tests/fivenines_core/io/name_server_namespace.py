@@ -24,7 +24,7 @@ from cfa.config.destinations import Destination, SmtpConfig
 from cfa.delivery.sending import known_addresses
 from fivenines_core.io import name_servers
 from fivenines_core.io.internal_problems import INTERNAL_PROBLEMS
-from fivenines_core.io.names import addresses_of
+from fivenines_core.io.names import addresses_of, is_probed_from_memory
 
 FIRST, SECOND, TARGET = "10.77.0.2", "10.77.0.3", "10.77.0.11"
 PROBE_SECONDS = 4.5
@@ -91,7 +91,7 @@ def problems():
 
 
 def is_no_server_watched():
-    return all(thread.name != "watch name server" for thread in threading.enumerate())
+    return all("name server" not in thread.name for thread in threading.enumerate())
 
 
 async def play_slow(first, second):
@@ -104,6 +104,38 @@ async def play_slow(first, second):
     results["slow, name removed"] = await probe("removed.test.")
     first.fault = second.fault = None
     first.delay_seconds = second.delay_seconds = 0.0
+    return results
+
+
+async def play_refusals(fail, first, second):
+    """Each part begins with servers of which nothing is known, as after a start."""
+    results = {}
+    name_servers.NAME_SERVERS = name_servers.NameServers()
+    await fail("REFUSED")
+    name_servers.NAME_SERVERS.learn_usual_replies()
+    await until(is_no_server_watched)
+    results["always refused"] = await probe("removed.test.", "refused.test")
+    first.fault = second.fault = "SERVFAIL"
+    await probe("refused.test")
+    first.fault = second.fault = "REFUSED"
+    await until(is_no_server_watched)
+    results["always refused, after a silence"] = await probe("refused.test")
+
+    name_servers.NAME_SERVERS = name_servers.NameServers()
+    await fail(None)
+    await probe("www.shop.test")
+    await fail("REFUSED")
+    results["newly refused"] = await probe("www.shop.test")
+    await until(problems)
+
+    await fail(None)
+    name_servers.NAME_SERVERS = name_servers.NameServers()
+    await fail("SERVFAIL")
+    await probe("www.shop.test")
+    first.fault = second.fault = "REFUSED"
+    await asyncio.sleep(6 * name_servers.REPEAT_SECONDS)
+    results["refused within a silence"] = await probe("www.shop.test")
+    await fail(None)
     return results
 
 
@@ -122,13 +154,13 @@ async def play(first, second):
     ):
         await known_addresses._look_up(destination)
 
+    await addresses_of("hook.dead.test")
     await probe("removed.test.")
     results |= await play_slow(first, second)
     await fail("SERVFAIL")
     results["answered late"] = await probe("late.test")
-    await fail("REFUSED")
-    results["refused"] = await probe("removed.test.", "refused.test")
     await fail(None)
+    results |= await play_refusals(fail, first, second)
 
     first.fault = "silent"
     results["first silent"] = await probe("www.shop.test", "new", "gone.shop.test", "pinned.test")
@@ -136,13 +168,16 @@ async def play(first, second):
     second.fault = "silent"
     results["then the second"] = await probe("www.shop.test")
 
-    for fault in ("silent", "SERVFAIL"):
+    for fault in ("silent", "SERVFAIL", "NXDOMAIN"):
         await fail(fault, "dead.test.")
-        results[f"domain {fault}"] = await probe("api.dead.test")
+        results[f"domain {fault}"], results[f"destination in domain {fault}"] = await asyncio.gather(
+            probe("api.dead.test"), outcome(addresses_of("hook.dead.test"))
+        )
 
     for fault in ("silent", "SERVFAIL"):
         await fail(fault)
         results[f"all {fault}"] = await probe("www.shop.test", "db", "pinned.test", "unseen.test", "api.dead.test")
+    results["from memory"] = [is_probed_from_memory(name) for name in ("www.shop.test", "pinned.test")]
     results["destinations"] = [
         await outcome(addresses_of("hook.test", socket.AI_ADDRCONFIG)),
         await outcome(addresses_of("mail.test")),
@@ -155,6 +190,8 @@ async def play(first, second):
     results["problems, all silent"] = problems()
     await fail(None)
     results["problems afterwards"] = problems()
+    await probe("www.shop.test")
+    results["from memory afterwards"] = is_probed_from_memory("www.shop.test")
 
     first.close_port()
     second.close_port()

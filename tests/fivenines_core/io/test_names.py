@@ -62,7 +62,22 @@ def test_a_name_fails_at_a_server_that_is_known_to_be_slow(results):
 
 
 def test_a_name_fails_at_a_server_that_refuses_all_it_does_not_know(results):
-    assert results["refused"] == ["dns_servfail"] * 2
+    assert results["always refused"] == ["dns_servfail"] * 2
+    assert results["always refused, after a silence"] == ["dns_servfail"]
+
+
+def test_a_server_that_only_now_refuses_is_silent(results):
+    assert results["newly refused"] == results["refused within a silence"] == [TARGET]
+
+
+def test_a_destination_outlives_its_domains_servers_but_not_its_name(results):
+    assert results["destination in domain silent"] == results["destination in domain SERVFAIL"] == TARGET
+    assert results["destination in domain NXDOMAIN"] == "gaierror"
+
+
+def test_an_address_counts_as_remembered_until_it_is_looked_up_again(results):
+    assert results["from memory"] == [True, False]
+    assert not results["from memory afterwards"]
 
 
 def test_a_closed_port_is_silence(results):
