@@ -6,6 +6,8 @@ still answer a fixed question. Such a cache may also reply SERVFAIL, which count
 
 REFUSED can mean either. A working server that serves only its own domains always refuses the question. dnsmasq refuses
 it only while it is full of queries that its source does not answer. So each server is also asked while lookups work.
+One large domain that hangs fills dnsmasq too. The control questions that get through are then answered, so a refusal
+shortly after such an answer is no silence.
 """
 
 import contextlib
@@ -35,6 +37,8 @@ IPV6_SECONDS = 0.3
 REPEAT_SECONDS = 1.0
 LEARN_SECONDS = 300.0
 """How often the servers are asked while lookups work, unless they have answered the control question before."""
+STILL_WORKING_SECONDS = 30.0
+"""How long an answer during trouble outweighs refusals. A full dnsmasq has room for a question every ten seconds."""
 
 
 class _Reply(Enum):
@@ -56,6 +60,8 @@ class NameServers:
         self._always_refuses: dict[str, bool] = {}
         """True for a server that refused the control question while lookups worked, False once it has answered it."""
         self._learned_at = -math.inf
+        self._answered_at: dict[str, float] = {}
+        """When each server last answered the control question during trouble, unless it has been silent since."""
         self._long_silent: set[str] = set()
         self.all_silent: tuple[str, ...] = ()
         """The servers, if every one of them has been silent for ``SILENT_SECONDS``."""
@@ -97,10 +103,11 @@ class NameServers:
         seconds = min(CONTROL_SECONDS + self._delays.get(server, 0.0), ANSWER_SECONDS)
         try:
             reply = self._ask_control_question(server, seconds)
-            # A server of which nothing is known gets the benefit of the doubt, so that a name that it refuses pages.
-            is_usual_refusal = reply is _Reply.REFUSAL and self._always_refuses.get(server, True)
-            verdict.set_result(reply is _Reply.ANSWER or is_usual_refusal)
+            if reply is _Reply.ANSWER:
+                self._answered_at[server] = time.monotonic()
+            verdict.set_result(reply is _Reply.ANSWER or (reply is _Reply.REFUSAL and self._works_if_refusing(server)))
             if not verdict.result():
+                self._answered_at.pop(server, None)
                 self._follow_silence(server, name)
         except Exception as error:  # noqa: BLE001 -- such as a lack of open files; raised in the waiting lookups
             if not verdict.done():
@@ -110,6 +117,11 @@ class NameServers:
                 del self._verdicts[server]
                 self._long_silent.discard(server)
             self._report()
+
+    def _works_if_refusing(self, server: str) -> bool:
+        has_just_answered = time.monotonic() - self._answered_at.get(server, -math.inf) < STILL_WORKING_SECONDS
+        # A server of which nothing is known gets the benefit of the doubt, so that a name that it refuses pages.
+        return has_just_answered or self._always_refuses.get(server, True)
 
     def _ask_control_question(self, server: str, seconds: float) -> _Reply:
         began = time.monotonic()

@@ -128,6 +128,11 @@ async def play_refusals(fail, first, second):
     results["newly refused"] = await probe("www.shop.test")
     await until(problems)
 
+    await fail("SERVFAIL", "dead.test.")
+    await probe("api.dead.test")
+    await fail("REFUSED")
+    results["refused since a domain died"] = await probe("api.dead.test")
+
     await fail(None)
     name_servers.NAME_SERVERS = name_servers.NameServers()
     await fail("SERVFAIL")

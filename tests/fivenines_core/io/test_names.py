@@ -70,6 +70,10 @@ def test_a_server_that_only_now_refuses_is_silent(results):
     assert results["newly refused"] == results["refused within a silence"] == [TARGET]
 
 
+def test_a_dead_domain_still_fails_when_its_lookups_have_filled_the_server(results):
+    assert results["refused since a domain died"] == ["dns_servfail"]
+
+
 def test_a_destination_outlives_its_domains_servers_but_not_its_name(results):
     assert results["destination in domain silent"] == results["destination in domain SERVFAIL"] == TARGET
     assert results["destination in domain NXDOMAIN"] == "gaierror"
