@@ -148,6 +148,7 @@ def _known_of_service(state: EvaluatorState, traffic: TrafficDetector, service: 
         is_caller_away=bool(state.faults.run(f"service {service}", _absent_callers, state, traffic, service, at)),
         are_callers_muted=bool(callers) and all(alerts.current.is_muted(caller, at) for caller in callers),
         ticket_resolved_at=alerts.monitors.of(service).silent.resolved_at,
+        outages_of_checks=state.faults.run(f"service {service}", alerts.current.outages_of_checks, service, at),
     )
 
 

@@ -76,6 +76,14 @@ class CurrentAlerts:
         """Return the latest time in which all of a service's checks were down everywhere, if there was one."""
         return extent.totally_down(self._monitors.of(service), self._monitors.now())
 
+    def outages_of_checks(self, service: str, at: float) -> list[Span]:
+        """Return the time so far of each open outage of a service's checks that pages."""
+        return [
+            (alert.unbroken_since or alert.started_at, alert.recovered_at or at)
+            for alert in self._monitors.of(service).check_alerts
+            if alert.kind == "outage" and alert.severity == "page" and alert.has_fired
+        ]
+
     def is_muted(self, service: str, at: float) -> bool:
         """Return whether a silence or a maintenance window covers the whole of a service."""
         mutes = self._triage.active_mutes(at)

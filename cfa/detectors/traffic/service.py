@@ -93,6 +93,7 @@ class ServiceTraffic(msgspec.Struct):
                 ticks[name] = tick
                 late += self._late_outages(name, tick)
         lone_tick = self.lone_client.follow(self.sources, ticks.get("clients"))
+        self.standing.paged.follow(known.outages_of_checks, self.sources)
         self.stops.tick(service, self.sources, known, now)
         # An echo ends with the failure that it explains.
         self.echoes = {name: echo for name, echo in self.echoes.items() if WHOLE in self.sources[name].failures}
@@ -141,7 +142,7 @@ class ServiceTraffic(msgspec.Struct):
         tracked = self.sources[name].tracked
         if self.sources[name].requested_at == now:
             tracked.learn_usual_shares()
-        tracked.condense(self.lone_client.failures.values())
+        tracked.condense(self.lone_client.failures.values(), self.standing.paged.by_part.get(WHOLE, []))
 
     # --- Ends ---
 

@@ -5,7 +5,7 @@ median fraction of its requests that fail in a half hour. Outages must not becom
 has a failure are held back in a *spell*. They are learnt only if it turns out to fail habitually (``_follow_spells``).
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from math import inf
 
 import msgspec
@@ -20,6 +20,7 @@ from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import Array, CountTable
 from cfa.detectors.traffic.model.report import WHOLE, Samples
 from cfa.statistics.paging_limits import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
+from fivenines_core.model.spans import Span
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.traffic import HIGHEST_PARTS_MAX
@@ -148,13 +149,17 @@ class TrackedParts(msgspec.Struct, kw_only=True):
             self.settled.times.append(Settled(min(starts), max(ends), parts=parts))
             self.runs.settle(parts)
 
-    def condense(self, others: Collection[OpenFailure]) -> None:
-        """Join old counts, but not across the edges of outages. ``others`` are failures that are followed elsewhere."""
+    def condense(self, others: Collection[OpenFailure], paged: Sequence[Span]) -> None:
+        """Join old counts, but not across the edges of outages.
+
+        ``others`` are failures that are followed elsewhere, and ``paged`` the times of the whole service's outages.
+        """
         self.settled.forget_old(self.history.until)
         failures = (*self.standing.values(), *self.failures.values(), *others)
         starts = sorted({failure.padded_span[0] for failure in failures})
         apart = {(start, inf) for start in starts[:MAX_TIMES_APART]}
         apart |= {(time.since, time.until) for time in self.settled.times[-MAX_TIMES_APART:]}
+        apart.update(paged[-MAX_TIMES_APART:])
         lone_clients = {time.lone_client for time in self.settled.times if time.lone_client}
         late_since = self.late_since or inf
         self.history.condense(list(apart), lone_clients, unjudged=(late_since, late_since + thresholds.LATE_SECONDS))

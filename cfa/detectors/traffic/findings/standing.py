@@ -16,6 +16,7 @@ from cfa.detectors.traffic.failures.failure import OpenFailure
 from cfa.detectors.traffic.failures.paging_rule import Policy
 from cfa.detectors.traffic.failures.source import Sources, SourceTraffic
 from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
+from cfa.detectors.traffic.findings.paged_times import PagedTimes
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import RequestSums
 from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, StandingReport
@@ -48,6 +49,7 @@ class StandingErrors(msgspec.Struct):
     reviewed_at: Timestamp = NEVER
     moved_count: int = 0
     """The number of failures that had moved here by ``reviewed_at``. If it changes, a review is due at once."""
+    paged: PagedTimes = msgspec.field(default_factory=PagedTimes)
 
     def review(self, sources: Sources, policy: Policy, now: float) -> StandingReport | None:
         """Return the standing errors, or None if nothing new can be said about them now."""
@@ -59,11 +61,12 @@ class StandingErrors(msgspec.Struct):
         self.first_reviewed_at = self.first_reviewed_at or now
         self.reviewed_at = now
         self.moved_count = moved_count
+        self.paged.forget_outdated(sources, now)
         listed = []
         is_undecided = False  # true if it is too early to say that there are no standing errors
         for name, source in sources.items():
             known = self.found_at.get(name, {})
-            errors = {each.part: each for each in _errors_of(name, source, known, policy, now)}
+            errors = {each.part: each for each in _errors_of(name, source, known, self.paged, policy, now)}
             # A known series cannot be judged while it has an open failure or is muted, so it keeps its ``found_at``.
             undecided = known.keys() & (source.failures.keys() | source.tracked.muted)
             is_undecided |= bool(undecided or errors) or self._lacks_counts(source, policy, now)
@@ -72,7 +75,7 @@ class StandingErrors(msgspec.Struct):
                 if now - self.found_at[name][part] >= _wait_seconds(each, source.tracked):
                     listed.append(each)
         if listed:
-            return _report(listed, sources, now)._replace(moved_count=moved_count)
+            return _report(listed, sources, self.paged, now)._replace(moved_count=moved_count)
         if is_undecided:
             return None
         has_successes = any(now - source.succeeded_at < HOUR_SECONDS for source in sources.values())
@@ -83,12 +86,13 @@ class StandingErrors(msgspec.Struct):
 
         An outage, a new ``part`` setting or an upgrade discards counts, and the ticket may have rested on those.
         """
-        dropped_at = max(source.tracked.whole_failed_at, source.split_at)
+        outage_ends = [time.until for time in self.paged.times_at(source.tracked.history) if not time.parts]
+        dropped_at = max(source.tracked.whole_failed_at, source.split_at, *outage_ends)
         is_first_review = now == self.first_reviewed_at
         if now - dropped_at < HOUR_SECONDS or is_first_review:
             return True
         is_first_hour = now - self.first_reviewed_at < HOUR_SECONDS
-        return is_first_hour and bool(_overall(source.tracked, now).share > policy.allowed)
+        return is_first_hour and bool(_overall(source.tracked, self.paged, now).share > policy.allowed)
 
 
 def _wait_seconds(errors: _Errors, tracked: TrackedParts) -> float:
@@ -100,7 +104,12 @@ def _wait_seconds(errors: _Errors, tracked: TrackedParts) -> float:
 
 
 def _errors_of(
-    name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
+    name: TrafficSource,
+    source: SourceTraffic,
+    known: Mapping[str, float],
+    paged: PagedTimes,
+    policy: Policy,
+    now: float,
 ) -> Iterator[_Errors]:
     """Yield the errors of a source's series: too many in a day, a dead run, and failures that have moved here.
 
@@ -109,9 +118,14 @@ def _errors_of(
     tracked = source.tracked
     left_out = source.failures.keys() | tracked.muted
     if tracked.history.failed_since(now - DAY_SECONDS) >= thresholds.STANDING_FAILURES / 2:
-        yield from _errors_of_day(name, source, known, policy, now)
+        yield from _errors_of_day(name, source, known, paged, policy, now)
     for part, run in tracked.runs.by_part.items():
-        if run.is_dead and now - run.at < DAY_SECONDS and part not in left_out:
+        if (
+            run.is_dead
+            and now - run.at < DAY_SECONDS
+            and part not in left_out
+            and not paged.has_ended_with_outage(run, now)
+        ):
             part_or_whole = WHOLE if part == UNSPLIT else part
             yield _Errors(
                 name, part_or_whole, failed=run.count, share=1.0, since=known.get(part_or_whole, run.at), is_dead=True
@@ -126,11 +140,16 @@ def _errors_of(
 
 
 def _errors_of_day(
-    name: TrafficSource, source: SourceTraffic, known: Mapping[str, float], policy: Policy, now: float
+    name: TrafficSource,
+    source: SourceTraffic,
+    known: Mapping[str, float],
+    paged: PagedTimes,
+    policy: Policy,
+    now: float,
 ) -> Iterator[_Errors]:
     """Yield the series with too many failed requests in the last day. The ``known`` ones have lower limits."""
     tracked = source.tracked
-    table = tracked.unsettled()
+    table = paged.counts_outside(tracked)
     table.failed[:, tracked.history.mask(source.failures.keys() | tracked.muted)] = 0
     of_parts = table.between(now - DAY_SECONDS, inf)
     # These have an entry for each part, and a last one for the whole.
@@ -153,8 +172,8 @@ def _errors_of_day(
             yield _Errors(name, names[index], round(sums.failed[index]), float(shares[index]), since)
 
 
-def _report(listed: list[_Errors], sources: Sources, now: float) -> StandingReport:
-    overall = {name: _overall(sources[name].tracked, now) for name in sorted({each.source for each in listed})}
+def _report(listed: list[_Errors], sources: Sources, paged: PagedTimes, now: float) -> StandingReport:
+    overall = {name: _overall(sources[name].tracked, paged, now) for name in sorted({each.source for each in listed})}
     worst_first = sorted(overall, key=lambda name: overall[name].share, reverse=True)
     parts: dict[str, _Errors] = {}
     for each in sorted(listed, key=lambda each: (not each.is_dead, -each.failed)):
@@ -185,9 +204,9 @@ def _stands_out(errors: _Errors, overall: RequestSums) -> bool:
     return bool(errors.share >= STANDS_OUT_FACTOR * failed_of_others / requests_of_others)
 
 
-def _overall(tracked: TrackedParts, now: float) -> RequestSums:
+def _overall(tracked: TrackedParts, paged: PagedTimes, now: float) -> RequestSums:
     """Return a source's requests of the last day outside its outages, and those of them that failed."""
-    sums = tracked.unsettled().between(now - DAY_SECONDS, inf)
+    sums = paged.counts_outside(tracked).between(now - DAY_SECONDS, inf)
     return RequestSums(sums.requests.sum(), sums.failed[~tracked.history.mask(tracked.failures)].sum())
 
 

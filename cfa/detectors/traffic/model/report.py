@@ -261,3 +261,5 @@ class KnownOfService(NamedTuple):
     """True if there are services that need it, and all of them are muted."""
     ticket_resolved_at: float = NEVER
     """When an operator last resolved the ticket about its missing requests."""
+    outages_of_checks: Sequence[Span] = ()
+    """The time so far of each open outage of its checks that pages."""

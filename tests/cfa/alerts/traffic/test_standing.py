@@ -4,6 +4,7 @@ import pytest
 
 from cfa.services.open_incidents import open_incidents
 from tests.cfa.detectors.traffic.busy_service import BALANCER, HOUR, PER_SECOND, BusyService
+from tests.cfa.detectors.traffic.story import COUNTED, TrafficStory, failing
 
 pytestmark = pytest.mark.slow
 DAY = 24 * HOUR
@@ -133,3 +134,51 @@ def test_a_failover_in_a_service_that_just_meets_its_objective_opens_no_ticket()
     story.serve(10, 0.012)
     story.serve(240)
     assert story.tickets() == []
+
+
+def with_a_short_outage_of_one_address(fault, **per_second) -> TrafficStory:
+    """Return a story in which a check has paged for one of two addresses, and too few requests have failed to page."""
+    addresses = ["10.0.0.1:80", "10.0.0.2:80"]
+    check = {"url": "http://api.example/", "addresses": addresses}
+    story = TrafficStory({"api": {"checks": [check], "counters": COUNTED}}, every=5)
+    story.per_second |= per_second
+    story.address_of = lambda probe: addresses[probe.second % 2]
+    story.play(45)
+    story.play(20, fault, checks=lambda probe: probe.second % 2 == 0)
+    return story
+
+
+def test_the_requests_that_failed_while_a_check_paged_open_no_ticket_but_later_ones_do():
+    story = with_a_short_outage_of_one_address(failing(1.0, host="az1"))
+    story.play(30)
+    story.restart()
+    story.play(270)
+    assert story.kinds() == ["trigger", "resolve"]
+    story.play(300, failing(0.005))
+    assert story.kinds() == ["trigger", "resolve", "ticket"]
+
+
+def test_a_tenant_that_gave_up_while_a_check_paged_is_not_dead():
+    story = with_a_short_outage_of_one_address(failing(1.0, part="elm"), elm=0.8)
+    story.per_second["elm"] = 0
+    story.play(720)
+    assert story.kinds() == ["trigger", "resolve"]
+
+
+@pytest.mark.parametrize("fault", [failing(1.0), failing(1.0, part="birch")], ids=["everybody", "one tenant"])
+def test_an_outage_that_is_too_short_for_the_slower_source_opens_no_ticket(fault):
+    story = TrafficStory()
+    story.every["clients"] = 60
+    story.play(125)
+    story.play(45, fault)
+    story.play(420)
+    assert story.pages()
+    assert "ticket" not in story.kinds()
+
+
+def test_the_page_for_one_tenant_does_not_hide_the_standing_errors_of_another():
+    story = BusyService(sample_seconds=30)
+    story.background = 0
+    story.serve(60)
+    story.serve(900, elm=1, acme=0.002)
+    assert "acme" in story.text(story.tickets()[-1])
