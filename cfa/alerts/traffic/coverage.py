@@ -99,7 +99,7 @@ class Coverage(msgspec.Struct):
         for failure in failures:
             if failure.series in self.covered or not failure.is_due:
                 continue
-            if is_page_to_come or self._is_covered(failure, known, told_at, report.dark_at):
+            if is_page_to_come or self._is_covered(failure, known, report, told_at):
                 self._cover(failure, told_at, is_further=is_worth_update)
             elif self._has_lasted(failure):
                 news.append(failure)
@@ -202,20 +202,20 @@ class Coverage(msgspec.Struct):
     # --- New failures ---
 
     def _is_covered(
-        self, failure: TrafficFailure, known: Sequence[TrafficFailure], told_at: float, dark_at: float
+        self, failure: TrafficFailure, known: Sequence[TrafficFailure], report: TrafficReport, told_at: float
     ) -> bool:
         """Return whether the latest page covers a failure that it did not report.
 
-        ``known`` are the failures that it covers already. ``dark_at`` is the latest time at which all checks were down
-        and no request succeeded.
+        ``known`` are the failures that it covers already.
         """
         if failure.is_stop:
-            return self._explains_stop(failure, known, told_at, dark_at)
+            return self._explains_stop(failure, known, told_at, report.dark_at)
         worked_at = max(failure.worked_at, self.passed_over_at.get(failure.series, NEVER))
         if worked_at > told_at:
             return False
         # While nothing works, the servers may get no requests that could fail.
-        if is_late_to_show(failure.traced_to, worked_at, max(told_at, dark_at)) and self._began_with(failure, known):
+        is_late = is_late_to_show(failure.traced_to, worked_at, max(told_at, report.dark_at))
+        if is_late and (self._began_with(failure, known) or _repeats_parts(failure, known, report)):
             return True
         # Whoever was paged for many parts expects one more small part to fail too.
         shares = [each.share_of_all for each in known if each.source == failure.source and not each.is_stop]
@@ -299,3 +299,21 @@ class Coverage(msgspec.Struct):
             self.news_at.append(now)
             self.told_at = now
         self.news_of_checks = self._latest_news
+
+
+def _repeats_parts(failure: TrafficFailure, known: Sequence[TrafficFailure], report: TrafficReport) -> bool:
+    """Return whether a general failure is only the failed requests of the parts that have paged at the other source.
+
+    If the servers also count healthy anonymous requests, they see three tenants fail where a balancer sees everybody.
+    The shares of the two differ, so the numbers of their failed requests are compared.
+    """
+    failing = [each for each in report.failures if each.series.kind == "requests" and each.is_failing]
+    # These include parts that are not yet due. Each of those is judged by itself once it is.
+    parts = [each for each in failing if each.source != failure.source and each.part != WHOLE]
+    margin_seconds = SAME_START_SECONDS + failure.sample_seconds
+    has_same_start = any(abs(failure.traced_to - each.traced_to) <= margin_seconds for each in parts if each in known)
+    has_further_parts = not report.parts_failing_alike <= {each.part for each in parts}
+    if not failure.is_general or not has_same_start or has_further_parts:
+        return False
+    own_rate = sum(each.level.failed_per_second for each in failing if each.source == failure.source)
+    return own_rate <= (1 + SMALL_FRACTION) * sum(each.level.failed_per_second for each in parts)

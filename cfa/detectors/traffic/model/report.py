@@ -48,6 +48,11 @@ class Level(NamedTuple):
     at_least: float
     at_most: float
 
+    @property
+    def failed_per_second(self) -> float:
+        """The rate of its failed requests."""
+        return self.share * self.requests / max(1.0, self.until - self.since)
+
 
 class TrafficFailure(msgspec.Struct, frozen=True, kw_only=True):
     """A series that fails. The shares of a stop are zero."""

@@ -42,6 +42,9 @@ class TrafficStory(Story):
         self.every = dict.fromkeys(ROLES, every)
         self.delay = delay
         self.per_second = dict(PER_SECOND)
+        self.counts: Callable[[Stream], bool] = lambda _: True
+        """Says which requests a source counts at all."""
+        self.further_delay = dict.fromkeys(ROLES, 0)
         self.hosts = {"az1": 0.5, "az2": 0.5}
         self.unreadable: set[str] = set()
         self.instances = None
@@ -77,6 +80,7 @@ class TrafficStory(Story):
         if not is_read:
             return
         streams = [Stream(service, source, part, host) for part in self.per_second for host in self.hosts]
+        streams = list(filter(self.counts, streams))
         for stream in streams:
             requests = self.per_second[stream.part] * self.hosts[stream.host]
             self._uncounted[stream][Outcome.SERVER_FAULT] += requests * fault(stream)
@@ -85,7 +89,8 @@ class TrafficStory(Story):
             self._uncounted[stream][Outcome.CUSTOMER_FAULT] += others * self.refused(stream)
         if (self.second + 1) % self.every[source] == 0:
             readings = tuple(self._sample(stream, counted_by) for stream in streams)
-            self._under_way[self.second + self.delay].append({"source": counted_by, "readings": readings})
+            arrives_at = self.second + self.delay + self.further_delay[source]
+            self._under_way[arrives_at].append({"source": counted_by, "readings": readings})
 
     def _sample(self, stream: Stream, source: Source) -> Reading:
         counts = {outcome: int(count) for outcome, count in self._uncounted[stream].items() if count >= 1}
