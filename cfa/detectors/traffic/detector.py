@@ -33,6 +33,7 @@ from cfa.detectors.traffic.model.report import (
 from cfa.detectors.traffic.model.thresholds import MAX_RHYTHM_SECONDS
 from cfa.detectors.traffic.part_state import PartFault, fault_of
 from cfa.detectors.traffic.service import ServiceTraffic
+from cfa.detectors.traffic.stops.lock_outs import customers_of_parts
 from cfa.statistics.count_policy import TICK_SECONDS
 from fivenines_core.model.fault_barrier import FaultBarrier
 from fivenines_core.model.late_counts import GAP_SECONDS
@@ -73,6 +74,7 @@ class TrafficDetector:
     def __init__(self, config: CfaConfig, faults: FaultBarrier) -> None:
         self._inventory = config.inventory
         self._false_pages_per_year = config.false_pages_each
+        self._customers = customers_of_parts(config.customers)
         self._faults = faults
         self._state = _StoredTraffic()
 
@@ -297,6 +299,7 @@ class TrafficDetector:
 
     def judge(self, name: str, known: KnownOfService, at: float) -> Findings:
         """Judge the counts that have arrived for a service."""
+        known = known._replace(customer_of=self._customers.get(name, {}))
         return self._state.services[name].tick(self._inventory.services[name], self._policy(name), known, at)
 
     def tidy_up(self, name: str, at: float) -> None:

@@ -268,3 +268,5 @@ class KnownOfService(NamedTuple):
     """When an operator last resolved the ticket about its missing requests."""
     outages_of_checks: Sequence[Span] = ()
     """The time so far of each open outage of its checks that pages."""
+    customer_of: Mapping[str, str] = {}
+    """The customer of each part that belongs to a single one."""

@@ -147,7 +147,7 @@ class Stops(msgspec.Struct):
             for each in shortfalls.values()
         )
         may_open_ticket = self.report_for_ticket() is None and not is_just_repaired
-        self.lock_outs.announce(muted, now, may_page=may_page, may_open_ticket=may_open_ticket)
+        self.lock_outs.announce(muted, known.customer_of, now, may_page=may_page, may_open_ticket=may_open_ticket)
 
     def _find(self, service: MonitoredService, shortfalls: Shortfalls, known: KnownOfService, now: float) -> None:
         """Keep the first serious candidate as ``stop``. Another becomes the ``ticket``, except during an outage."""

@@ -1,10 +1,11 @@
 """Decide whether a service's locked-out parts are a page or a ticket, and describe them (pure).
 
-Several parts that are locked out together page. Of the others, the busy ones share a ticket, and the rest say nothing.
+Several parts that are locked out together page, if they are several customers' and had enough requests. Otherwise they
+share a ticket with the busy parts that are locked out alone. The rest say nothing.
 """
 
-from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from statistics import fmean
 
@@ -15,7 +16,10 @@ from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, KnownOfService, 
 from cfa.detectors.traffic.stops.locked_parts import LockedParts, LockOut
 from cfa.detectors.traffic.stops.shortfall import Shortfall
 from cfa.incidents.recovery_reasons import RECOVERED
-from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSource
+from fivenines_core.model.contracts import Customer
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.part import parts_among
+from fivenines_core.wire.traffic import ROUTE_LABELS, FailedShare, FailingTraffic, TrafficSource
 
 TICKET_WAIT_SECONDS = 20.0
 """Parts that began together are found a tick or two apart. The ticket waits, so that it does not precede their page."""
@@ -48,19 +52,28 @@ class LockOuts(msgspec.Struct):
             parts.forget([each for each in parts.open.values() if _is_over(each, known, whole)], whole)
             parts.follow(name, whole, now)
 
-    def announce(self, muted: Collection[str], now: float, *, may_page: bool, may_open_ticket: bool) -> None:
+    def announce(
+        self,
+        muted: Collection[str],
+        customer_of: Mapping[str, str],
+        now: float,
+        *,
+        may_page: bool,
+        may_open_ticket: bool,
+    ) -> None:
         """Put the parts that are still refused into the page or the ticket, if they deserve it."""
         has_ticket = may_open_ticket or any(each.is_in_ticket for each in self.open)
         for parts in self.by_source.values():
             refused = [each for each in parts.open.values() if each.is_still_refused and not each.stop.end_reason]
-            serious = _locked_out_together(refused)
+            groups = list(_locked_out_together(refused))
+            together = {each.part for group in groups for each in group}
+            serious = {each.part for group in groups if _deserves_page(group, customer_of) for each in group}
             for lock_out in refused:
                 stop = lock_out.stop
-                is_serious = lock_out.part in serious
                 is_due = now - stop.found_at >= TICKET_WAIT_SECONDS and lock_out.part not in muted
-                if is_serious and may_page:
+                if lock_out.part in serious and may_page:
                     stop.pages = True
-                elif (is_serious or lock_out.is_busy) and is_due and has_ticket and not stop.pages:
+                elif (lock_out.part in together or lock_out.is_busy) and is_due and has_ticket and not stop.pages:
                     lock_out.is_in_ticket = True
 
     def report_for_ticket(self) -> StopReport | None:
@@ -88,15 +101,33 @@ def _is_over(lock_out: LockOut, known: KnownOfService, whole: Shortfall) -> bool
     return bool(stop.end_reason) or stop.since <= whole.flow.accepted_until
 
 
-def _locked_out_together(lock_outs: Sequence[LockOut]) -> set[str]:
-    """Return the parts of all groups that began together, and are large enough for a page."""
-    parts: set[str] = set()
+def _locked_out_together(lock_outs: Sequence[LockOut]) -> Iterator[list[LockOut]]:
+    """Yield the groups of several parts that began together, and are a large enough share of the service."""
     for start in {each.stop.since for each in lock_outs}:
         group = [each for each in lock_outs if 0 <= each.stop.since - start <= thresholds.LOCKED_OUT_WITHIN_SECONDS]
         share = sum(each.share_of_all for each in group)
         if len(group) >= thresholds.LOCKED_OUT_PARTS and share >= thresholds.LOCKED_OUT_SHARE:
-            parts.update(each.part for each in group)
-    return parts
+            yield group
+
+
+def _deserves_page(group: Sequence[LockOut], customer_of: Mapping[str, str]) -> bool:
+    """Return whether a group is more than one customer's expired key, or a few small sites' only visitor."""
+    # Everybody calls a route, whoever's contract names it.
+    owned = [each for each in group if each.part in customer_of and each.stop.part_label not in ROUTE_LABELS]
+    customer_count = len({customer_of[each.part] for each in owned}) + len(group) - len(owned)
+    requests = sum(each.stop.usual_rate for each in group) * INTERVAL_SECONDS
+    return customer_count >= thresholds.LOCKED_OUT_PARTS and requests >= thresholds.BUSY_REQUESTS
+
+
+def customers_of_parts(customers: Iterable[Customer]) -> dict[str, dict[str, str]]:
+    """Return for each service the customer of each part. A part that several contracts name is nobody's own."""
+    named = {(part, customer.name) for customer in customers for part in parts_among(customer.covered)}
+    contract_counts = Counter(part for part, _ in named)
+    by_service: dict[str, dict[str, str]] = defaultdict(dict)
+    for part, customer in named:
+        if contract_counts[part] == 1:
+            by_service[part.service][part.name] = customer
+    return by_service
 
 
 def describe_lock_outs(lock_outs: Sequence[LockOut]) -> FailingTraffic:

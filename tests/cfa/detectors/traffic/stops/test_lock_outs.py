@@ -50,6 +50,32 @@ def test_quiet_parts_count_only_if_they_lose_everything_and_get_no_ticket(rate, 
     assert TenantsStory(dict.fromkeys(TENANTS, rate)).serve(500, statuses).headings() == headings
 
 
+def test_three_with_fewer_requests_than_a_service_needs_for_a_page_are_a_ticket():
+    assert TenantsStory(dict.fromkeys(TENANTS, 0.2)).serve(400, LOCKED).headings() == ["TICKET"]
+
+
+def customers(**parts) -> dict:
+    """Return the sections for customers whose contracts have these parts."""
+    contracts = {name: {"sla": "gold", "services": [f"api/{part}" for part in own]} for name, own in parts.items()}
+    return {"slas": {"gold": {"target": "99.9 %"}}, "customers": contracts}
+
+
+def test_the_parts_of_one_customer_count_as_one():
+    story = TenantsStory(TWENTY, sections=customers(acme=THREE)).serve(240, LOCKED)
+    assert story.headings() == ["TICKET"]
+    assert story.serve(210, get(403, TENANTS[:5])).headings() == ["TICKET", "PAGE"]
+
+
+@pytest.mark.parametrize(
+    ("part", "sections"),
+    [("tenant", customers(one=THREE, another=THREE)), ("route", customers(one=THREE))],
+    ids=["in two contracts", "routes"],
+)
+def test_parts_that_others_use_too_count_each_by_itself(part, sections):
+    story = TenantsStory(sections=sections, counters=COUNTED | {"part": part})
+    assert story.serve(210, LOCKED).headings() == ["PAGE"]
+
+
 @pytest.mark.parametrize(
     ("seconds", "statuses", "extra"),
     [
@@ -115,6 +141,19 @@ def test_a_tenant_that_was_locked_out_just_after_the_others_is_no_second_page():
 def test_after_a_resolve_other_tenants_page():
     story = TenantsStory().serve(260, LOCKED).resolve().serve(30, LOCKED).serve(240, get(403, TENANTS[:6]))
     assert story.pages() == [PAGE, "PAGE api: HTTP 403 for tenants dune, elm and fir"]
+
+
+@pytest.mark.parametrize("seconds_later", [60, 900])
+def test_an_outage_does_not_bring_back_a_lock_out_that_was_resolved_by_hand(seconds_later):
+    story = TenantsStory().serve(340, LOCKED).resolve().serve(seconds_later, LOCKED)
+    story.serve(240, get(500, TENANTS)).serve(400, LOCKED)
+    assert story.headings() == ["PAGE", "RESOLVED", "PAGE", "RESOLVED"]
+
+
+@pytest.mark.parametrize("seconds_before", [0, 150])
+def test_a_lock_out_that_an_outage_has_hidden_pages_after_it(seconds_before):
+    story = TenantsStory().serve(seconds_before, LOCKED).serve(600, get(500, TENANTS)).serve(240, LOCKED)
+    assert story.pages()[1:] == [PAGE]
 
 
 def test_muted_tenants_page_when_their_mute_ends():
