@@ -18,6 +18,7 @@ from cfa.detectors.traffic.stops.stop import Stop
 from cfa.detectors.traffic.stops.volume import SourceVolume
 from cfa.incidents.removal import NO_LONGER_WATCHED, NO_RECENT_RESULTS
 from cfa.statistics.count_policy import TICK_SECONDS
+from fivenines_core.model.time_units import MINUTE_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.marks import NEVER
 from fivenines_core.wire.traffic import UNSPLIT, FailedShare, TrafficSource
@@ -28,6 +29,8 @@ REMEMBERED_SECONDS = 2 * INTERVAL_SECONDS
 """So long after a lock-out, it no longer lies in the minutes with which the part is compared."""
 SUSPECT_FRACTION = 0.9
 """The rule is asked about a part that has kept at most so much. The minutes before may hold some of the loss already."""
+STRAY_FRACTION = 0.1
+"""Minutes whose failed requests are less than this fraction of the missing ones are no outage."""
 
 
 class LockOut(msgspec.Struct):
@@ -120,6 +123,8 @@ def _find(name: TrafficSource, part: str, shortfall: Shortfall, usual_of_all: fl
     # A few callers can halve a quiet part by themselves, so it must have no good request left. A stray 5xx is none.
     if not is_busy and shortfall.totals.good_between(end - LOCKED_SECONDS, end) >= 1:
         return None
+    if _was_refused_before_outage(shortfall, missing, left):
+        return None
     by_status = shortfall.history.refusals_between(missing.since, end)
     status = max(by_status, key=lambda each: by_status[each])
     arriving = sum(by_status.values()) + shortfall.history.served_between(missing.since, end)
@@ -139,6 +144,24 @@ def _find(name: TrafficSource, part: str, shortfall: Shortfall, usual_of_all: fl
     lock_out = LockOut(name, part, stop, missing.rate / max(missing.rate, usual_of_all), is_busy)
     _follow(lock_out, shortfall, now)
     return lock_out
+
+
+def _was_refused_before_outage(shortfall: Shortfall, missing: rules.Missing, left: float) -> bool:
+    """Return whether a part has lost only the 5xx of an outage, before which it was refused just as it is now.
+
+    A suspended tenant gets 502 like everybody else while the servers are down. Its 403 afterwards are nothing new.
+    """
+    counts = shortfall.totals
+    least_failures = STRAY_FRACTION * missing.rate * INTERVAL_SECONDS
+    until = missing.since
+    while counts.between(until - INTERVAL_SECONDS, until).failed >= least_failures:
+        until -= MINUTE_SECONDS
+    before = (until - INTERVAL_SECONDS, until)
+    good = counts.good_between(*before)
+    refused = counts.between(*before).requests - counts.served_between(*before)
+    was_refused = refused >= max(thresholds.TELLING_FAILURES, good / 2)
+    has_lost = left < SUSPECT_FRACTION * good / INTERVAL_SECONDS
+    return bool(until < missing.since and was_refused and not has_lost)
 
 
 def _follow(lock_out: LockOut, shortfall: Shortfall, now: float) -> None:
