@@ -5,6 +5,7 @@ source have paged for, and that was too short or too mild for it. The paging rul
 several such outages add up. They are therefore left out only here.
 """
 
+from collections import defaultdict
 from collections.abc import Sequence
 from math import inf
 
@@ -51,12 +52,16 @@ class PagedTimes(msgspec.Struct):
 
     def times_at(self, history: CountHistory) -> list[Settled]:
         """Return the times for one source. If it does not know a failing part, any of its requests may be that part's."""
+        parts_by_span = defaultdict(set)  # thousands of tenants may have failed together
+        for part, spans in self.by_part.items():
+            for span in spans:
+                parts_by_span[span].add(part)
         return [
-            Settled(since, until, parts={part} if part in history.columns else set())
-            for part, spans in self.by_part.items()
-            for since, until in spans
+            Settled(*span, parts=parts if parts <= history.columns.keys() else set())
+            for span, parts in parts_by_span.items()
         ]
 
-    def has_ended_with_outage(self, run: RunOfFailures, now: float) -> bool:
+    def has_ended_with_outage(self, part: str, run: RunOfFailures, now: float) -> bool:
         """Return whether all of a run lies in an outage that is over. One that goes on for days must hide no dead part."""
-        return any(since <= run.since and run.at <= until < now for since, until in self.by_part.get(WHOLE, ()))
+        spans = [*self.by_part.get(WHOLE, ()), *self.by_part.get(part, ())]
+        return any(since <= run.since and run.at <= until < now for since, until in spans)

@@ -4,7 +4,7 @@ Standing errors get a ticket. A series is *dead* if all or nearly all of its lat
 *moved* here if its page was acknowledged, and it then went on for an hour or a day (:func:`moves_to_ticket`).
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from math import inf, isnan
 from typing import NamedTuple
 
@@ -66,7 +66,7 @@ class StandingErrors(msgspec.Struct):
         is_undecided = False  # true if it is too early to say that there are no standing errors
         for name, source in sources.items():
             known = self.found_at.get(name, {})
-            errors = {each.part: each for each in _errors_of(name, source, known, self.paged, policy, now)}
+            errors = {each.part: each for each in _errors_of(name, source, self, policy, now)}
             # A known series cannot be judged while it has an open failure or is muted, so it keeps its ``found_at``.
             undecided = known.keys() & (source.failures.keys() | source.tracked.muted)
             is_undecided |= bool(undecided or errors) or self._lacks_counts(source, policy, now)
@@ -104,27 +104,23 @@ def _wait_seconds(errors: _Errors, tracked: TrackedParts) -> float:
 
 
 def _errors_of(
-    name: TrafficSource,
-    source: SourceTraffic,
-    known: Mapping[str, float],
-    paged: PagedTimes,
-    policy: Policy,
-    now: float,
+    name: TrafficSource, source: SourceTraffic, standing: StandingErrors, policy: Policy, now: float
 ) -> Iterator[_Errors]:
     """Yield the errors of a source's series: too many in a day, a dead run, and failures that have moved here.
 
-    Of several for one series, the last describes it best. ``known`` says when earlier reviews found each series.
+    Of several for one series, the last describes it best. ``standing`` has what earlier reviews have found.
     """
     tracked = source.tracked
+    known = standing.found_at.get(name, {})
     left_out = source.failures.keys() | tracked.muted
     if tracked.history.failed_since(now - DAY_SECONDS) >= thresholds.STANDING_FAILURES / 2:
-        yield from _errors_of_day(name, source, known, paged, policy, now)
+        yield from _errors_of_day(name, source, standing, policy, now)
     for part, run in tracked.runs.by_part.items():
         if (
             run.is_dead
             and now - run.at < DAY_SECONDS
             and part not in left_out
-            and not paged.has_ended_with_outage(run, now)
+            and not standing.paged.has_ended_with_outage(part, run, now)
         ):
             part_or_whole = WHOLE if part == UNSPLIT else part
             yield _Errors(
@@ -140,16 +136,12 @@ def _errors_of(
 
 
 def _errors_of_day(
-    name: TrafficSource,
-    source: SourceTraffic,
-    known: Mapping[str, float],
-    paged: PagedTimes,
-    policy: Policy,
-    now: float,
+    name: TrafficSource, source: SourceTraffic, standing: StandingErrors, policy: Policy, now: float
 ) -> Iterator[_Errors]:
-    """Yield the series with too many failed requests in the last day. The ``known`` ones have lower limits."""
+    """Yield the series with too many failed requests in the last day. The known ones have lower limits."""
     tracked = source.tracked
-    table = paged.counts_outside(tracked)
+    known = standing.found_at.get(name, {})
+    table = standing.paged.counts_outside(tracked)
     table.failed[:, tracked.history.mask(source.failures.keys() | tracked.muted)] = 0
     of_parts = table.between(now - DAY_SECONDS, inf)
     # These have an entry for each part, and a last one for the whole.
