@@ -158,7 +158,7 @@ def _was_refused_before_outage(shortfall: Shortfall, missing: rules.Missing, lef
         until -= MINUTE_SECONDS
     before = (until - INTERVAL_SECONDS, until)
     good = counts.good_between(*before)
-    refused = counts.between(*before).requests - counts.served_between(*before)
+    refused = shortfall.refusal_rate(*before) * INTERVAL_SECONDS
     was_refused = refused >= max(thresholds.TELLING_FAILURES, good / 2)
     has_lost = left < SUSPECT_FRACTION * good / INTERVAL_SECONDS
     return bool(until < missing.since and was_refused and not has_lost)
