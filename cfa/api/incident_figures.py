@@ -30,8 +30,12 @@ def with_downtime(incident: dict[str, Any], downtime: IncidentDowntime) -> dict[
         _with_figures(each, outages_of.get(each["service"], []), parts_of.get(each["service"], []))
         for each in incident["affected"]
     ]
-    figures = {"outages": downtime.outages, "parts": parts, "parts_hit": len(downtime.parts)}
-    return incident | {"affected": affected} | msgspec.to_builtins(figures)
+    return incident | {
+        "affected": affected,
+        "outages": msgspec.to_builtins(downtime.outages),
+        "parts": msgspec.to_builtins(parts),
+        "parts_hit": len(downtime.parts),
+    }
 
 
 def _with_figures(affected: dict[str, Any], outages: list[IncidentOutage], parts: list[HitPart]) -> dict[str, Any]:

@@ -4,6 +4,7 @@ The detectors know neither the alerts nor each other. What one of them needs of 
 The work for each service runs behind the fault barrier, so that an exception does not reach another service.
 """
 
+from collections.abc import Iterable
 from functools import partial
 from itertools import chain
 from math import inf
@@ -17,7 +18,7 @@ from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.failing_times import follow_failing_times, record_past_times
 from cfa.incidents.incident import IncidentEvent
 from cfa.uptime.record import StoppedTime
-from fivenines_core.wire.series import FeedEntry
+from fivenines_core.wire.series import FeedEntry, PartReadings, Reading
 lazy from cfa.detectors.slow.detector import SlowDetector
 lazy from cfa.detectors.traffic.detector import TrafficDetector
 
@@ -72,7 +73,8 @@ def ingest_traffic(state: EvaluatorState, entry: FeedEntry, at: float) -> None:
         # times.
         if reading.failures:
             state.faults.run(f"service {reading.series.resource}", state.recorder.record_refusals, reading)
-    for count in chain(entry.readings, entry.by_part):
+    counts: Iterable[Reading | PartReadings] = chain(entry.readings, entry.by_part)
+    for count in counts:
         if count.probes_max is not None:
             state.faults.run(f"service {count.series.resource}", state.recorder.record_possible_probes, count)
 

@@ -119,7 +119,7 @@ class CounterTriage:
         closed = []
         if action.kind == "resolve":
             closed = self._incidents.resolve(action.object_id, self._counter_set)
-            self.triage.record_manual_close(action, closed)
+            self.triage.record_manual_close(action, closed, at)
         return [*self.triage.apply_action(action, at), *self.process_events(closed, at)]
 
     def process_events(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
