@@ -84,6 +84,7 @@ class Features:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the routes of all features, without loading any."""
+        self.operators.names.tables_like = lambda name: self._tables.names_like(name)  # noqa: PLW0108 -- loads on first use
         router.add_get("/v1/gate", _on_request(lambda: self.gate.get))
         router.add_get("/v1/mitigations", self._get_mitigations)
         router.add_get("/v1/fire-drills", _on_request(lambda: self._drills.list_drills))

@@ -5,27 +5,31 @@ Each request becomes an action that the engine's loop applies and stores before 
 """
 
 import secrets
+import ssl
 import time
 from collections import deque
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Any
 
 import msgspec
 from aiohttp import web
 
-from cfa.api.parameters import team_services
+from cfa.api.mute_names import NameCheck
+from cfa.api.parameters import parse_time, team_services
 from cfa.engine.engine import Engine
+from cfa.feeds.port import FeedUnavailable
+from cfa.feeds.window_exclusion import shorten_exclusion
 from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.clean_texts import with_clean_texts
 from cfa.incidents.incident import Incident
 from cfa.incidents.search import names_part
-from cfa.incidents.silence import Mute, MuteKind
-from cfa.incidents.team_mutes import with_needs, with_teams
+from cfa.incidents.silence import EndedOccurrence, Mute, MuteKind, validate_mute
+from cfa.incidents.team_mutes import with_members, with_needs
 from cfa.messages.message import MessageContext
 from cfa.messages.view import incident_view, message_view
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.responses import RequestRejected, json_body, json_response, rejecting_bad_values
-from fivenines_core.model.groups import titles_in, unknown_group, with_members
+from fivenines_core.model.groups import titles_in, unknown_group
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.model.part_scopes import stored_scope, with_services_of_parts
 from fivenines_core.model.time_zones import canonical_time_zone
@@ -48,9 +52,13 @@ STATUS_BY_REASON = {
 class OperatorApi:
     """Handlers for operator actions, and for listing mutes and past actions."""
 
-    def __init__(self, engine: Engine, database: EngineDatabase) -> None:
+    def __init__(
+        self, engine: Engine, database: EngineDatabase, names: NameCheck, ledger_tls: ssl.SSLContext | None
+    ) -> None:
         self._engine = engine
         self._database = database
+        self.names = names
+        self._ledger_tls = ledger_tls
         self._recent_actions: deque[float] = deque()
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -116,15 +124,18 @@ class OperatorApi:
         kind = _mute_kind(request)
         mute = self._build_mute(body, kind)
         config = self._engine.config
-        if "team" in body.scope:
-            mute = with_teams(mute, self._teams_in(body.scope), config.inventory)
         # If the window's downtime is excluded, it records which services need the ones under maintenance.
         mute = with_needs(mute, config.inventory, config.region)
         existing = self._mutes.get(mute.id)
         if existing is not None and body.id is not None:
             return json_response(_mute_json(existing, self._engine.now()))  # a retry after a lost response
-        await self.submit(OperatorAction(kind="mute", by=body.by, object_id=mute.id, text=body.comment, mute=mute))
-        return json_response(_mute_json(mute, self._engine.now()), 201)
+        if problem := validate_mute(mute, self._engine.now()):
+            raise RequestRejected(422, "bad_value", problem)
+        warnings = await self.names.check(mute.scope) if body.check_names else []
+        if not body.dry_run:
+            await self.submit(OperatorAction(kind="mute", by=body.by, object_id=mute.id, text=body.comment, mute=mute))
+        created = _mute_json(mute, self._engine.now()) | {"warnings": warnings}
+        return json_response(created, 200 if body.dry_run else 201)
 
     def _build_mute(self, body: MuteBody, kind: MuteKind) -> Mute:
         now = self._engine.now()
@@ -134,13 +145,17 @@ class OperatorApi:
         ends_at = body.ends_at if body.ends_at is not None else starts_at + (body.for_seconds or 0.0)
         if kind == "silence" and not body.scope:
             raise RequestRejected(422, "bad_value", "give a scope to mute; for the whole region, use region=NAME")
+        typed = dict(body.scope)
+        groups = self._groups_in(typed)
+        teams = self._teams_in(typed) if "team" in typed else []
+        if groups or teams:
+            del typed["group" if groups else "team"]
         with rejecting_bad_values(422):
-            typed = self._with_members_of_group(body.scope)
-            scope = stored_scope({key: value for key, value in typed.items() if key != "team"})
+            scope = stored_scope(typed)
             zone = (
                 canonical_time_zone(body.time_zone or self._engine.config.inventory.time_zone) if body.repeat else None
             )
-        return Mute(
+        mute = Mute(
             id=body.id or f"{kind[0]}-{secrets.token_hex(4)}",
             kind=kind,
             # Windows are looked up by service, so one on a part must name the part's service too.
@@ -157,16 +172,19 @@ class OperatorApi:
             time_zone=zone,
             public_message=body.public_message.strip(),
         )
+        return with_members(mute, teams, groups, self._engine.config.inventory) if teams or groups else mute
 
-    def _with_members_of_group(self, typed: dict[str, str]) -> dict[str, str]:
-        """Return a new mute's scope with its group's present services. Raises ``ValueError`` for an unknown group."""
-        config = self._engine.config
-        groups = config.inventory.groups()
-        scope = with_members(typed, groups)
-        if "group" in scope and not config.table_groups:  # those groups need not exist yet
-            unknown = next(title for title in titles_in(scope["group"], groups) if title not in groups)
-            raise ValueError(unknown_group(unknown, groups))
-        return scope
+    def _groups_in(self, scope: dict[str, str]) -> list[str]:
+        """Return the groups of services that a new mute's scope names, or raise :class:`RequestRejected`."""
+        groups = self._engine.config.inventory.groups()
+        titles = titles_in(scope["group"], groups) if "group" in scope else []
+        if unknown := [title for title in titles if title not in groups]:
+            if self._engine.config.table_groups:  # the key can also name a group of tables, which need not exist yet
+                return []
+            raise RequestRejected(422, "bad_value", unknown_group(unknown[0], groups))
+        if titles and ("service" in scope or "team" in scope):
+            raise RequestRejected(422, "bad_value", "a scope has only one of group, team and service; add one for each")
+        return titles
 
     def _teams_in(self, scope: dict[str, str]) -> list[str]:
         """Return the teams that a new mute's scope names, or raise :class:`RequestRejected`."""
@@ -183,8 +201,38 @@ class OperatorApi:
         name, kind = request.match_info["id"], _mute_kind(request)
         if name not in self._mutes or self._mutes[name].kind != kind:
             raise RequestRejected(404, "unknown_silence", f"there is no {kind} {name}")
-        await self.submit(OperatorAction(kind="expire", by=request.query.get("by", ""), object_id=name))
-        return json_response(asdict(self._mutes[name]))
+        mute, by = self._mutes[name], request.query.get("by", "")
+        if "occurrence" in request.query:
+            await self._end_occurrence(mute, parse_time(request, "occurrence") or 0.0, by)
+        else:
+            if mute.exclusion is not None and request.query.get("exclusion") == "shorten":
+                await self._shorten_exclusion(mute, by)
+            await self.submit(OperatorAction(kind="expire", by=by, object_id=name))
+        return json_response(_mute_json(self._mutes[name], self._engine.now()))
+
+    async def _end_occurrence(self, mute: Mute, start: float, by: str) -> None:
+        """End or cancel the window of a series that begins at ``start``. The others stay."""
+        now = self._engine.now()
+        window = mute.window(max(now, start))
+        if not mute.repeat or abs(window.starts_at - start) >= 1:
+            raise RequestRejected(409, "closed", f"{mute.id} has no current or coming repetition with this start")
+        ended = (*mute.ended_occurrences, EndedOccurrence(starts_at=window.starts_at, ended_at=now))
+        revised = replace(mute, ended_occurrences=ended, revision=mute.revision + 1)
+        await self.submit(
+            OperatorAction(kind="mute", by=by, object_id=mute.id, text="ended one occurrence", mute=revised)
+        )
+
+    async def _shorten_exclusion(self, mute: Mute, by: str) -> None:
+        """Let a window's exclusion in the ledger end now. If that fails, the window must not end without it."""
+        config, ends_at = self._engine.config, min(self._engine.now(), mute.over_at)
+        try:
+            for url in config.ledger_urls:
+                await shorten_exclusion(
+                    url, config.collector_token_file, self._ledger_tls, mute, ends_at=ends_at, by=by
+                )
+        except FeedUnavailable as error:  # on separate machines, the engine's token may allow only reading
+            detail = f"{error}. To end the window, run: fivenines maintenance expire {mute.id}"
+            raise RequestRejected(503, "cannot_store", detail) from error
 
     async def _list_mutes(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/silences`` and ``/v1/maintenance``. ``?state=all`` includes expired ones."""

@@ -25,6 +25,7 @@ from cfa.api.deployments import DeploymentApi
 from cfa.api.incident_figures import parts_file, with_downtime
 from cfa.api.location_metrics import location_metrics
 from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
+from cfa.api.mute_names import NameCheck
 from cfa.api.notices import NoticeApi
 from cfa.api.operators import OperatorApi
 from cfa.api.overload_watch import OverloadWatch
@@ -100,10 +101,11 @@ class Api:
         self._status_built_at = 0.0
         self._in_flight: Counter[str] = Counter()
         self.refused: Counter[str] = Counter()
-        self.operators = OperatorApi(engine, database)
         self.services = ServicesApi(engine, database, uptime or LiveUptime(engine, database), self._with_health)
         self._downtimes = IncidentDowntimes(self.services.uptime)
         self.parts = PartsApi(engine, self.services.uptime)
+        names = NameCheck(engine, database, self.current_status, self.parts)
+        self.operators = OperatorApi(engine, database, names, ledger_tls)
         daily_counts = DailyCounts(engine.config, self.services.catalogue.store, ledger_tls)
         self.status_pages = StatusPageApi(engine, database, self.services, daily_counts)
         self._by_location: ByLocationApi | None = None

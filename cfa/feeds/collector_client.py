@@ -55,7 +55,7 @@ class CollectorClient:
         """Long-poll ``GET /v1/feed`` for the next entries; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
         query = {"after": str(after), "limit": str(limit), "wait": f"{wait_seconds:g}"}
         return _decode_body(
-            "/v1/feed", decode_feed, await self._get("/v1/feed", query, wait_seconds + RESPONSE_TIMEOUT_SECONDS)
+            "/v1/feed", decode_feed, await self._request("/v1/feed", query, wait_seconds + RESPONSE_TIMEOUT_SECONDS)
         )
 
     async def totals(self, kind: str, start: float, end: float, parts: PartDetail = "all") -> Totals:
@@ -81,12 +81,16 @@ class CollectorClient:
 
     async def excluded_times(self) -> list[LedgerExclusion]:
         """Fetch the exclusions, undone ones included; raise :class:`FeedUnavailable`."""
-        body = await self._get("/v1/exclusions", {}, LEDGER_TIMEOUT_SECONDS)
+        body = await self._request("/v1/exclusions", {}, LEDGER_TIMEOUT_SECONDS)
         return _decode_body("/v1/exclusions", msgspec.json.Decoder(list[LedgerExclusion]).decode, body)
+
+    async def add_exclusion(self, fields: dict[str, object]) -> None:
+        """Record an exclusion, or the undoing of one; raise :class:`FeedUnavailable`."""
+        await self._request("/v1/exclusions", {}, RESPONSE_TIMEOUT_SECONDS, post=fields)
 
     async def problems(self) -> list[InternalProblem]:
         """Fetch the collector's reports on its internal problems; raise :class:`FeedUnavailable`."""
-        body = await self._get(
+        body = await self._request(
             INTERNAL_PROBLEMS_PATH, {"kinds": ",".join(InternalProblemKind)}, RESPONSE_TIMEOUT_SECONDS
         )
         return _decode_body(INTERNAL_PROBLEMS_PATH, _decode_internal_problems, body)
@@ -95,13 +99,17 @@ class CollectorClient:
         self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]
     ) -> T:
         """GET ``path`` and decode the response in a thread; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
-        return await asyncio.to_thread(_decode_body, path, decode, await self._get(path, query, deadline_seconds))
+        return await asyncio.to_thread(_decode_body, path, decode, await self._request(path, query, deadline_seconds))
 
-    async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:
+    async def _request(
+        self, path: str, query: dict[str, str], deadline_seconds: float, post: dict[str, object] | None = None
+    ) -> bytes:
         try:
             headers = bearer_header(self._token_file) | _COMPACT_FORMS
             timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=self._connect_seconds)
-            async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as response:
+            async with self._session.request(
+                "POST" if post else "GET", self._url + path, params=query, json=post, headers=headers, timeout=timeout
+            ) as response:
                 body = await read_within(response, MAX_RESPONSE_BYTES)
                 if body is None:
                     raise FeedUnavailable(f"the answer is larger than {MAX_RESPONSE_BYTES} bytes")
@@ -111,7 +119,7 @@ class CollectorClient:
             raise FeedUnavailable(str(error) or type(error).__name__) from error
         if response.status == 410:
             raise FeedGap(_parse_oldest_cursor(body))
-        if response.status not in (200, 204):
+        if response.status not in (200, 201, 204):
             excerpt = body[:200].decode(errors="replace")
             raise FeedUnavailable(f"HTTP {response.status}: {excerpt}")
         return body

@@ -207,6 +207,8 @@ def validate_action(
         return None
     if action.kind in ("exclude", "include") and parse_outage_id(action.object_id):
         return None
+    if action.mute is not None and action.mute.revision > 0:
+        return _validate_end_of_mute(action.object_id, at, mutes) or _validate_revision(action.mute, mutes)
     if action.kind == "mute":
         return _validate_new_mute(action.object_id, at, mutes)
     if action.kind == "expire":
@@ -221,6 +223,12 @@ def _validate_new_mute(mute_id: str, at: float, mutes: Mapping[str, Mute]) -> Ac
     in_force = sum(at < mute.over_at for mute in mutes.values())
     if in_force >= MAX_MUTES:
         return ActionRejection("too_many", f"{in_force} silences and windows are active or planned; end some first")
+    return None
+
+
+def _validate_revision(revised: Mute, mutes: Mapping[str, Mute]) -> ActionRejection | None:
+    if revised.revision != mutes[revised.id].revision + 1:
+        return ActionRejection("exists", f"{revised.id} has just been changed; try again")
     return None
 
 

@@ -16,14 +16,14 @@ from typing import NamedTuple
 from cfa.incidents.actions import ON_RECORDED_TIMES, RecordedAction
 from cfa.incidents.exclusions import after_action
 from cfa.incidents.recorded_times import recorded_after
-from cfa.incidents.silence import Mute
+from cfa.incidents.silence import A_MOMENT_SECONDS, Mute
 from fivenines_core.wire.exclusion import IncidentExclusion
 from fivenines_core.wire.notice import Notice
 from fivenines_core.wire.recorded_times import RecordedTime
 
 
 class Revision(NamedTuple):
-    """A new version of a team's ``mute``, valid from ``at`` on. One is made when the team's services change."""
+    """A new version of a ``mute``, valid from ``at`` on, as when the services of its team or group change."""
 
     at: float
     mute: Mute
@@ -36,9 +36,9 @@ class MaintenanceWindow:
     ``start`` and ``planned_end`` are its scheduled times. ``end`` is earlier than ``planned_end`` if an operator ended
     the window, and before ``start`` if it was cancelled. ``announced_at`` is the time from which it counts as upcoming.
     For the first window of a mute that :meth:`MaintenanceLog.windows` returns, that is the mute's creation or the
-    ``since`` of that call, whichever is later. For each further window, it is the planned end of the previous one.
+    ``since`` of that call, whichever is later. For each further window, it is the end of the previous one.
 
-    A team's mute may have had ``revisions`` since it was created, so ask :meth:`pieces` which services it covers.
+    The mute may have had ``revisions`` since it was created, so ask :meth:`pieces` which services it covers.
     """
 
     mute: Mute
@@ -91,7 +91,7 @@ class MaintenanceLog:
         self._numbers: dict[str, int] = {}
         """The latest action that created each mute id. Clients may reuse the id of an ended mute."""
         self._revisions: dict[int, list[Revision]] = {}
-        """The revisions of each team's maintenance, by the number of the action that created it."""
+        """The revisions of each maintenance, by the number of the action that created it."""
 
     def extend(self, journal: Iterable[RecordedAction]) -> None:
         """Read further actions, in order."""
@@ -125,6 +125,8 @@ class MaintenanceLog:
         number = self._numbers.get(mute.id)
         if number in self._created:
             self._revisions.setdefault(number, []).append(Revision(at, mute))
+            created_at, first = self._created[number]
+            self._created[number] = (created_at, replace(first, ended_occurrences=mute.ended_occurrences))
 
     def _end_mute(self, mute_id: str, at: float) -> None:
         number = self._numbers.get(mute_id)
@@ -156,19 +158,21 @@ def _occurrences(
     mute: Mute, number: int, revisions: Sequence[Revision], since: float, at: float
 ) -> Iterator[MaintenanceWindow]:
     """Yield the window that is current or next at ``since``, and its repetitions that were announced by ``at``."""
-    announced_at = since
+    announced_at = previous_planned_end = since
     while True:
-        # Look a moment past the end of the previous window, so that rounding cannot find the same one again.
-        current = mute.window(announced_at + 0.001)
-        yield MaintenanceWindow(
-            mute=mute,
-            number=number,
-            announced_at=announced_at,
-            start=current.starts_at,
-            planned_end=current.ends_at,
-            end=min(current.ends_at, mute.over_at),
-            revisions=revisions,
-        )
-        announced_at = current.ends_at
+        current = mute.planned_window(previous_planned_end + A_MOMENT_SECONDS)
+        end = min(current.occurrence_ends_at, mute.over_at)
+        if end >= since:
+            yield MaintenanceWindow(
+                mute=mute,
+                number=number,
+                announced_at=announced_at,
+                start=current.starts_at,
+                planned_end=current.ends_at,
+                end=end,
+                revisions=revisions,
+            )
+        previous_planned_end = current.ends_at
+        announced_at = max(announced_at, end)
         if not mute.repeat or announced_at > at or announced_at >= mute.over_at:
             return

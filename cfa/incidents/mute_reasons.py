@@ -35,7 +35,7 @@ def unmute_reason(
     ``services`` are those through which a mute can apply to the alert: its own, if it has one, and those that it needs.
     """
     active = [mutes[name] for name in muted_by if name in mutes and mutes[name].is_active(at)]
-    # A team's mute has ended for the services that have left the team. Any other mute that is still active has stopped
+    # The mute of a team or group has ended for the services that left it. Any other mute that is still active has stopped
     # applying because the failure has outgrown its scope.
     if all(_have_left(services, mute) for mute in active):
         return _ENDINGS[mute_reason(muted_by, mutes)]
@@ -58,9 +58,8 @@ def has_one_ended(muted_by: Iterable[str], mutes: Mapping[str, Mute], at: float)
 
 
 def _have_left(services: Collection[str], mute: Mute) -> bool:
-    """Return whether this is a team's mute that has been revised, and now has none of these services."""
+    """Return whether this is the mute of a team or group that has been revised, and now has none of these services."""
     # An alert that is about no service has "" as its service, which ``any`` skips.
-    if mute.revision == 0 or not any(services):
+    if mute.revision == 0 or not (mute.teams or mute.groups) or not any(services):
         return False
-    members = {name for names in mute.teams.values() for name in names}
-    return members.isdisjoint(services)
+    return set(mute.members).isdisjoint(services)

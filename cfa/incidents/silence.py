@@ -51,6 +51,16 @@ MAX_DURATION_SECONDS = 30 * 86_400.0
 MAX_AHEAD_SECONDS = 90 * 86_400.0
 KEPT_AFTER_SECONDS = 86_400.0
 """The time for which an ended mute is still listed; the action journal keeps it longer."""
+A_MOMENT_SECONDS = 0.001
+"""How far past a window's end to look for the next one, so that rounding cannot find the same one again."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class EndedOccurrence:
+    """One window of a series that an operator has ended early. It is cancelled if that was before its start."""
+
+    starts_at: Timestamp
+    ended_at: Timestamp
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -89,8 +99,16 @@ class Mute:
     """
     teams: dict[str, list[ServiceName]] = field(default_factory=dict)
     """For a mute that was added with ``team``: the services of each team. ``scope`` lists the same services."""
+    groups: dict[str, list[ServiceName]] = field(default_factory=dict)
+    """Likewise for a mute that was added with ``group``: the services of each group, by its title."""
+    ended_occurrences: tuple[EndedOccurrence, ...] = ()
     revision: int = 0
-    """How often it has been changed to follow its teams (:mod:`cfa.incidents.team_mutes`)."""
+    """How often it has been changed, to follow its members (:mod:`cfa.incidents.team_mutes`) or to end an occurrence."""
+
+    @property
+    def members(self) -> list[str]:
+        """The services of its teams or groups."""
+        return [name for names in (self.teams | self.groups).values() for name in names]
 
     @property
     def over_at(self) -> float:
@@ -102,6 +120,21 @@ class Mute:
 
     def window(self, at: float) -> Self:
         """Return this mute with the times of the window that contains ``at``, or else of the next one."""
+        if self.repeat is None:
+            return self
+        window = self.planned_window(at)
+        while window.occurrence_ends_at <= max(at, window.starts_at):  # it is over, or cancelled
+            window = self.planned_window(window.ends_at + A_MOMENT_SECONDS)
+        return replace(window, ends_at=window.occurrence_ends_at)
+
+    @property
+    def occurrence_ends_at(self) -> float:
+        """The end of the window that begins at ``starts_at``: the time at which it was ended, or else ``ends_at``."""
+        ends = [each.ended_at for each in self.ended_occurrences if abs(each.starts_at - self.starts_at) < 1]
+        return min([self.ends_at, *ends])
+
+    def planned_window(self, at: float) -> Self:
+        """Return what :meth:`window` would if no occurrence had been ended."""
         if self.repeat is None:
             return self
         seconds = self.ends_at - self.starts_at
@@ -247,7 +280,7 @@ def _validate_repeat(mute: Mute, at: float) -> str | None:
         return "only maintenance repeats; a silence has an end"
     if mute.ends_at - mute.starts_at >= DAYS_APART[mute.repeat] * 86_400:
         return "a window must end before the next begins: give the end of the first window, not of the last"
-    if mute.starts_at < at - MAX_AHEAD_SECONDS:
+    if mute.revision == 0 and mute.starts_at < at - MAX_AHEAD_SECONDS:
         return f"the first window may lie at most {MAX_AHEAD_SECONDS / 86_400:.0f} days back"
     return None
 

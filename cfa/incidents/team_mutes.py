@@ -1,7 +1,7 @@
-"""Keep the silences and maintenance windows of teams in step with the configuration (pure).
+"""Keep the silences and maintenance windows of teams and groups in step with the configuration (pure).
 
-A team's mute lists the team's services in its scope, so it is matched like any other mute. When the alarm engine starts
-with a configuration in which the team has other services, it records a *revision* of the mute in the journal of
+Such a mute lists its members in its scope, so it is matched like any other mute. When the alarm engine starts with a
+configuration in which the team or group has other services, it records a *revision* of the mute in the journal of
 operator actions. A replay therefore changes the mute at the same point, and the journal shows which services a window
 covered at any time in the past.
 """
@@ -17,13 +17,15 @@ from fivenines_core.model.part_scopes import exact_services
 from fivenines_core.wire.scope import Scope
 
 
-def with_teams(mute: Mute, teams: Collection[str], inventory: Inventory) -> Mute:
-    """Return the mute for the services that these teams own now."""
-    services_by_team = {team: inventory.services_of(team) for team in teams}
-    names = [name for services in services_by_team.values() for name in services]
-    # If there are no names, ``service`` is empty and matches nothing. A scope without the key would match everything.
-    scope = mute.scope | Scope(service=exact_services(names))
-    return replace(mute, teams=services_by_team, scope=scope)
+def with_members(mute: Mute, teams: Collection[str], groups: Collection[str], inventory: Inventory) -> Mute:
+    """Return the mute for the services that these teams or groups have now."""
+    mute = replace(
+        mute,
+        teams={team: inventory.services_of(team) for team in teams},
+        groups={title: inventory.groups().get(title, []) for title in groups},
+    )
+    # Without members, ``service`` is empty and matches nothing. A scope without the key would match everything.
+    return replace(mute, scope=mute.scope | Scope(service=exact_services(mute.members)))
 
 
 def with_needs(mute: Mute, inventory: Inventory, region: str) -> Mute:
@@ -35,15 +37,15 @@ def with_needs(mute: Mute, inventory: Inventory, region: str) -> Mute:
 
 
 def revisions_due(mutes: Iterable[Mute], inventory: Inventory, region: str, at: float) -> list[OperatorAction]:
-    """Return an action for each team's mute that is not over, and differs from the configuration."""
+    """Return an action for each mute of a team or group that is not over, and differs from the configuration."""
     actions = []
     for mute in mutes:
-        if not mute.teams or mute.over_at <= at:
+        if not (mute.teams or mute.groups) or mute.over_at <= at:
             continue
-        current = with_teams(mute, mute.teams, inventory)
+        current = with_members(mute, mute.teams, mute.groups, inventory)
         current = with_needs(current, inventory, region)
         if current != mute:
             revised = replace(current, revision=mute.revision + 1)
-            text = "the team's services have changed"
+            text = f"the {'team' if mute.teams else 'group'}'s services have changed"
             actions.append(OperatorAction(kind="mute", by="fivenines", object_id=mute.id, text=text, mute=revised))
     return actions

@@ -18,7 +18,7 @@ from fivenines_core.model.renames import Renames
 from fivenines_core.wire.exclusion import IncidentExclusion, LedgerExclusion
 from fivenines_core.wire.part import Part, parse_name, parse_part
 
-_SAME_START_SECONDS = 60.0
+SAME_START_SECONDS = 60.0
 """A window and its copy in the ledger start less than this far apart."""
 _ALL_CHECKS = {("vantage", "canary"), ("operation", "check")}
 """The conditions of an exclusion that every check meets, and that therefore do not narrow its scope."""
@@ -129,7 +129,7 @@ def _part_named(name: str, renames: Renames) -> Part | None:
 
 def _belong_together(window: Excuse, exclusion: LedgerExclusion) -> bool:
     # Each collector numbers its own exclusions, so two exclusions may have the same id. The start tells them apart.
-    return window.exclusion == exclusion.id and abs(window.start - exclusion.start) < _SAME_START_SECONDS
+    return window.exclusion == exclusion.id and abs(window.start - exclusion.start) < SAME_START_SECONDS
 
 
 def _scope_of(where: Mapping[str, str], renames: Renames) -> dict[str, str]:

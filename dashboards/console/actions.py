@@ -105,7 +105,9 @@ class ActionRoutes:
 
     async def _end(self, request: web.Request) -> web.Response:
         token, remark = await self._read(request, OperatorRemark)
-        path = f"/v1/{request.match_info['kind']}/{segment(request.match_info['id'])}?{urlencode({'by': remark.by})}"
+        options = {key: request.query[key] for key in ("occurrence", "exclusion") if key in request.query}
+        query = urlencode({"by": remark.by, **options})
+        path = f"/v1/{request.match_info['kind']}/{segment(request.match_info['id'])}?{query}"
         return await self._forward("DELETE", path, None, token)
 
     async def _forward(

@@ -10,7 +10,10 @@ from fivenines_core.io.quantities import parse_duration
 
 
 class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The fields of the form. ``starts`` is a local time in ``time_zone``; empty means now."""
+    """The fields of the form. ``starts`` is a local time in ``time_zone``; empty means now.
+
+    ``anyway`` accepts a name that matches nothing yet.
+    """
 
     by: str
     scope: dict[str, str]
@@ -22,6 +25,8 @@ class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     public_message: str = ""
     severity: str = ""
     exclude: bool = False
+    operations: tuple[str, ...] = ()
+    anyway: bool = False
 
 
 def to_request_body(form: MuteForm) -> dict[str, object]:
@@ -33,6 +38,8 @@ def to_request_body(form: MuteForm) -> dict[str, object]:
     optional = {
         "starts_at": form.starts and _parse_local_time(form.starts, zone),
         "exclude": form.exclude or "",
+        "operations": form.operations or "",
+        "check_names": not form.anyway,
         "repeat": form.repeat,
         "time_zone": name,
         "severity": form.severity,

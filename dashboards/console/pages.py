@@ -301,7 +301,7 @@ class OperatorPages:
         choices = {
             "recorded_times": recorded,
             "notices": notices.notices,
-            "names": sorted(row.name for row in response.services if row.kind == "service"),
+            "titles": {row.name: row.title for row in response.services if row.kind != "store"},
             "teams": response.teams,
             "groups": [group.title for group in response.groups or ()],
             "zones": await asyncio.to_thread(_time_zones),

@@ -31,6 +31,7 @@ OPERATIONS = {
 SCOPE_LABELS = {
     "region": "region",
     "team": "team",
+    "group": "group",
     "service": "service",
     "zone": "zone",
     "endpoint": "endpoint",

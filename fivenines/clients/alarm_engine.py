@@ -326,6 +326,10 @@ class AlarmEngineClient:
         """Create a silence or maintenance window and return it."""
         return self._request("POST", f"/v1/{kind}", fields)
 
+    def check_mute(self, kind: str, fields: dict[str, Any]) -> None:
+        """Raise :class:`RequestRejected` if :meth:`mute` would."""
+        self._request("POST", f"/v1/{kind}", fields | {"dry_run": True})
+
     def notices(self, *, everything: bool) -> list[Notice]:
         """Return the status page's notices; with ``everything`` also those that have ended."""
         return read(self.notices_json(everything=everything), list[Notice])
@@ -343,9 +347,9 @@ class AlarmEngineClient:
         """Post a notice on the status page and return it."""
         return self._request("POST", "/v1/notices", {"by": by, "text": text, "services": services})
 
-    def expire(self, kind: str, name: str, by: str) -> dict[str, Any]:
+    def expire(self, kind: str, name: str, by: str, **options: str) -> dict[str, Any]:
         """End a silence, maintenance window or notice now and return it."""
-        query = urllib.parse.urlencode({"by": by})
+        query = urllib.parse.urlencode({"by": by, **options})
         return self._request("DELETE", f"/v1/{kind}/{_path_segment(name)}?{query}")
 
     def users(self, method: str, name: str = "", fields: dict[str, Any] | None = None) -> dict[str, Any]:
@@ -480,6 +484,8 @@ def _rejection_reason(error: urllib.error.HTTPError) -> str:
     try:
         body = json.loads(error.read(MAX_RESPONSE_BYTES))
         reason = str(body.get("detail") or body.get("error"))
+        if body.get("error") == "unknown_name":
+            reason += " For one that will exist later, add --anyway."
     except ValueError, AttributeError, OSError:
         reason = f"HTTP {error.code}"
     if error.code == 401:

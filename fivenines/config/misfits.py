@@ -99,12 +99,14 @@ def _resource_references(cfa: CfaConfig) -> Iterator[tuple[KeyPath, str]]:
 
 
 def misfit_mutes(mutes: Iterable[Mute], inventory: Inventory) -> Iterator[str]:
-    """Yield a line for each service or team in a silence or window, as the API lists them, that matches no service."""
+    """Yield a line for each service, team or group in a silence or window, as the API lists them, that matches no service."""
     if inventory.has_discovery:  # they may be for discovered services, which the file does not have
         return
     for mute in mutes:
         kind = "silence" if mute.kind == "silence" else "maintenance window"
-        if mute.teams:  # it covers whichever services the teams own, so only the teams are checked
+        if mute.teams or mute.groups:  # it covers whichever services they have, so only they are checked
+            for title in sorted(mute.groups.keys() - inventory.groups().keys()):
+                yield f"the {kind} {mute.id} is for the group '{title}', which has no service"
             for team in mute.teams:
                 if not inventory.services_of(team):
                     yield f"the {kind} {mute.id} is for the team {team}, which owns no service"

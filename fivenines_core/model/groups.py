@@ -1,13 +1,13 @@
 """Replace the titles of groups with their services, wherever people choose services (pure).
 
-An action stores only the services. So it stays as it was made when one of them moves to another group.
+An action stores only the services. So it stays as it was made when one of them moves to another group. Silences and
+maintenance windows are the exception: they keep the title, and follow the group.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from fivenines_core.model.formatting import list_first
 from fivenines_core.model.name_lists import split_names
-from fivenines_core.model.part_scopes import exact_services
 from fivenines_core.model.similar_names import similar_names
 
 type Groups = Mapping[str, Sequence[str]]
@@ -28,21 +28,6 @@ def members_of(titles: Iterable[str], groups: Groups) -> list[str]:
             raise ValueError(unknown_group(title, groups))
         members += groups[title]
     return members
-
-
-def with_members(scope: Mapping[str, str], groups: Groups) -> dict[str, str]:
-    """Return the scope of a silence or window with the services of its ``group`` in place of that key.
-
-    Any other ``group`` stays, since the key can also name a group of DynamoDB tables. Raises ``ValueError`` if the scope
-    chooses services in two ways.
-    """
-    titles = titles_in(scope.get("group", ""), groups)
-    if not all(title in groups for title in titles):
-        return dict(scope)
-    if "service" in scope or "team" in scope:
-        raise ValueError("a scope has only one of group, team and service; add one for each")
-    others = {key: value for key, value in scope.items() if key != "group"}
-    return {"service": exact_services(members_of(titles, groups)), **others}
 
 
 def unknown_group(title: str, titles: Collection[str]) -> str:

@@ -43,6 +43,13 @@ class Span(msgspec.Struct, frozen=True, kw_only=True):
     ends_at: float
 
 
+class EndedOccurrence(msgspec.Struct, frozen=True, kw_only=True):
+    """An occurrence of a repeating window that was ended early, or cancelled before its start."""
+
+    starts_at: float
+    ended_at: float
+
+
 class MuteSettings(msgspec.Struct, frozen=True, kw_only=True):
     """A silence or a maintenance window.
 
@@ -50,8 +57,8 @@ class MuteSettings(msgspec.Struct, frozen=True, kw_only=True):
     engine's status, they are those of the current occurrence instead. ``exclude`` takes the window's downtime out of
     the figures, and ``needs`` maps dependent services to what they need.
 
-    If it was added with ``team``, ``teams`` has each team's present services, which ``scope`` lists too. ``revision``
-    counts how often they have changed.
+    If it was added with ``team`` or ``group``, ``teams`` or ``groups`` has the present services of each, which ``scope``
+    lists too. ``revision`` counts how often they have changed, or an occurrence was ended.
     """
 
     id: str
@@ -72,21 +79,30 @@ class MuteSettings(msgspec.Struct, frozen=True, kw_only=True):
     expired_by: str | None = None
     needs: dict[str, list[str]] = {}
     teams: dict[str, list[str]] = {}
+    groups: dict[str, list[str]] = {}
+    ended_occurrences: list[EndedOccurrence] = []
     revision: int = 0
 
     @property
     def shown_scope(self) -> dict[str, str]:
-        """The scope for people to read, which names the teams before their services."""
+        """The scope for people to read, which has the titles of groups in place of their services, and teams before theirs."""
+        if self.groups:
+            others = {key: value for key, value in self.scope.items() if key != "service"}
+            return {"group": ",".join(self.groups), **others}
         if not self.teams:
             return self.scope
         return {"team": ",".join(self.teams), **self.scope, "service": self.scope["service"] or "(none)"}
 
 
 class Mute(MuteSettings, frozen=True, kw_only=True):
-    """A silence or a maintenance window as it is listed. ``next`` is the current occurrence, or else the upcoming one."""
+    """A silence or a maintenance window as it is listed. ``next`` is the current occurrence, or else the upcoming one.
+
+    The response to a request with ``check_names`` has ``warnings`` about the names that could not be checked.
+    """
 
     next: Span | None = None
     in_force: bool = True
+    warnings: list[str] = []
 
     @property
     def span(self) -> Span:

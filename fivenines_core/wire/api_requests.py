@@ -40,7 +40,10 @@ class UpdateBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The request body for a new silence or maintenance window. An ``id`` makes the request idempotent."""
+    """The request body for a new silence or maintenance window. An ``id`` makes the request idempotent.
+
+    With ``check_names``, a name or pattern that matches nothing is refused. With ``dry_run``, nothing is added.
+    """
 
     by: str
     scope: dict[str, str] = {}
@@ -56,6 +59,8 @@ class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     repeat: Literal["daily", "weekdays", "weekly"] | None = None
     time_zone: str | None = None
     public_message: str = ""
+    check_names: bool = False
+    dry_run: bool = False
 
 
 class NoticeBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -70,11 +70,13 @@ def _incident_action(name: str, summary: str) -> ApiRoute:
     return ApiRoute(f"POST /v1/incidents/{{id}}/{name}", summary, Incident, body=IncidentActionBody, access="operator")
 
 
-def _collection(path: str, noun: str, item: type, body: type) -> tuple[ApiRoute, ...]:
+def _collection(path: str, noun: str, item: type, body: type, **ending: object) -> tuple[ApiRoute, ...]:
     return (
         ApiRoute(f"GET {path}", f"List {noun}s", Mutes, {"state": Literal["active", "all"]}),
         ApiRoute(f"POST {path}", f"Add a {noun}", item, body=body, access="operator", statuses=(200, 201)),
-        ApiRoute(f"DELETE {path}/{{id}}", f"End a {noun}", item, {"by": str}, required="by", access="operator"),
+        ApiRoute(
+            f"DELETE {path}/{{id}}", f"End a {noun}", item, {"by": str, **ending}, required="by", access="operator"
+        ),
     )
 
 
@@ -254,7 +256,9 @@ ROUTES = (
         errors=(409, 502),
     ),
     *_collection("/v1/silences", "silence", Mute, MuteBody),
-    *_collection("/v1/maintenance", "maintenance window", Mute, MuteBody),
+    *_collection(
+        "/v1/maintenance", "maintenance window", Mute, MuteBody, occurrence=Time, exclusion=Literal["shorten"]
+    ),
     *_collection("/v1/notices", "notice", Notice, NoticeBody),
     ApiRoute("GET /v1/actions", "List operators' actions, newest first", shapes.Actions, {"since": Time}),
     ApiRoute("GET /v1/pages", "List the newest 1,000 pages", Notifications, {"since": Time}),

@@ -140,7 +140,7 @@ class PageWindows:
 
     def _entry(self, window: MaintenanceWindow) -> public.Maintenance | None:
         at = self._situation.at
-        # A team's window names the present services while it lasts, and afterwards all that it has covered.
+        # The window of a team or group names the present services while it lasts, and afterwards all that it has covered.
         pieces = window.pieces() if window.is_over(at) else window.pieces()[-1:]
         names: list[ServiceOrPart] = []
         for piece in pieces:

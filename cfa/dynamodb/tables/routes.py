@@ -46,10 +46,21 @@ class TablesApi:
 
         return await self._respond(view)
 
+    async def names_like(self, name: str) -> set[str]:
+        """Return ``{name}`` if that table has counters, and otherwise up to ``MAX_LIMIT`` of those that have."""
+
+        def names(counters: CounterSet) -> set[str]:
+            if any(counters.table_index.find_subject(vantage, name) is not None for vantage in VANTAGES):
+                return {name}
+            return {row["table"] for row in tables_view(counters, "burned", MAX_LIMIT)["tables"]}
+
+        return await self._query(names)
+
     async def _respond(self, view: Callable[[CounterSet], dict[str, object]]) -> web.Response:
+        return web.Response(body=msgspec.json.encode(await self._query(view)), content_type="application/json")
+
+    async def _query[T](self, view: Callable[[CounterSet], T]) -> T:
         if self._lock is None:
-            body = view(self._counter_set())
-        else:
-            async with self._lock:
-                body = await asyncio.to_thread(view, self._counter_set())
-        return web.Response(body=msgspec.json.encode(body), content_type="application/json")
+            return view(self._counter_set())
+        async with self._lock:
+            return await asyncio.to_thread(view, self._counter_set())

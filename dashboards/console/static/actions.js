@@ -2,7 +2,8 @@
 import { actionBody, offerServices } from "./choosing.js";
 import { exclusionBody, prepareExclusion, previewExclusion, previewUndo } from "./excluding.js";
 import { refresh } from "./live.js";
-import { noticeBody, prepareUpdate, showWindowReaders, updateBody } from "./publishing.js";
+import { addMute, isSilence } from "./mutes.js";
+import { noticeBody, prepareUpdate, updateBody } from "./publishing.js";
 import { isRecording, prepareRecord, previewRecord, previewRecordUndo, recordBody } from "./recording.js";
 
 const KEY = "fivenines.operator";
@@ -100,20 +101,6 @@ async function act(action, done, form) {
   }
 }
 
-async function plan(form) {
-  const { kind, name: typed, exclude, ...rest } = fields(form);
-  const name = typed.trim();
-  for (const each of kind === "service" && !/[*?[]/.test(name) ? name.split(/\s*,\s*/) : []) {
-    const [service, part] = each.split(/\/(.*)/);
-    const page = encodeURIComponent(service) + (part ? `/part?part=${encodeURIComponent(part)}` : "");
-    const response = await fetch(`${ROOT}services/${page}`, { method: "HEAD" });
-    if (response.status === 404) throw new Error(`there is no ${part ? "part" : "service"} "${each}"`);
-  }
-  const created = await post("api/maintenance", { ...rest, exclude: Boolean(exclude), scope: { [kind]: name } });
-  if (created) showWindowReaders(form, created);
-  return created;
-}
-
 document.addEventListener("click", ({ target }) => {
   const data = { ...target.closest("button")?.dataset };
   if ("cancel" in data) target.closest("dialog").close();
@@ -135,7 +122,7 @@ document.addEventListener("submit", (event) => {
   const form = event.target;
   if (form.closest("#search, #sign-in")) return;
   event.preventDefault();
-  if (form.id === "plan") act(() => plan(form), "Maintenance added", form);
+  if (form.id === "plan") act(() => addMute(post), isSilence() ? "Silence added" : "Maintenance added", form);
   else if (form.id === "announce") act(() => post("api/notices", noticeBody(form)), "Notice posted", form);
   else if (form.closest("#publish")) act(() => post(chosen.post, updateBody()), chosen.done, form);
   else if (form.closest("#exclude")) previewExclusion(chosen.incident);

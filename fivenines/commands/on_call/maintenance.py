@@ -13,11 +13,12 @@ from datetime import datetime
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
+import msgspec
 import typer
 
 from cfa.incidents import silence
 from cfa.incidents.recurrence import Repeat, is_weekend
-from fivenines.clients.alarm_engine import EngineUnreachable, ReplyLost, RequestRejected
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, ReplyLost, RequestRejected
 from fivenines.clients.instance import Instance
 from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
 from fivenines.commands.display.views import format_recurrence
@@ -26,7 +27,7 @@ from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
 from fivenines.commands.shared.flag_kinds import warn
-from fivenines.commands.shared.name_checks import AnywayOption, check_scope
+from fivenines.commands.shared.name_checks import AnywayOption
 from fivenines.commands.shared.options_operators import (
     AllOption,
     ByOption,
@@ -43,7 +44,7 @@ from fivenines.commands.shared.options_operators import (
     parse_time_span,
     print_ended,
     print_mutes,
-    with_group_members,
+    print_warnings,
 )
 from fivenines.commands.shared.output import FINDING, JsonOption, exit_on, fail, print_json
 from fivenines.commands.shared.times import format_time, format_time_range
@@ -52,6 +53,9 @@ from fivenines_core.model.resources import owner_of
 from fivenines_core.wire.api_monitoring import Mute
 from fivenines_core.wire.api_reading import read
 from fivenines_core.wire.part import Part
+lazy from cfa.feeds.port import FeedUnavailable
+lazy from cfa.feeds.window_exclusion import shorten_exclusion
+lazy from fivenines_core.io.client_tls import collector_tls
 lazy from fivenines_core.model.time_zones import canonical_time_zone, time_zone_doubt
 
 maintenance = typer.Typer(
@@ -88,12 +92,12 @@ def add(
     instance = find_instance(config)
     zone = _parse_time_zone(time_zone) if time_zone else ZoneInfo(instance.time_zone)
     client = operator_client(instance, cfa)
-    with exit_on_error("maintenance add"):
-        target = with_group_members(parse_scope(scope), client)
+    target = parse_scope(scope)
     request: dict[str, Any] = {
         "by": operator_name(by),
         "scope": target,
         "comment": escape_invalid_utf8(comment),
+        "check_names": not anyway,
     } | parse_time_span(lasts, start, end, zone)
     request |= {"public_message": escape_invalid_utf8(public_message)} if public_message else {}
     request |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
@@ -104,9 +108,9 @@ def add(
         _refuse_past_work(request, zone)
     # The ledger's exclusion is made first, because the window stores its id. It is undone if no window comes of it.
     try:
-        if not anyway:
-            check_scope(target, client, instance)
         if exclude and not repeat and _fits_ledger(target):
+            # The ledger keeps even an exclusion that was undone, so none is made for a window that would be refused.
+            client.check_mute("maintenance", request)
             request["exclusion"] = _exclude_window(instance, request, target)
         created = client.mute("maintenance", request)
     except ReplyLost as error:
@@ -119,6 +123,7 @@ def add(
         if request.get("exclusion") is not None:
             _undo_exclusion(instance, request["exclusion"], request["by"])
         fail(f"fivenines maintenance add: {error}")
+    print_warnings(created)
     if as_json:
         print_json(created)
     else:
@@ -166,7 +171,8 @@ def _refuse_past_work(request: dict[str, Any], zone: ZoneInfo) -> None:
 def _incident_command(suggested: list[dict[str, str]], reason: str) -> str:
     words = ["fivenines", "incidents", "exclude", "ID"]
     for filters in suggested:
-        words += ["--for", filters.get("table") or filters.get("service") or "NAME"]
+        name = filters.get("table") or filters.get("service") or "NAME"
+        words += ["--group", filters["group"]] if "group" in filters else ["--for", name]
     return shlex.join([*words, "--reason", reason])
 
 
@@ -177,6 +183,8 @@ def _suggested_filters(scope: dict[str, str]) -> list[dict[str, str]]:
     """
     if _fits_ledger(scope):
         return [_ledger_filter(scope)]
+    if list(scope) == ["group"]:
+        return [scope]
     # The suggestions keep the scope's parts, check and zone, or they would also erase the downtime of the others.
     # A scope holds parts under the key "table". A pattern such as api/ac* becomes api/NAME.
     parts = []
@@ -219,13 +227,16 @@ def list_(
 @maintenance.command()
 def expire(
     name: Annotated[str, typer.Argument(metavar="ID", help="The ID shown by 'fivenines maintenance list'.")],
+    once: Annotated[bool, typer.Option("--once", help="End only the current occurrence of a repeating window, or else cancel the next.")] = False,
     by: ByOption = None,
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
-) -> None:
+) -> None:  # fmt: skip
     """End a maintenance window now. If it was excluded from the SLA, the exclusion ends too.
+
+    A repeating window does not come back, unless you add --once.
 
     Exit status 1 if the window has ended, but its exclusion could not be shortened.
 
@@ -233,6 +244,9 @@ def expire(
     """
     instance = find_instance(config)
     with exit_on_error("maintenance expire"):
+        if once:
+            _end_occurrence(instance, operator_client(instance, cfa), name, operator_name(by), as_json=as_json)
+            return
         try:
             ended = operator_client(instance, cfa).expire("maintenance", name, operator_name(by))
         except ReplyLost as error:
@@ -245,13 +259,24 @@ def expire(
         _shorten_exclusion(instance, ended, operator_name(by))
 
 
+def _end_occurrence(instance: Instance, client: AlarmEngineClient, name: str, by: str, *, as_json: bool) -> None:
+    series = {window.id: window for window in client.mutes("maintenance", everything=False) if window.repeat}
+    if name not in series:
+        fail(f"There is no repeating window {name}; see fivenines maintenance list. A single window needs no --once.")
+    span = series[name].span
+    ended = client.expire("maintenance", name, by, occurrence=f"{span.starts_at:.3f}")
+    if as_json:
+        print_json(ended)
+    else:
+        zone = ZoneInfo(instance.time_zone)
+        outcome = "has ended" if series[name].in_force else "is cancelled"
+        typer.echo(f"{name}: the window {format_time_range(span.starts_at, span.ends_at, zone)} {outcome}.")
+        typer.echo(f"The next one begins at {format_time(ended['next']['starts_at'], zone)}.")
+
+
 def _exclude_window(instance: Instance, request: dict[str, Any], scope: dict[str, str]) -> int:
     """Exclude the maintenance window from the ledger's availability, and return the exclusion's id."""
     start, end = _span_of(request)
-    # The ledger keeps even an exclusion that was undone, so none is made for a window that the engine would refuse.
-    window = silence.Mute(id="", kind="maintenance", scope=scope, starts_at=start, ends_at=end, author=request["by"])
-    if problem := silence.validate_mute(window, time.time()):
-        fail(f"fivenines maintenance add: {problem}")
     where = _ledger_filter(scope)
     return _post_exclusion(
         instance, request["by"], request["comment"] or "maintenance", start=start, end=end, where=where
@@ -297,19 +322,13 @@ def _undo_command(exclusion_id: int) -> str:
 
 def _shorten_exclusion(instance: Instance, ended: dict[str, Any], by: str) -> None:
     """Replace the exclusion of a window that was ended early with one that stops when the window really ended."""
-    exclusion = ended["exclusion"]
+    ledger, window = instance.ledger, msgspec.convert(ended, silence.Mute)
+    token_file = ledger.token_file if ledger.token_file and ledger.token_file.exists() else None
     try:
-        _post_exclusion(instance, by, f"maintenance {ended['id']} ended early", undoes=exclusion)
-    except (CollectorUnreachable, LedgerRequestFailed) as error:
-        remedy = f"To remove the whole exclusion: {_undo_command(exclusion)}"
-        fail(f"Its exclusion {exclusion} in the ledger could not be shortened: {error}\n{remedy}", FINDING)
-    start, end = ended["starts_at"], ended["expired_at"]
-    # A window that was ended before it began leaves no time to exclude.
-    if end <= start:
-        return
-    reason = ended["comment"] or "maintenance"
-    try:
-        _post_exclusion(instance, by, reason, start=start, end=end, where=_ledger_filter(ended["scope"]))
-    except (CollectorUnreachable, LedgerRequestFailed) as error:
-        passed = format_time_range(start, end, ZoneInfo(instance.time_zone))
-        fail(f"Its exclusion {exclusion} was removed, but {passed} could not be excluded again: {error}", FINDING)
+        asyncio.run(
+            shorten_exclusion(
+                ledger.url, token_file, collector_tls(ledger, ledger.url), window, ends_at=window.over_at, by=by
+            )
+        )
+    except FeedUnavailable as error:
+        fail(f"Its {error}\nTo remove the whole exclusion: {_undo_command(ended['exclusion'])}", FINDING)

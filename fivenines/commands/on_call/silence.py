@@ -8,7 +8,7 @@ import typer
 from fivenines.commands.shared.config_options import ConfigOption, RegionOption
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.errors import exit_on_error
-from fivenines.commands.shared.name_checks import AnywayOption, check_scope
+from fivenines.commands.shared.name_checks import AnywayOption
 from fivenines.commands.shared.options_operators import (
     AllOption,
     ByOption,
@@ -25,7 +25,7 @@ from fivenines.commands.shared.options_operators import (
     parse_time_span,
     print_ended,
     print_mutes,
-    with_group_members,
+    print_warnings,
 )
 from fivenines.commands.shared.output import JsonOption, print_json
 from fivenines.commands.shared.times import format_time_range
@@ -64,16 +64,14 @@ def add(
         "scope": parse_scope(scope),
         "severity": severity,
         "comment": escape_invalid_utf8(comment),
+        "check_names": not anyway,
     }
     instance = find_instance(config)
     zone = ZoneInfo(instance.time_zone)
     request |= parse_time_span(lasts, start, end, zone) | {"operations": [only] if only else []}
-    client = operator_client(instance, cfa)
     with exit_on_error("silence add"):
-        request["scope"] = with_group_members(request["scope"], client)
-        if not anyway:
-            check_scope(request["scope"], client, instance)
-        created = client.mute("silences", request)
+        created = operator_client(instance, cfa).mute("silences", request)
+    print_warnings(created)
     if as_json:
         print_json(created)
     else:

@@ -4,17 +4,15 @@ import getpass
 import re
 from datetime import datetime, tzinfo
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal
 
 import typer
 
-from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.commands.display.views import mute_text
 from fivenines.commands.shared.connecting import find_instance, operator_client
 from fivenines.commands.shared.flag_kinds import Duration, Time, duration_option, time_option, warn
 from fivenines.commands.shared.output import exit_on, fail, print_json
 from fivenines.commands.shared.time_forms import parse_time
-from fivenines_core.model.groups import with_members
 from fivenines_core.model.name_lists import split_names
 from fivenines_core.model.part_scopes import stored_scope, typed_scope
 
@@ -78,12 +76,6 @@ def parse_scope(pairs: list[str] | None) -> dict[str, str]:
         return stored_scope(scope)
 
 
-def with_group_members(scope: dict[str, str], client: AlarmEngineClient) -> dict[str, str]:
-    """Return the scope with the present services of its group, if it names one."""
-    with exit_on(ValueError, prefix="--scope"):
-        return with_members(scope, client.groups()) if "group" in scope else scope
-
-
 def format_scope(scope: dict[str, str]) -> str:
     """Format a scope like ``service shop and zone az1``."""
     return " and ".join(f"{key} {name}" for key, name in typed_scope(scope).items()) or "everything"
@@ -128,6 +120,12 @@ def print_mutes(
         mutes = client.mutes(kind, everything=everything)
         zone = instance.time_zone
         typer.echo("\n".join(mute_text(mute, zone) for mute in mutes) or f"No {kind}.")
+
+
+def print_warnings(created: dict[str, Any]) -> None:
+    """Print what the alarm engine has to say about the names in a new silence or maintenance window."""
+    for warning in created["warnings"]:
+        typer.echo(f"Warning: {warning}", err=True)
 
 
 def print_ended(name: str, ended: object, *, as_json: bool) -> None:

@@ -133,6 +133,19 @@ async def test_a_mute_of_named_services_keeps_them(company):
     assert (await listed_window(company)).shown_scope == {"service": "db,queue"}
 
 
+@pytest.mark.slow
+async def test_a_groups_silence_covers_whichever_services_it_has(company):
+    in_group = OPS | {"group": "Back office"}
+    await reconfigure(company, {"db": in_group, "queue": in_group, "blog": OPS})
+    await mute_ops(company, "silences", scope={"group": "Back office"})
+    await reconfigure(company, {"db": in_group, "queue": OPS, "blog": in_group})
+    await company.run(40, *BEFORE)
+
+    assert company.received("hook") == ["trigger queue"]
+    (silence,) = (await company.engine("GET", "/v1/silences")).json()["silences"]
+    assert msgspec.convert(silence, Mute).shown_scope == {"group": "Back office"}
+
+
 async def test_a_revision_does_not_move_the_clock_past_results_that_may_wait(company):
     await mute_ops(company)
     evaluated_until = company.alarm.engine.evaluator.at

@@ -22,7 +22,7 @@ async def test_a_group_stands_for_its_services_in_a_window_and_in_recorded_downt
         await plan.get_by_label("Kind").select_option("group")
         await plan.get_by_label("Name").fill(TITLE)
         await press(plan, "Add window")
-        await expect(page.locator("#maintenance li")).to_contain_text(["service api, shop"])
+        await expect(page.locator("#maintenance li")).to_contain_text(["Covers api, shop"])
 
         await page.goto(f"{site.console_url}/outages?service=api")
         await press(page, "Record downtime…")

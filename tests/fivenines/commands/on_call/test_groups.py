@@ -35,7 +35,7 @@ async def as_json(site, line):
     return json.loads((await run(site, f"{line} --json")).stdout)
 
 
-async def test_a_silence_and_a_window_keep_the_members_of_their_time(tmp_path):
+async def test_a_silence_and_a_window_follow_their_group(tmp_path):
     async with grouped(tmp_path) as site:
         listed = (await site.call("GET", "/v1/groups"))["groups"]
         assert listed == [{"title": TITLE, "services": ["api", "shop"]}, {"title": "Jobs", "services": ["backup"]}]
@@ -43,11 +43,12 @@ async def test_a_silence_and_a_window_keep_the_members_of_their_time(tmp_path):
         window = await as_json(site, f"maintenance add --scope {SCOPE} --for 1h --exclude")
         by_api = await site.call("POST", "/v1/maintenance", {"by": "a", "scope": {"group": TITLE}, "for_seconds": 60})
         assert silence["scope"] == window["scope"] == by_api["scope"] == {"service": "api,shop"}
-        (exclusion,) = await as_json(site, "ledger exclude --list")
-        assert (exclusion["id"], exclusion["where"]) == (window["exclusion"], {"service": "api,shop"})
+        assert silence["groups"] == window["groups"] == {TITLE: ["api", "shop"]}
+        assert await as_json(site, "ledger exclude --list") == [], "the ledger's copy could not follow the group"
 
         await regroup(site, api="Jobs", shop=TITLE, backup="Jobs")
-        assert [each["scope"] for each in await as_json(site, "silence list")] == [{"service": "api,shop"}]
+        assert [each["scope"] for each in await as_json(site, "silence list")] == [{"service": "shop"}]
+        assert f"group {TITLE}" in (await run(site, "silence list")).stdout.replace("group=", "group ")
 
 
 async def test_an_unknown_group_is_refused_and_never_means_all(tmp_path):

@@ -18,6 +18,7 @@ from collector.config import CollectorConfig
 from fivenines.cli import app
 from fivenines.clients.alarm_engine import AlarmEngineClient, ReplyLost
 from fivenines.commands.display.views import incident_text
+from fivenines_core.model.inventory import Inventory
 from fivenines_core.wire.api_incidents import Incident as IncidentView
 from fivenines_core.wire.api_reading import read
 from tests.cfa.shell_world import incident
@@ -46,6 +47,9 @@ def config(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         engine_ready, collects = asyncio.Event(), asyncio.Event()
         async with asyncio.TaskGroup() as tasks:
             engine_settings = CfaConfig.model_validate(cfa | {"services": {KNOWN_ONLY_TO_THE_ENGINE: 10}})
+            engine_settings = engine_settings.model_copy(
+                update={"inventory": Inventory(locations=("az1", "az2", "az3"))}
+            )
             tasks.create_task(server.run(engine_settings, engine_ready))
             tasks.create_task(collector.process.run(CollectorConfig.model_validate(ledger), collects))
             await engine_ready.wait()
@@ -185,6 +189,9 @@ def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) ->
     made = json.loads(run(config, *SHOP, *when, "--json")[1])
     assert made["next"]["ends_at"] - made["next"]["starts_at"] == 5400
     assert "Sundays at 23:30 America/New_York" in run(config, "maintenance", "list")[1]
+    assert "The next one begins" in run(config, "maintenance", "expire", made["id"], "--once")[1]
+    (series,) = [each for each in json.loads(run(config, "maintenance", "list", "--json")[1]) if each["repeat"]]
+    assert series["next"]["starts_at"] > made["next"]["ends_at"]
     assert run(config, "maintenance", "expire", made["id"])[0] == 0
     assert made["id"] not in run(config, "maintenance", "list")[1]
 
