@@ -272,7 +272,7 @@ class OperatorApi:
 def _mute_json(mute: Mute, at: float) -> dict[str, Any]:
     window = mute.window(at)
     next_window = {"starts_at": window.starts_at, "ends_at": window.ends_at} if at < mute.over_at else None
-    return asdict(mute) | {"in_force": mute.is_active(at), "next": next_window}
+    return asdict(mute) | {"in_force": mute.is_active(at), "next": next_window, "warnings": []}
 
 
 async def parse_body(request: web.Request, kind: type[Any]) -> Any:

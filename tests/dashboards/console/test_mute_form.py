@@ -70,7 +70,7 @@ async def test_the_form_takes_what_it_suggests_and_refuses_what_matches_nothing(
         assert await violations(page) == []
 
 
-@pytest.mark.proof
+@pytest.mark.proof(part="stack")
 async def test_an_excluded_window_ends_with_its_exclusion_and_tenants_are_looked_up(tmp_path):
     async with closed_month(tmp_path) as site, browser() as page:
         await run(site, "maintenance add --scope service=shop --for 2h --exclude")
