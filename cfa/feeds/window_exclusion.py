@@ -25,9 +25,7 @@ async def shorten_exclusion(
             if not (is_own and old.in_force and ends_at < old.end):
                 continue
             await client.add_exclusion({"who": by, "reason": f"maintenance {window.id} ended early", "undoes": old.id})
-            problem = (
-                f"exclusion {old.id} was removed from the ledger, but the time until now could not be excluded again"
-            )
+            problem = f"exclusion {old.id} was removed, but the time until now could not be excluded again"
             if old.start < ends_at:  # a window that has not begun leaves no time to exclude
                 span = {"start": old.start, "end": ends_at, "where": old.where}
                 await client.add_exclusion({"who": by, "reason": old.reason, **span})

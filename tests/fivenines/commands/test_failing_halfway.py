@@ -93,8 +93,10 @@ def test_an_exclusion_without_a_reply_may_have_been_recorded():
 
 
 def test_an_exclusion_that_is_removed_but_not_replaced_is_named():
-    window = {"id": "m-1", "exclusion": 7, "starts_at": 0, "expired_at": 600, "comment": "", "scope": {"zone": "a"}}
-    with peer((200, window)) as engine, peer((200, {"id": 8}), DENIED) as collector:
+    window = {"id": "m-1", "kind": "maintenance", "scope": {"zone": "a"}, "author": "ann", "exclusion": 7}
+    window |= {"starts_at": 0, "ends_at": 3600, "expired_at": 600}
+    exclusion = {"id": 7, "start": 0, "end": 3600, "where": {"zone": "a"}, "in_force": True}
+    with peer((200, window)) as engine, peer((200, [exclusion]), (201, {"id": 8}), DENIED) as collector:
         said = failing("maintenance expire m-1", 1, cfa={"port": engine}, collector={"port": collector})
     assert "m-1 has ended\nIts exclusion 7 was removed, but" in said
 
