@@ -103,7 +103,7 @@ class Reported(msgspec.Struct, frozen=True):
     service: str
     stage: Stage
     at: float
-    """When delivery decided to send the page or ticket. Escalations and reminders count from then."""
+    """When delivery decided to send the page, the ticket or the end. Escalations and reminders count from then."""
     pages: int = 0
     """How many pages the alert had called for when it was last reported. If it has more now, another page is owed."""
     changes: int = 0

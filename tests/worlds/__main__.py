@@ -68,6 +68,7 @@ def _parse_arguments() -> argparse.Namespace:
         "twins": "compare each world with and without reloads of other services",
         "healthy-twins": "compare downtime with and without further healthy checks",
         "teams": "play small worlds about escalations and hours",
+        "shared": "play incidents in which two teams acknowledge, resolve and silence their own services",
         "traffic": "play worlds in which servers and clients count real requests",
         "traffic-twins": "compare each of those with twins that have more or fewer sources",
         "fault-twins": "play a fault alone, and again behind an earlier, unrelated one",

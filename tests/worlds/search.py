@@ -13,6 +13,7 @@ from tests.worlds.ordinary.generate import ordinary_world
 from tests.worlds.ordinary.oracle import judge_ordinary
 from tests.worlds.playing.play import play
 from tests.worlds.plots.generate import generate
+from tests.worlds.plots.shared_incidents import world_with_shared_incident
 from tests.worlds.plots.teams import world_of_teams
 from tests.worlds.rules.oracle import judge
 from tests.worlds.rules.truth import Violation
@@ -42,6 +43,7 @@ class Trial(NamedTuple):
 
 PROMISES = Trial("promises", generate, judge)
 TEAMS = Trial("teams", world_of_teams, judge)
+SHARED = Trial("shared", world_with_shared_incident, judge)
 TWINS = Trial("twins", reloaded_world, differences)
 HEALTHY_TWINS = Trial("healthy-twins", flapping_world, changed_downtime)
 TRAFFIC = Trial("traffic", world_with_traffic, judge_traffic)
@@ -58,6 +60,7 @@ TRIALS = {
     for trial in (
         PROMISES,
         TEAMS,
+        SHARED,
         TWINS,
         HEALTHY_TWINS,
         TRAFFIC,

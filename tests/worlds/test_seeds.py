@@ -13,7 +13,7 @@ from tests.worlds.coverage import RULES, worlds_by_rule
 from tests.worlds.playing.play import play
 from tests.worlds.plots.generate import generate
 from tests.worlds.rules.oracle import examine
-from tests.worlds.search import HEALTHY_TWINS, PROMISES, TEAMS, TWINS, Trial, search, story
+from tests.worlds.search import HEALTHY_TWINS, PROMISES, SHARED, TEAMS, TWINS, Trial, search, story
 
 SHARD_SIZE = 50
 OTHER_SEEDS = [seed for seed in range(1000) if not any(seed in shard for shard in CI_SHARDS)]
@@ -64,6 +64,12 @@ def test_the_promises_hold_in_the_rest_of_a_thousand_worlds(seeds):
 @pytest.mark.proof(part="worlds")
 def test_the_promises_hold_in_worlds_of_two_teams():
     assert_promises_hold(range(30), TEAMS)
+
+
+@pytest.mark.proof(part="worlds")
+@pytest.mark.parametrize("seeds", in_shards(range(100)))
+def test_one_teams_actions_in_a_shared_incident_cost_the_other_nothing(seeds):
+    assert_promises_hold(seeds, SHARED)
 
 
 @pytest.mark.proof(part="twins")

@@ -145,7 +145,7 @@ class Event:
     ``at`` until that service fails a request, and then for ``delay``. Only a cut has a ``location``.
 
     A maintenance window is added ``notice`` seconds before it starts. If it has a ``repeat``, its first occurrence was
-    ``days_ago``, at the same local time. A window or a silence that ``covers_team`` names the subject's whole team.
+    ``days_ago``, at the same local time. An action that ``covers_team`` names the subject's whole team.
     With ``only``, it names just the ``check``, the ``address`` or the ``zone`` of the subject's first target.
 
     An outage may spare either check, or the last ``spared_addresses``. A ``flaky`` service fails one in so many
@@ -268,6 +268,7 @@ STORY = {
     "acknowledge_own": "somebody acknowledges {}, and no other service of its incident",
     "acknowledge_in_pager": "somebody acknowledges the alerts about {} in PagerDuty only",
     "resolve": "somebody resolves the incident of {}",
+    "resolve_own": "somebody resolves {}, and no other service of its incident",
     "silence": "somebody silences {} for {}",
     "silence_button": "somebody presses Silence on the incident of {}, for {}",
     "silence_tickets": "somebody silences only the tickets about {} for {}",
@@ -301,7 +302,7 @@ WRITER_CONDITIONS = ("failure_goes_on", "writer_stalls", "file_is_lost", "scale_
 LOSSES = ("requests_refused", "requests_vanish", "servers_stop")
 """The ways in which successes go missing, although no request fails."""
 MUTES = ("silence", "maintenance")
-INCIDENT_ACTIONS = ("acknowledge", "acknowledge_own", "resolve", "silence_button")
+INCIDENT_ACTIONS = ("acknowledge", "acknowledge_own", "resolve", "resolve_own", "silence_button")
 OPERATIONS = (*MUTES, *INCIDENT_ACTIONS, "silence_tickets", "end_mute")
 """What people do in fivenines."""
 RELOADS = ("add", "remove", "change", "move", "rename")

@@ -140,7 +140,7 @@ def compare(facts: AlertFacts, now: float) -> Step:
 
     # Whoever has heard of an alert hears of its end, even if it has since been muted or routed elsewhere.
     if open_report and alert.phase == "ended":
-        return Step(replace(open_report, stage="resolved"), "resolve", CHANGED)
+        return Step(replace(open_report, stage="resolved", at=now), "resolve", CHANGED)
     if facts.owed is Owed.CLOSED_TICKET and has_never_heard:
         return Step(facts.reported("resolved", now), "resolve", CHANGED)
 

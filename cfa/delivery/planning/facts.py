@@ -126,6 +126,10 @@ def _may_share(context: PlanningContext, alert: AlertStatus, page: _Page, *, was
     # service that the latest message has just named.
     if not page.alert.is_firing_unmuted and not was_just_named:
         return False
+    # A service that was resolved by hand and still fails is news, even if the others' page is still open.
+    told = context.record.told.get(alert.service)
+    if told and not told.is_open and page.told.at < told.at:
+        return False
     # Whoever has acknowledged a page answers only for the services that they knew of.
     if _may_be_acknowledged(context, alert, page) and alert.is_firing_unmuted and not _is_known(context, alert):
         return False

@@ -255,6 +255,18 @@ class Planner:
         for service, step in self._steps(context).items():
             if step.told and not step.kind:
                 context.record.told[service] = step.told
+        # A page may have covered a service that has been muted since. The destination is still owed its all-clear.
+        alerts = context.tracked.alerts
+        forgotten = {
+            service: replace(alert, muted_by=())
+            for service, alert in alerts.items()
+            if alert.muted_by and alert.has_paged and service not in context.record.told
+        }
+        if forgotten:
+            before_mutes = replace(context, tracked=replace(context.tracked, alerts=alerts | forgotten))
+            for service, step in self._steps(before_mutes).items():
+                if service in forgotten and step.told and not step.kind:
+                    context.record.told[service] = step.told
 
 
 def _awaits_other_recoveries(context: PlanningContext, steps: Steps) -> bool:

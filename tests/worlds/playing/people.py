@@ -41,11 +41,13 @@ class People:
         if event.kind == "silence_button":
             kind = "silence"
             is_accepted = await self._engine.press_silence(incident, event.seconds)
-        elif event.kind == "acknowledge_own":
-            kind = "acknowledge"
-            listed &= {event.subject}
-            others &= {event.subject}
-            is_accepted = await self._engine.act(kind, incident, services=[self._record.current_name(event.subject)])
+        elif event.kind in ("acknowledge_own", "resolve_own"):
+            kind = event.kind.removesuffix("_own")
+            _, own = self._scope(event)
+            listed &= own
+            others &= own
+            names = [self._record.current_name(name) for name in sorted(listed or own)]
+            is_accepted = await self._engine.act(kind, incident, services=names)
         else:
             kind = event.kind
             is_accepted = await self._engine.act(kind, incident)

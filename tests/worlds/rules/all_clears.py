@@ -166,14 +166,15 @@ def _missing_all_clear(truth: Truth, destination: Destination, belief: Belief) -
 
 
 def _missing_end_by_hand(truth: Truth, destination: Destination, belief: Belief) -> Iterator[Violation]:
-    """Whoever was paged hears at once that an operator has resolved the incident."""
+    """Whoever was paged hears at once that an operator has resolved the service, or all in a pager's alert."""
     service, first = truth.services[belief.service], belief.first
     for act in truth.acts_on(service, "resolve", first.at, belief.until):
         by = truth.delivered_by(destination, act.at)
-        is_only_service = act.incident == first.incident and act.services | act.others == {service.name}
+        together = _services_in_alert(truth, destination, belief) if destination.is_pager else [service]
+        is_ended = act.incident == first.incident and all(each.name in act.services for each in together)
         # If it pages again meanwhile, the destination may get only that.
         is_overtaken = any(each.kind == "page" for each in truth.naming(destination, service, act.at, by))
-        if is_only_service and not is_overtaken and by < truth.world.seconds and not truth.acts(("restore",), until=by):
+        if is_ended and not is_overtaken and by < truth.world.seconds and not truth.acts(("restore",), until=by):
             text = f"{service.name} was resolved by hand, and {destination.name} does not know"
             yield from truth.check(belief.until <= by, Violation(by, "all_clear", text, service.name, destination.name))
 

@@ -47,6 +47,8 @@ class Message:
     is_vague: bool = False
     is_answered: bool = True
     remark: str = ""
+    closed: frozenset[str] = NOBODY
+    """The services whose alerts in this incident have ended without a recovery."""
     overtaken: frozenset[str] = NOBODY
     """The ``recovered`` services of which it says that they fail again in another incident."""
 
@@ -108,6 +110,7 @@ def _read(record: Record, request: Request, text: str, link: str) -> Message:
     parts = [(names.intersection(re.findall(r"\w+", part)), part) for part in (title, *rows)]
     named = NOBODY.union(*(found for found, _ in parts))
     recovered = NOBODY.union(*(found for found, part in parts[1:] if "recovered" in part))
+    closed = NOBODY.union(*(found for found, part in parts[1:] if re.search(r"  closed\b", part)))
     is_vague = not named and bool(re.search(r"\d+ services", title))
     if "destination" in incident:  # a broken destination may be called after a service
         named = NOBODY
@@ -121,8 +124,9 @@ def _read(record: Record, request: Request, text: str, link: str) -> Message:
         request.destination,
         kind,
         key=incident,
-        failing=NOBODY if is_over else named - recovered,
+        failing=NOBODY if is_over else named - recovered - closed,
         recovered=named if kind == "resolved" else recovered,
+        closed=closed,
         overtaken=overtaken,
         text=text,
         incident=incident,

@@ -165,6 +165,11 @@ class _OwedMessages:
         earliest = seen_from - (0 if is_late else min(self.service.every, STAYS_DOWN) + SLACK)
         return any(page.incident == message.incident and earliest <= page.at <= message.at for page in pages)
 
+    def _is_in_page_since(self, message: Message, since: float) -> bool:
+        """Return whether a message is a page, or adds to one that came at ``since`` or later."""
+        pages = [each for each in self.truth.messages[self.destination.name] if each.kind == "page"]
+        return any(page.key == message.key and since <= page.at <= message.at for page in pages)
+
     # --- Pages ---
 
     def _named(self, spell: Spell, due_at: float) -> list[Violation]:
@@ -207,7 +212,9 @@ class _OwedMessages:
         if not (was_muted and (is_first or had_paged)) or self._is_acknowledged(self.began_at, by):
             return []
         later = self._naming(spell.since - 1, by)
-        is_paged = any(each.kind == "page" or (is_first and self._wakes(each)) for each in later)
+        is_paged = any(
+            self._is_in_page_since(each, spell.since - 1) or (is_first and self._wakes(each)) for each in later
+        )
         return self._demand(is_paged, f"paged_after_{spell.follows}", by, f"page after the {spell.follows}")
 
     def _paged_after_resolve(self, spell: Spell, due_at: float) -> list[Violation]:
@@ -217,7 +224,8 @@ class _OwedMessages:
         if spell.follows != "resolve" or by >= spell.until or self.is_return:
             return []
         resolved = {act.incident for act in truth.acts(("resolve",), spell.since, spell.since)}
-        is_paged = any(each.kind == "page" or each.incident not in resolved for each in self._naming(spell.since, by))
+        later = self._naming(spell.since, by)
+        is_paged = any(self._is_in_page_since(each, spell.since) or each.incident not in resolved for each in later)
         return self._demand(is_paged, "paged_after_resolve", by, "page after it was resolved by hand")
 
     def _paged_after_restore(self, spell: Spell, due_at: float) -> list[Violation]:

@@ -47,6 +47,8 @@ def _acknowledged_for_all(truth: Truth, pager: Destination, message: Message) ->
         is_in_alert = belief.first.key == message.key and belief.first.at <= message.at < belief.until
         if not is_in_alert or service.needs or not is_paged_for(truth, pager, belief):
             continue
+        if truth.acts_on(service, "resolve", belief.first.at, message.at):  # it is no longer in this alert
+            continue
         for outage in truth.outages(service, min(belief.last.at, message.at))[-1:]:
             if message.at < outage.end and was_due(truth, belief, outage, truth.decided_from(message)):
                 acts = truth.acts_on(service, "acknowledge", truth.began_at(service, outage, is_held=True), message.at)

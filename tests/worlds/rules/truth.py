@@ -734,6 +734,7 @@ def _beliefs(destination: Destination, messages: list[Message]) -> list[Belief]:
             else:
                 ends_any_outage = not message.is_vague and belief.service not in message.overtaken
                 is_ended = belief.service in message.recovered and (has_key or ends_any_outage)
+                is_ended |= has_key and belief.service in message.closed
             if is_ended:
                 belief.ending = message
             elif has_key and belief.service in message.failing:
