@@ -8,11 +8,10 @@ import msgspec
 from aiohttp import web
 from aiohttp.helpers import content_disposition_header
 
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS
 from cfa.services.incident_downtime import IncidentDowntime
 from fivenines_core.model.grouping import group_by
 from fivenines_core.wire.api_incidents import HitPart, IncidentOutage
-from fivenines_core.wire.traffic import FailedShare
+from fivenines_core.wire.traffic import MAX_WORST_PARTS, FailedShare
 lazy from cfa.reports.rendering.sheets import SheetColumn, csv_bytes
 
 LISTED_PARTS = 100

@@ -129,6 +129,7 @@ def encode_readings(message: Batch | FeedEntry) -> bytes:
     encoded = encoded.replace(b',"refusals":null', b"").replace(b',"refusals":{}', b"")
     encoded = encoded.replace(b',"refused_successes":{}', b"").replace(b',"instance":""', b"")
     encoded = encoded.replace(b',"only_for_alerts":[]', b"").replace(b',"refusals_by_part":{}', b"")
+    encoded = encoded.replace(b',"probes_max":null', b"")
     # These two fields are the last of their objects. The brace also keeps the 1 from matching the start of 15.
     return encoded.replace(b',"covered_seconds":1}', b"}").replace(b',"by_part":[]}', b"}")
 

@@ -40,6 +40,8 @@ MIN_FRACTION_OF_PROBES = 0.8
 NUMBER_SIGN = "#"
 """The further servers behind one host name are numbered, as in ``api/pods:9090#2``."""
 DEFAULT_PARTS_MAX = 200
+MAX_WORST_PARTS = 3
+"""How many of the failing parts a message names."""
 HIGHEST_PARTS_MAX = 20_000
 """The default and the highest value of ``parts_max``, the limit on the parts of one source."""
 

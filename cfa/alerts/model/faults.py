@@ -19,11 +19,11 @@ from dataclasses import replace
 
 import msgspec
 
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, TrafficFailure
+from cfa.detectors.traffic.model.report import WHOLE, TrafficFailure
 from cfa.messages.traffic import how_requests_fail
 from fivenines_core.wire.incident import MAX_FAULTS, Fault
 from fivenines_core.wire.marks import Timestamp
-from fivenines_core.wire.traffic import FailedShare, FailingTraffic
+from fivenines_core.wire.traffic import MAX_WORST_PARTS, FailedShare, FailingTraffic
 
 TOGETHER_SECONDS = 30.0
 """Failures that begin at most this far apart have begun together."""

@@ -21,7 +21,7 @@ import msgspec
 
 from cfa.alerts.traffic.further_routes import NamedRoutes
 from cfa.alerts.traffic.known_share import KnownShare
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, TrafficFailure, TrafficReport, TrafficSeries
+from cfa.detectors.traffic.model.report import WHOLE, TrafficFailure, TrafficReport, TrafficSeries
 from cfa.detectors.traffic.model.thresholds import MANY_PARTS, SAME_START_SECONDS, SMALL_FRACTION
 from cfa.incidents.evidence import TotalFailure
 from cfa.incidents.worsening import CATCHING_UP_SECONDS, has_lasted_as_return, is_late_to_show
@@ -29,6 +29,7 @@ from cfa.statistics.count_policy import TICK_SECONDS
 from cfa.statistics.paging_limits import DOWN_SHARE
 from cfa.statistics.shares import is_clearly_worse
 from fivenines_core.wire.marks import NEVER, Timestamp
+from fivenines_core.wire.traffic import MAX_WORST_PARTS
 
 
 class _Covered(msgspec.Struct):

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 import msgspec
 
 from cfa.detectors.leads.counts import GroupCounts
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS
 from cfa.detectors.traffic.model.thresholds import STANDING_FAILURES
 from fivenines_core.wire.leads import HOST, RARE, ROUTE, Lead, Leads, ValueCounts
 from fivenines_core.wire.marks import Timestamp
+from fivenines_core.wire.traffic import MAX_WORST_PARTS
 
 
 class NamedRoutes(msgspec.Struct, omit_defaults=True):

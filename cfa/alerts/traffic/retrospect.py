@@ -11,11 +11,11 @@ import msgspec
 
 from cfa.alerts.model.alert import Alert
 from cfa.alerts.model.faults import TOGETHER_SECONDS
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, TrafficFailure
+from cfa.detectors.traffic.model.report import TrafficFailure
 from cfa.messages.traffic import named_parts
 from fivenines_core.model.formatting import duration
 from fivenines_core.wire.marks import Timestamp
-from fivenines_core.wire.traffic import FailedShare, FailingTraffic
+from fivenines_core.wire.traffic import MAX_WORST_PARTS, FailedShare, FailingTraffic
 
 MUCH_WORSE_FACTOR = 2
 LONG_COUNT_SECONDS = 90.0

@@ -11,11 +11,12 @@ import msgspec
 
 from cfa.alerts.model.alert import Alert, Signal
 from cfa.alerts.traffic.failure_scopes import scope_of_part
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, StandingReport
+from cfa.detectors.traffic.model.report import StandingReport
 from cfa.incidents.recovery_reasons import RECOVERED, STANDING_ERRORS
 from cfa.incidents.removal import NO_RECENT_RESULTS
 from fivenines_core.wire.marks import NEVER, Timestamp
 from fivenines_core.wire.scope import Scope
+from fivenines_core.wire.traffic import MAX_WORST_PARTS
 
 UPDATE_SECONDS = 86_400.0
 NEWLY_DEAD_SECONDS = 3_300.0

@@ -3,6 +3,7 @@
 import asyncio
 import re
 from collections.abc import Callable
+from itertools import islice
 
 import msgspec
 from aiohttp import web
@@ -52,7 +53,7 @@ class TablesApi:
         def names(counters: CounterSet) -> set[str]:
             if any(counters.table_index.find_subject(vantage, name) is not None for vantage in VANTAGES):
                 return {name}
-            return {row["table"] for row in tables_view(counters, "burned", MAX_LIMIT)["tables"]}
+            return set(islice(set(counters.table_index.tables), MAX_LIMIT))
 
         return await self._query(names)
 

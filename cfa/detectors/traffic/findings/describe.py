@@ -17,10 +17,10 @@ import numpy as np
 from cfa.detectors.traffic.failures.source import Sources, SourceTraffic
 from cfa.detectors.traffic.findings.measuring import Judged
 from cfa.detectors.traffic.findings.places import Places
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, TrafficFailure, most_relevant
+from cfa.detectors.traffic.model.report import WHOLE, TrafficFailure, most_relevant
 from cfa.detectors.traffic.model.thresholds import MAX_RHYTHM_SECONDS, MISSING_TO_SEEM_WELL, TELLING_FAILURES
 from cfa.statistics.count_policy import MIN_CONFIRMING_FAILURES, MIN_CONFIRMING_FRACTION
-from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, TrafficSource
+from fivenines_core.wire.traffic import MAX_WORST_PARTS, UNSPLIT, FailedShare, FailingTraffic, TrafficSource
 
 SAME_FAULT_FACTOR = 1.5
 """If one source sees up to this many times the other's share, both see the same fault."""

@@ -19,12 +19,12 @@ from cfa.detectors.traffic.failures.tracked_parts import TrackedParts
 from cfa.detectors.traffic.findings.paged_times import PagedTimes
 from cfa.detectors.traffic.model import thresholds
 from cfa.detectors.traffic.model.count_table import RequestSums
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, WHOLE, StandingReport
+from cfa.detectors.traffic.model.report import WHOLE, StandingReport
 from cfa.statistics.paging_limits import DEAD_FAILURES, DEAD_SHARE, NEVER_USUAL_SHARE
 from cfa.statistics.shares import is_clearly_worse
 from fivenines_core.model.time_units import DAY_SECONDS, HOUR_SECONDS
 from fivenines_core.wire.marks import NEVER, Timestamp
-from fivenines_core.wire.traffic import UNSPLIT, FailedShare, FailingTraffic, TrafficSource
+from fivenines_core.wire.traffic import MAX_WORST_PARTS, UNSPLIT, FailedShare, FailingTraffic, TrafficSource
 
 STANDS_OUT_FACTOR = 2
 REVIEW_SECONDS = 60.0

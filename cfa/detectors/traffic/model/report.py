@@ -16,7 +16,6 @@ from fivenines_core.wire.traffic import FailedShare, FailingTraffic, TrafficSour
 
 WHOLE = ""
 """The name of a service as a whole, apart from the parts that fail by themselves."""
-MAX_WORST_PARTS = 3
 
 SeriesKind = Literal["requests", "lone client", "stop"]
 

@@ -12,14 +12,14 @@ from statistics import fmean
 import msgspec
 
 from cfa.detectors.traffic.model import thresholds
-from cfa.detectors.traffic.model.report import MAX_WORST_PARTS, KnownOfService, StopReport
+from cfa.detectors.traffic.model.report import KnownOfService, StopReport
 from cfa.detectors.traffic.stops.locked_parts import LockedParts, LockOut
 from cfa.detectors.traffic.stops.shortfall import Shortfall
 from cfa.incidents.recovery_reasons import RECOVERED
 from fivenines_core.model.contracts import Customer
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.part import parts_among
-from fivenines_core.wire.traffic import ROUTE_LABELS, FailedShare, FailingTraffic, TrafficSource
+from fivenines_core.wire.traffic import MAX_WORST_PARTS, ROUTE_LABELS, FailedShare, FailingTraffic, TrafficSource
 
 TICKET_WAIT_SECONDS = 20.0
 """Parts that began together are found a tick or two apart. The ticket waits, so that it does not precede their page."""

@@ -12,7 +12,7 @@ def with_late_clients(*, part="tenant", uncounted=("anonymous",)) -> TrafficStor
     clients = {key: value for key, value in (ALL_THREE["clients"] | {"part": part}).items() if value}
     story = TrafficStory({"api": ALL_THREE | {"clients": clients}}, every=5)
     story.per_second = {"acme": 12, "birch": 6, "cedar": 1, "anonymous": 9}
-    story.counts = lambda stream: stream.source == "servers" or stream.part not in uncounted
+    story.is_counted = lambda stream: stream.source == "servers" or stream.part not in uncounted
     story.further_delay["clients"] = 10
     story.play(40)
     return story

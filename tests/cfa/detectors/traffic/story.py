@@ -42,7 +42,7 @@ class TrafficStory(Story):
         self.every = dict.fromkeys(ROLES, every)
         self.delay = delay
         self.per_second = dict(PER_SECOND)
-        self.counts: Callable[[Stream], bool] = lambda _: True
+        self.is_counted: Callable[[Stream], bool] = lambda _: True
         """Says which requests a source counts at all."""
         self.further_delay = dict.fromkeys(ROLES, 0)
         self.hosts = {"az1": 0.5, "az2": 0.5}
@@ -80,7 +80,7 @@ class TrafficStory(Story):
         if not is_read:
             return
         streams = [Stream(service, source, part, host) for part in self.per_second for host in self.hosts]
-        streams = list(filter(self.counts, streams))
+        streams = list(filter(self.is_counted, streams))
         for stream in streams:
             requests = self.per_second[stream.part] * self.hosts[stream.host]
             self._uncounted[stream][Outcome.SERVER_FAULT] += requests * fault(stream)

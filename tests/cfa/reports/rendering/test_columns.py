@@ -11,6 +11,7 @@ ONLY_IN_JSON = {
     "outages",
     "planned",
     "own_notes",
+    "services_of_notes",
     "published",
     "cost",
     "earlier_titles",
