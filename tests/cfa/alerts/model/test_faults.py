@@ -58,7 +58,7 @@ def test_healthy_time_between_returns_is_in_no_duration(services):
     story.restart()
     story.run(150, down(*services))
     fact = _duration_fact(in_console(story), START + story.second)
-    assert "3 min 30 s" in str(fact)
+    assert fact.value == "4 min 29 s"  # all three outages; the messages below leave out the one before the reopening
     assert "paged after 2 min" in str(fact)
     story.run(620)
     assert [row[1:] for row in rows(story)] == about((10, 60, 20), (130, 60, None), (490, 150, 120))
