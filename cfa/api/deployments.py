@@ -3,11 +3,11 @@
 from aiohttp import web
 
 from cfa.api.operators import OperatorApi, parse_body
-from cfa.api.parameters import LATEST_TIME, parse_page, parse_time
+from cfa.api.parameters import parse_page, parse_time
 from cfa.engine.engine import Engine
 from cfa.incidents.actions import OperatorAction
 from cfa.state.database import EngineDatabase
-from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.io.responses import LATEST_TIME, RequestRejected, json_response
 from fivenines_core.model.similar_names import similar_names
 from fivenines_core.wire.api_requests import DeploymentBody
 from fivenines_core.wire.deployment import Deployments

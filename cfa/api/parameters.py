@@ -12,8 +12,6 @@ from fivenines_core.io.responses import RequestRejected
 from fivenines_core.model.inventory import Inventory
 
 MAX_LIMIT = 1_000
-LATEST_TIME = 1e11
-"""Stands in for any later time, for which there may be no date."""
 
 
 def parse_choice(request: web.Request, name: str, allowed: Collection[str]) -> str | None:
@@ -44,14 +42,6 @@ def parse_page(request: web.Request) -> slice:
     """Return the slice that the ``offset`` and ``limit`` parameters select."""
     offset = _parse_count(request, "offset", 0, 10**9)
     return slice(offset, offset + _parse_count(request, "limit", 50, MAX_LIMIT))
-
-
-def parse_timestamp(request: web.Request, name: str, default: float) -> float:
-    """Return the parameter's value as epoch seconds, or ``default`` if it is absent."""
-    try:
-        return min(float(request.query[name]), LATEST_TIME) if name in request.query else default
-    except ValueError as error:
-        raise web.HTTPBadRequest(text=f"{name} must be a number of seconds since 1970") from error
 
 
 def _parse_count(request: web.Request, name: str, default: int, maximum: int) -> int:

@@ -29,7 +29,6 @@ from cfa.api.mute_names import NameCheck
 from cfa.api.notices import NoticeApi
 from cfa.api.operators import OperatorApi
 from cfa.api.overload_watch import OverloadWatch
-from cfa.api.parameters import parse_timestamp
 from cfa.api.part_routes import PartsApi
 from cfa.api.people.routes import OWN_PROOF_PATHS, PeopleApi
 from cfa.api.pings import PingApi
@@ -46,7 +45,7 @@ from cfa.services.live import LiveUptime
 from cfa.services.metrics import service_metrics
 from cfa.state.database import EngineDatabase
 from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
-from fivenines_core.io.responses import RequestRejected, json_response
+from fivenines_core.io.responses import RequestRejected, json_response, parse_timestamp
 from fivenines_core.model.masking import without_secrets
 from fivenines_core.wire.api_groups import GroupList, GroupMembers
 from fivenines_core.wire.api_monitoring import Delivery, FailedTask, Health

@@ -14,7 +14,6 @@ from typing import NamedTuple
 import msgspec
 from aiohttp import web
 
-from cfa.api.parameters import parse_timestamp
 from cfa.config import CfaConfig
 from cfa.config.report import ReportConfig
 from cfa.delivery.sending.time_to_page import summary
@@ -32,7 +31,7 @@ from cfa.services.live import LiveUptime
 from cfa.state.database import EngineDatabase
 from cfa.uptime.part_calculator import divided_services
 from fivenines_core.io.handover import delaying_reloads
-from fivenines_core.io.responses import json_response
+from fivenines_core.io.responses import json_response, parse_timestamp
 from fivenines_core.model.part_name import typed_name
 from fivenines_core.wire.deployment import RECENT_SECONDS
 from fivenines_core.wire.interval import INTERVAL_SECONDS

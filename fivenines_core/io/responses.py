@@ -1,4 +1,4 @@
-"""JSON request parsing, responses and error responses for every HTTP API (shell)."""
+"""Request parsing, JSON responses and error responses for every HTTP API (shell)."""
 
 import re
 from collections.abc import Iterator
@@ -7,12 +7,22 @@ from contextlib import contextmanager
 import msgspec
 from aiohttp import web
 
+LATEST_TIME = 1e11
+"""Stands in for any later time, for which there may be no date."""
 _GZIP_ALLOWED = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
 
 
 def accepts_gzip(request: web.Request) -> bool:
     """Return whether a request's ``Accept-Encoding`` allows gzip. ``gzip;q=0`` forbids it (RFC 9110 §12.5.3)."""
     return bool(_GZIP_ALLOWED.search(request.headers.get("Accept-Encoding", "")))
+
+
+def parse_timestamp(request: web.Request, name: str, default: float) -> float:
+    """Return a query parameter's value as epoch seconds, or ``default`` if it is absent."""
+    try:
+        return min(float(request.query[name]), LATEST_TIME) if name in request.query else default
+    except ValueError as error:
+        raise web.HTTPBadRequest(text=f"{name} must be a number of seconds since 1970") from error
 
 
 def json_response(value: object, status: int = 200) -> web.Response:

@@ -129,7 +129,7 @@ async def test_the_api_and_the_command(tmp_path):
                 ("acknowledge", [], 422, "services"),
                 ("acknowledge", "blog", 422, "services"),
                 ("acknowledge", ["wiki"], 409, "nothing to acknowledge for wiki"),
-                ("resolve", ["blog"], 422, "only these take services: acknowledge, publish, notice, exclude, include"),
+                ("resolve", ["blgo"], 422, "has no service 'blgo'; it has blog, shop, wiki"),
             ):
                 response = await client.post(f"/v1/incidents/{name}/{action}", json={"by": "ann", "services": services})
                 assert (response.status, detail in await response.text()) == (status, True), await response.text()
