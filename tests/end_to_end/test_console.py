@@ -67,7 +67,9 @@ async def test_an_operator_works_through_an_outage(up: Any, tmp_path: Path) -> N
             running.stop(signal.SIGTERM)
             up(tmp_path)
             await page.goto(incident)
-            await expect(page.locator("#banner")).to_contain_text(re.compile(r"acknowledged by ops.*muted by s-"))
+            await expect(page.locator("#banner")).to_contain_text(
+                re.compile(r"acknowledged by ops.*silenced by ops until")
+            )
             assert await violations(page) == []
             await note_resolve_and_find_it(page)
             await plan_maintenance(page)
