@@ -61,7 +61,7 @@ async def test_an_operator_works_through_an_outage(up: Any, tmp_path: Path) -> N
             await expect(page.locator("#service-shop")).to_contain_text("acknowledged by ops")
             await press(page, "Silence…")
             await press(page, "Silence")
-            await expect(page.locator("#service-shop")).to_contain_text("muted")
+            await expect(page.locator("#service-shop")).to_contain_text("silenced by ops")
 
             await page.goto("about:blank")
             running.stop(signal.SIGTERM)
